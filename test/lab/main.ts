@@ -1,6 +1,7 @@
 // `bun run lab SCENARIO`: runs a scenario of the laboratory. docs/develop/tests.md.
 
 import { styleText } from "node:util";
+import { busyCommand } from "./scenarios/busy/command.ts";
 import { failuresCommand } from "./scenarios/failures/command.ts";
 import { pairCommand } from "./scenarios/pair/command.ts";
 import { soakCommand } from "./scenarios/soak/command.ts";
@@ -8,6 +9,7 @@ import { machinesCommand } from "./systemd/command.ts";
 
 const USAGE = `bun run lab SCENARIO [options]
   pair      causes each fault of a pair of sidecars, and prints what becomes of the messages
+  busy      changes the roles of a pair with 1,000 accounts and a fifth of a core
   failures  causes failures between regions, and prints where an operator sees each
   soak      causes random faults in five regions for an hour
   machines  boots Debian machines with systemd, one for each argument, until Ctrl-C`;
@@ -15,6 +17,7 @@ const USAGE = `bun run lab SCENARIO [options]
 /** Each returns whether all its checks have passed. */
 const SCENARIOS = new Map<string, (args: string[]) => Promise<boolean>>([
   ["pair", pairCommand],
+  ["busy", busyCommand],
   ["failures", failuresCommand],
   ["soak", soakCommand],
   ["machines", machinesCommand],

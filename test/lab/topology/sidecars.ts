@@ -22,6 +22,8 @@ export interface Layout {
   readonly cabled: boolean;
   /** Replaces parts of the description of a cluster or an Isthmus server, by its name. */
   readonly except: Readonly<Record<string, Partial<ClusterSpec>>>;
+  /** Added to each remote of the Isthmus servers. */
+  readonly remote?: JsonObject;
   /** Further clusters. */
   readonly others: readonly ClusterSpec[];
 }
@@ -48,7 +50,7 @@ export const FACING: Layout = {
 };
 
 export function descriptionOf(layout: Layout): Description {
-  const { kind, hubs, east, west, accounts, cabled, except, others } = layout;
+  const { kind, hubs, east, west, accounts, cabled, except, remote = {}, others } = layout;
   const common = { cabled, ...(accounts.length === 0 ? {} : { accounts }) };
   const regions = [...new Set([...east, ...(west.length === 0 ? ["WEST"] : west)].map(regionOf))];
   const isthmus = (name: string): ClusterSpec => {
@@ -62,7 +64,9 @@ export function descriptionOf(layout: Layout): Description {
     ...others,
   ];
   const links = (from: string, to: string): LeafLink[] =>
-    accounts.length === 0 ? [{ from, to }] : accounts.map((account) => ({ from, to, account }));
+    accounts.length === 0
+      ? [{ from, to, remote }]
+      : accounts.map((account) => ({ from, to, remote, account }));
   return {
     clusters: clusters.map((spec) => ({ ...common, ...spec, ...except[spec.name] })),
     links: [...east.flatMap((name) => links(name, "EAST")), ...west.flatMap((name) => links(name, "WEST"))],
