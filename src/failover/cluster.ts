@@ -1,8 +1,13 @@
 // The cluster as the witness of the election, over all our connections to it. PINGs check that it responds,
 // and probes ask it which server is active.
+//
+// Rule 13: a PONG can wait behind any amount of messages, so input is a sign of life too. But input does not
+// show that the hub reads what we send. So a late PING is followed by probes, which reach the peer beside
+// that backlog, and the peer's heartbeats confirm them.
 
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { CLAIMS_MAX } from "../lib/limits.ts";
+import { aliveAt } from "../sessions/common/keepalive.ts";
 import type { HubSession } from "../sessions/leaf/hub-session.ts";
 import type { Election } from "./election.ts";
 import { type Hub, isCredible, type PresenceEvent } from "./hub.ts";
@@ -10,17 +15,20 @@ import { DOUBT_MILLIS, HEARTBEAT_MILLIS } from "./times.ts";
 
 /** Probes go out in this many accounts. */
 const WITNESSES = 4;
-/** While messages arrive, a PONG may be this late: it waits behind them. */
-const BUSY_MILLIS: Millis = 3_000;
-/** After this time without a PONG, a standby tries another server of the cluster. */
+/** A hub that sends, but has read nothing for this time, does not respond. */
+const UNREAD_MILLIS: Millis = 3_000;
+/** After this time of that, a standby tries another server of the cluster. */
 const ABANDON_MILLIS: Millis = 5_000;
+/** A heartbeat confirms this many of the peer's latest probes. */
+const CONFIRMED_MAX = 8;
 
 interface Check {
   readonly hub: Hub;
   readonly session: HubSession;
   /** When the last PING was sent. */
   sentAt: Millis;
-  /** How long this process has been awake since then: without the PONG, and without any input. */
+  /** How long this process has been awake since then: without a sign that the hub reads, and without any
+   *  input. */
   waitedMillis: Millis;
   quietMillis: Millis;
   /** `session.blockedSince` at the previous step. It advances when the hub reads. */
@@ -40,6 +48,10 @@ export class Cluster {
   #probedAt: Millis = Number.NEGATIVE_INFINITY;
   /** For each server: the account of its latest probe, and of its latest reply without a valid MAC. */
   readonly #lastAccounts = new Map<string, number>();
+  /** Rule 13: the nonces of the peer's latest probes, for our heartbeats. */
+  peerProbes: readonly string[] = [];
+  /** Those of our probes that the peer has confirmed. */
+  #confirmedProbes: readonly string[] = [];
 
   /** `changed` is called when the number of responding connections may have changed. */
   constructor(
@@ -108,8 +120,16 @@ export class Cluster {
     );
   }
 
+  /** Call it for each probe of the peer that has a valid MAC. */
+  onPeerProbe(nonce: string): void {
+    this.peerProbes = [...this.peerProbes.slice(1 - CONFIRMED_MAX), nonce];
+  }
+
   /** Advances the timers of the PINGs that have no PONG yet. */
   advanceTimers(awakeMillis: Millis, now: Millis): void {
+    const heartbeat = this.election.peer?.recentHeartbeat(now, DOUBT_MILLIS) ?? null;
+    const canConfirm = heartbeat?.probes !== undefined && heartbeat.accountsUp > 0;
+    const late: Check[] = [];
     for (const check of this.#all) {
       const { session } = check;
       if (!session.isChecking) continue;
@@ -117,13 +137,19 @@ export class Cluster {
       const isRead = session.blockedSince > check.blockedSince && session.blockedSince !== NEVER;
       check.blockedSince = session.blockedSince;
       if (isRead) check.waitedMillis = check.quietMillis = 0;
-      // The PONG may wait behind input for which we have no time. Another server would be no faster.
-      if (session.deferredAt >= now - awakeMillis) check.waitedMillis = 0;
-      check.waitedMillis += awakeMillis;
-      check.quietMillis = Math.min(check.quietMillis + awakeMillis, now - session.lastActivity);
+      check.quietMillis = Math.min(check.quietMillis + awakeMillis, now - aliveAt(session, now));
+      // The PONG may wait behind input for which we have no room or time. Another server would be no faster.
+      if (session.awaitsRoom || !canConfirm) check.waitedMillis = check.quietMillis;
+      else if (session.deferredAt < now - awakeMillis) check.waitedMillis += awakeMillis;
       if (!session.ready && check.waitedMillis >= ABANDON_MILLIS)
         session.close("Stale Connection", null, true);
+      else if (check.waitedMillis >= DOUBT_MILLIS && check.quietMillis < DOUBT_MILLIS) late.push(check);
     }
+    const confirmed = heartbeat?.probes?.slice(-CONFIRMED_MAX) ?? [];
+    const fresh = confirmed.filter((nonce) => !this.#confirmedProbes.includes(nonce));
+    this.#confirmedProbes = confirmed;
+    for (const checks of Map.groupBy(late, ({ session }) => session.remoteServerId).values())
+      probeLate(checks, fresh, now);
   }
 
   /** Sends the probes and PINGs that are due. One connection to each server of the cluster gets a PING with
@@ -180,6 +206,16 @@ export class Cluster {
   }
 }
 
+/** Rule 13. `late`: the connections to one hub that have input, but no PONG. They probe in turn, and a probe
+ *  among `confirmed` counts for all: a thousand accounts can be late together. */
+function probeLate(late: readonly Check[], confirmed: readonly string[], now: Millis): void {
+  const isConfirmed = ({ hub, sentAt }: Check): boolean =>
+    confirmed.some((nonce) => hub.hasProbed(nonce, sentAt));
+  if (late.some(isConfirmed)) for (const check of late) check.waitedMillis = check.quietMillis;
+  else if (late.every(({ hub }) => now - hub.probedAt >= HEARTBEAT_MILLIS))
+    late.reduce((one, other) => (other.hub.probedAt < one.hub.probedAt ? other : one)).hub.probe(now);
+}
+
 function responds({ waitedMillis, quietMillis }: Check): boolean {
-  return quietMillis < DOUBT_MILLIS && waitedMillis < BUSY_MILLIS;
+  return quietMillis < DOUBT_MILLIS && waitedMillis < UNREAD_MILLIS;
 }

@@ -25,6 +25,7 @@
 //  10. Peers exchange heartbeats, and neither interest nor messages.
 //  11. The cluster may still hold the regions' interest from the old server. Do not send it back to them.
 //  12. Switchovers to a better standby that repeat for one cause wait for a growing pause.
+//  13. Input from the cluster is a sign of life. While a PONG is late, the peer confirms that the hub reads.
 
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { base62 } from "../lib/random.ts";

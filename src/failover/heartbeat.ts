@@ -24,6 +24,9 @@ export interface HeartbeatState extends Reach, HubLogin {
   readonly step: string;
   /** For the MACs of its presence subscriptions and reply tags. Random, and new with each start. */
   readonly key: string;
+  /** Rule 13: the nonces of the latest probes of its peer that the cluster has passed on. Absent if the
+   *  cluster does not show it the active server, and so passes on none. */
+  readonly probes?: readonly string[];
   /** From the active server: the next part of its list. */
   readonly clashes?: readonly ReportedClash[];
   /** The causes of recent switchovers to a better standby. */
@@ -63,6 +66,7 @@ const CHECKS: Record<keyof Heartbeat, (value: unknown) => boolean> = {
   name: isText,
   cluster: isText,
   key: isText,
+  probes: (value) => value === undefined || isTexts(value),
   clashes: (value) => value === undefined || (Array.isArray(value) && value.every(isClash)),
   damping: (value) => value === undefined || (Array.isArray(value) && value.every(isDamped)),
   down: (value) => value === undefined || isTexts(value),

@@ -115,6 +115,11 @@ export class Hub {
     this.session.writePresence(subject, false);
   }
 
+  /** Whether the nonce is that of a probe which we have sent at this time or later. */
+  hasProbed(nonce: string, since: Millis): boolean {
+    return (this.#probes.get(nonce) ?? Number.NEGATIVE_INFINITY) >= since;
+  }
+
   /** The cluster has new interest below PRESENCE_PREFIX. Returns null unless it is a probe or a reply. */
   onAdded(subject: string, now: Millis): PresenceEvent | null {
     const presence = readPresence(subject);

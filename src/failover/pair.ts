@@ -144,8 +144,10 @@ export class Pair {
     this.#assertInvariants();
     cluster.send(now);
     const reach = this.#reach;
-    this.#links.send(this.#state(reach, now), now);
-    this.#reporter.update(reach, leader !== null && cluster.shows(leader.name), now);
+    const showsLeader = leader !== null && cluster.shows(leader.name);
+    const probes = showsLeader || leader === null ? { probes: cluster.peerProbes } : {};
+    this.#links.send({ ...this.#state(reach, now), ...probes }, now);
+    this.#reporter.update(reach, showsLeader, now);
     if (this.#isSharing) this.stepSoon(SWITCHOVER_STEP_MILLIS);
   }
 
@@ -326,6 +328,7 @@ export class Pair {
   }
 
   onPresence(event: PresenceEvent, account: number, now: Millis): void {
+    if (event.isAuthentic && event.presence.term === null) this.cluster.onPeerProbe(event.presence.nonce);
     if (!this.cluster.confirms(event, account)) return;
     this.election.onPresence(event, now);
     if (event.presence.term !== null && this.election.role !== "standby") this.stepSoon();

@@ -21,6 +21,7 @@
 import { bytesOf } from "../lib/bytes.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { arePeers } from "../lib/region-name.ts";
+import { aliveAt } from "../sessions/common/keepalive.ts";
 import { UNREACHABLE_MILLIS } from "../sessions/common/resumable.ts";
 import type { Session } from "../sessions/common/session.ts";
 import {
@@ -349,7 +350,7 @@ export class Switchover {
   #dropSilentHubs(hubs: readonly HubSession[], now: Millis): void {
     if (!this.#isUrgent && this.step !== "replaces" && this.step !== "ends") return;
     for (const hub of hubs)
-      if (now - hub.lastActivity >= FAILOVER_TIMEOUT_MILLIS) hub.close("Stale Connection", null, true);
+      if (now - aliveAt(hub, now) >= FAILOVER_TIMEOUT_MILLIS) hub.close("Stale Connection", null, true);
   }
 
   /** The pending messages of a cut link would arrive behind the successor's if the link came back. A link
@@ -358,7 +359,7 @@ export class Switchover {
     const links = [...this.host.inbounds(), ...this.host.outbounds()];
     const isCut = (link: Session): boolean =>
       now - link.disconnectedAt >= UNREACHABLE_MILLIS ||
-      (this.#late.has(link) && now - link.lastActivity >= FAILOVER_TIMEOUT_MILLIS);
+      (this.#late.has(link) && now - aliveAt(link, now) >= FAILOVER_TIMEOUT_MILLIS);
     const cut = new Set(links.filter(isCut).map(({ gateway }) => gateway));
     for (const link of links) if (cut.has(link.gateway)) link.close("Standby", null, true);
   }

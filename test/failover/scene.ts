@@ -26,6 +26,7 @@ const STANDBY: HeartbeatState = {
   name: "two",
   cluster: "A/2(y)",
   key: "key of two",
+  probes: [],
 };
 
 export const PRESENCE: Presence = {

@@ -2,6 +2,7 @@ import { describe, expect, test } from "bun:test";
 import type { Millis } from "../../src/lib/clock.ts";
 import { Count } from "../../src/lib/counters.ts";
 import { Link } from "../../src/net/link/link.ts";
+import { aliveAt } from "../../src/sessions/common/keepalive.ts";
 import type { Session } from "../../src/sessions/common/session.ts";
 import { BytePeer } from "../support/leaf-peer.ts";
 import type { Peer } from "../support/peer.ts";
@@ -44,6 +45,14 @@ const list = (count: number): Uint8Array =>
       "",
     ].join("\r\n"),
   );
+
+test("the time in which the socket is paused is no silence of the peer", () => {
+  const { link } = reading();
+  link.data(list(10_000));
+  expect(aliveAt(link.session!, 60_000)).toBe(60_000);
+  link.readAll();
+  expect(aliveAt(link.session!, 60_000)).toBeLessThan(10_000);
+});
 
 test("long input is read in steps while the socket is paused", () => {
   const { link, said, rows } = reading();

@@ -160,6 +160,16 @@ test("a frozen hub is left after seconds, and the last result holds", () => {
   expect(cluster.problems).toEqual(["imports unknown: not connected to east:7422: Stale Connection"]);
 });
 
+test("a hub whose PONG waits behind other input is kept", () => {
+  const { inspector, server } = new Cluster();
+  inspector!.answersPings = false;
+  for (let i = 0; i < 10; i++) {
+    inspector!.send(`LS+ busy.${i}`);
+    server.wait(1_000);
+  }
+  expect(inspector!.ended).toBeNull();
+});
+
 test("a remote that has failed is dialed again for a new account, which waits for it", () => {
   const cluster = new Cluster(null);
   cluster.server.wait(100);

@@ -3,7 +3,7 @@
 // chunks they came, and the rest waits while the transport is paused.
 
 import { freeBytes } from "../../lib/bytes.ts";
-import type { Clock, Millis } from "../../lib/clock.ts";
+import { type Clock, type Millis, NEVER } from "../../lib/clock.ts";
 import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
 import type { Session } from "../../sessions/common/session.ts";
@@ -136,11 +136,11 @@ export abstract class LinkInput {
   drain(isEnough: () => boolean, millis: Millis = 0): void {
     const { session } = this;
     if (session === null || this.isClosed) return this.#clear(false);
-    session.deferredAt = this.clock.now();
     if (session.isLowPriority) this.#read(session, IDLE_READ_MILLIS, isEnough);
     else this.#read(session, Math.max(IDLE_READ_MILLIS, millis), () => this.inputBudget?.isOver() ?? false);
     if (this.#hasWork || this.awaitsRoom) return;
     session.isLoginQueued &&= Boolean(session.resumable?.request);
+    session.deferredAt = this.clock.now();
     this.#clear(session.isLowPriority);
     if (this.closeReason !== null) return this.close(this.closeReason);
     this.transport.resume?.();
@@ -237,6 +237,7 @@ export abstract class LinkInput {
   pauseInput(): void {
     if (!this.hasDeferredInput) this.transport.pause?.();
     this.hasDeferredInput = true;
+    if (this.session !== null) this.session.deferredAt = NEVER;
   }
 
   /** An exception in the session closes only its own connection, at the next flush. */

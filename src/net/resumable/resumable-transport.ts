@@ -254,7 +254,8 @@ export class ResumableTransport implements Transport, Carried {
     if (this.#asked !== null && now - this.#asked.since >= SILENCE_MILLIS)
       this.#asked.link.close("Stale Connection");
     const isOwed = this.#resumable.keptBytes > 0 || !this.#resumable.isOpen;
-    if (!isOwed) this.#silentSince = NEVER;
+    // While we do not read, the acknowledgement may wait in our socket.
+    if (!isOwed || this.#resumable.isPaused) this.#silentSince = NEVER;
     else if (this.#silentSince === NEVER) this.#silentSince = now;
     // Closing the silent connection does not bring the acknowledgement.
     const isOverdue = now - this.#silentSince >= DOUBT_MILLIS || (this.#isOverdue && this.isDisconnected);

@@ -7,6 +7,18 @@ export type KeepaliveAction = "none" | "ping" | "pong" | "stale";
 /** The distance is the shortest of this many round trips. */
 const SAMPLES = 4;
 
+interface Input {
+  readonly lastActivity: Millis;
+  readonly deferredAt: Millis;
+  readonly awaitsRoom: boolean;
+}
+
+/** When a session's peer last gave a sign of life, which is any byte. Time in which we do not read its
+ *  connection is no silence of the peer. */
+export function aliveAt({ lastActivity, deferredAt, awaitsRoom }: Input, now: Millis): Millis {
+  return awaitsRoom ? now : Math.min(now, Math.max(lastActivity, deferredAt));
+}
+
 export class Keepalive {
   /** When the next PING is due. */
   #pingAt: Millis = NEVER;

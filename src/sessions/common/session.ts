@@ -11,7 +11,7 @@ import { MessageSource } from "../../wan/source.ts";
 import type { CloseReason } from "./close.ts";
 import type { Egress } from "./egress.ts";
 import type { HeldInput } from "./held-input.ts";
-import { Keepalive } from "./keepalive.ts";
+import { aliveAt, Keepalive } from "./keepalive.ts";
 import { KIND_WORDS, Kind } from "./kind.ts";
 import { LinkProgress } from "./link-progress.ts";
 import type { Observer } from "./observer.ts";
@@ -93,7 +93,7 @@ export abstract class Session {
   /** The entry of `gateway.gateways` whose connections share their time in a turn; "*" for all regions that
    *  are not listed. null: the peer is no other region, or has not logged in. */
   region: string | null = null;
-  /** When input was last read that had waited for its turn. Set by the driver. */
+  /** When the transport was last paused for input that waited; NEVER while it is. Set by the driver. */
   deferredAt: Millis = Number.NEGATIVE_INFINITY;
   /** How many more lines are read now. Only a caller that looks at `unread` and `undecoded` may set it. */
   linesLeft = Number.POSITIVE_INFINITY;
@@ -339,7 +339,7 @@ export abstract class Session {
   protected checkHeartbeat(now: Millis): void {
     this.prefixed.expire(now);
     if (this.disconnectedAt !== NEVER) return;
-    const action = this.keepalive.due(now, this.lastActivity);
+    const action = this.keepalive.due(now, aliveAt(this, now));
     if (action === "stale") this.close("Stale Connection", "Stale Connection");
     if (action === "pong") this.egress.text("PONG\r\n");
     if (action !== "ping") return;

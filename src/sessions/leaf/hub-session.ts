@@ -13,6 +13,7 @@ import {
   isServersOwn,
   PRESENCE_PREFIX,
 } from "../../protocol/subject/reserved.ts";
+import { aliveAt } from "../common/keepalive.ts";
 import { COLUMNS } from "../common/receivers.ts";
 import type { Connection } from "../common/session.ts";
 import type { HubSeat } from "./fence.ts";
@@ -226,7 +227,7 @@ export abstract class HubSession extends LeafSession {
   }
 
   protected get handshakeDeadline(): Millis {
-    return this.isStandby ? this.keepalive.deadline : this.lastActivity + HUB_SNAPSHOT_MILLIS;
+    return this.isStandby ? this.keepalive.deadline : aliveAt(this, this.core.now()) + HUB_SNAPSHOT_MILLIS;
   }
 
   protected override onClosing(): void {

@@ -4,13 +4,14 @@
 import { bytesOf, textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { base62 } from "../../lib/random.ts";
+import { aliveAt } from "../common/keepalive.ts";
 import { type AccountDetails, readAccountDetails } from "./account-details.ts";
 import { LeafSolicited } from "./solicited.ts";
 
 /** Not `_INBOX`: a user that may subscribe there would see the responses to the administrators. */
 const INBOX = "_ISTHMUS";
 const INBOX_CHARACTERS = 22;
-/** Without a PONG for this long, another server of the cluster is tried. */
+/** Without a PONG or any other input for this long, another server of the cluster is tried. */
 const SILENT_MILLIS: Millis = 5_000;
 
 /** A request for the details of one account. */
@@ -61,7 +62,8 @@ export class InspectSession extends LeafSolicited {
     if (!this.isChecking) {
       this.#checkedAt = now;
       this.check();
-    } else if (now - this.#checkedAt >= SILENT_MILLIS) this.close("Stale Connection", null, true);
+    } else if (now - Math.max(this.#checkedAt, aliveAt(this, now)) >= SILENT_MILLIS)
+      this.close("Stale Connection", null, true);
   }
 
   protected override onMessage(): void {

@@ -152,6 +152,14 @@ test("a peer that is silent while it owes an acknowledgement is left after ten s
   expect(first.isClosed).toBe(true);
 });
 
+test("a peer is not silent while we do not read", () => {
+  const { dialer, move } = connected();
+  dialer.write(Buffer.from("x"));
+  dialer.transport.pause();
+  for (let i = 0; i < 60; i++) move();
+  expect(dialer.events).toEqual([]);
+});
+
 test("a link that resumes again and again without progress ends like one that does not resume", () => {
   const { time, dialer, acceptor } = connected();
   dialer.write(Buffer.alloc(4_000));

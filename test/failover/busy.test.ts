@@ -1,0 +1,70 @@
+// Rule 13: a cluster whose PONG waits behind messages is busy, and not dead.
+
+import { expect, test } from "bun:test";
+import type { Millis } from "../../src/lib/clock.ts";
+import { presenceOf, presencesIn, Scene } from "./scene.ts";
+
+/** The hub sends, but no PONG. `confirms`: it reads, and passes probes on to the peer. */
+function sendWithoutPong(scene: Scene, millis: Millis, confirms: boolean): Scene {
+  const { hub } = scene;
+  hub.answersPings = false;
+  for (let passed = 0; passed < millis && hub.ended === null; passed += 100) {
+    hub.send("LS+ busy", "LS- busy");
+    const probes = presencesIn(hub.received()).filter(({ term }) => term === null);
+    if (confirms && probes.length > 0)
+      scene.says = { ...scene.says, probes: probes.map(({ nonce }) => nonce) };
+    scene.pass(100);
+  }
+  return scene;
+}
+
+test("the active server stays while input arrives, and the peer confirms that the hub reads", () => {
+  const scene = sendWithoutPong(Scene.active(), 30_000, true);
+  expect([scene.role, scene.heartbeat?.accountsUp]).toEqual(["active", 1]);
+});
+
+test("it leaves four seconds after the hub has stopped reading, although input arrives", () => {
+  const scene = sendWithoutPong(Scene.active(), 3_800, false);
+  expect([scene.role, sendWithoutPong(scene, 500, false).role]).toEqual(["active", "candidate"]);
+});
+
+test("a confirmation counts once", () => {
+  const scene = sendWithoutPong(Scene.active(), 5_000, true);
+  expect(sendWithoutPong(scene, 4_300, false).role).toBe("candidate");
+});
+
+test.each([null, { probes: undefined as never }])(
+  "without a peer that could confirm, input alone counts",
+  (says) => {
+    const scene = Scene.active();
+    scene.says = says;
+    expect(sendWithoutPong(scene, 30_000, false).role).toBe("active");
+  },
+);
+
+test.each([
+  [true, null],
+  [false, "Stale Connection"],
+] as const)("a standby keeps a hub that sends, if that reads too: %p", (confirms, ended) => {
+  expect(sendWithoutPong(Scene.standby(), 6_000, confirms).hub.ended).toBe(ended);
+});
+
+test("heartbeats confirm the probes that have the peer's MAC", () => {
+  const scene = Scene.standby();
+  const probe = (nonce: string, key?: string): string => `LS+ ${presenceOf({ term: null, nonce }, key)}`;
+  scene.hub.send(probe("real"), probe("forged", "guess"));
+  expect(scene.pass(300).heartbeat?.probes).toEqual(["real"]);
+  expect(Scene.standby([]).pass(300).heartbeat).not.toHaveProperty("probes");
+});
+
+test("a connection that this server does not read responds, for however long", () => {
+  const scene = Scene.active();
+  const { hub } = scene;
+  let awaitsRoom = true;
+  Object.defineProperty(hub.session, "awaitsRoom", { get: () => awaitsRoom });
+  hub.session.setLimits(hub.session.egress.pendingMax, 1_000, 2, scene.server.now);
+  hub.answersPings = false;
+  expect([scene.pass(30_000).role, hub.ended]).toEqual(["active", null]);
+  awaitsRoom = false;
+  expect(scene.pass(2_200).role).toBe("candidate");
+});

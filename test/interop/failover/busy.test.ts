@@ -1,0 +1,47 @@
+// A cluster or a sidecar that is busy is not taken for a dead one. `bun run lab busy` has 1,000 accounts.
+
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { AckPolicy, jetstream, jetstreamManager } from "@nats-io/jetstream";
+import { guardProcesses } from "../../lab/process.ts";
+import { oneWayCut } from "../../lab/scenarios/pair/cuts.ts";
+import { regionAt } from "../../lab/scenarios/pair/pair.ts";
+import { expectKept, usePair } from "../../lab/scenarios/pair/suite.ts";
+import { describeWith } from "../../lab/topology/sides.ts";
+import { until } from "../../lab/wait.ts";
+
+setDefaultTimeout(90_000);
+guardProcesses();
+
+describeWith("a pair whose cluster answers PINGs late", ["2.15"], () => {
+  const pair = usePair({
+    cabled: true,
+    west: ["west/1"],
+    except: { EAST: { jetstream: true, domain: "east" } },
+  });
+
+  test("a pull of 500 messages of 24 KB at 12 Mbit/s changes no role", async () => {
+    const { world, servers } = pair();
+    const account = { account: "APP" };
+    const [east, west] = [await world.client("EAST", account), await world.client("WEST", account)];
+    const manager = await jetstreamManager(east);
+    await manager.streams.add({ name: "FILES", subjects: ["files"] });
+    await manager.consumers.add("FILES", { durable_name: "far", ack_policy: AckPolicy.Explicit });
+    for (let i = 0; i < 500; i++) await east.request("files", crypto.getRandomValues(new Uint8Array(24_000)));
+    const far = jetstream(west, { domain: "east" });
+    const consumer = await until("the consumer is reached", () => far.consumers.get("FILES", "far"));
+    const states = () => Promise.all(servers.map(async (server) => (await regionAt(server)).since));
+    const before = await states();
+    const taps = servers.flatMap(({ name }) => world.cables(name).hubs);
+    for (const tap of taps) tap.throttle("back", 12e6 / 8);
+    const sequences: number[] = [];
+    for await (const message of await consumer.fetch({ max_messages: 500, expires: 30_000 })) {
+      sequences.push(message.seq);
+      message.ack();
+    }
+    for (const tap of taps) tap.throttle("back", Number.POSITIVE_INFINITY);
+    expect(await states()).toEqual(before);
+    expect(sequences).toEqual(Array.from({ length: 500 }, (_, i) => i + 1));
+  });
+
+  test("a hub that sends but does not read is left", () => expectKept(pair(), oneWayCut("forth")));
+});
