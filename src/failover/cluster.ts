@@ -37,6 +37,8 @@ interface Check {
   round: number;
   /** Monitoring shows the connection as a standby. */
   standsBy: boolean;
+  /** It has stopped forwarding, and the PING follows its last line. Input before the PONG may be old. */
+  isWithdrawing: boolean;
 }
 
 export class Cluster {
@@ -62,7 +64,8 @@ export class Cluster {
   /** Adds a connection that no conflicting server keeps out. */
   add(hub: Hub, now: Millis): void {
     const times = { sentAt: now, waitedMillis: 0, quietMillis: 0, blockedSince: NEVER };
-    this.#checks.set(hub, { hub, session: hub.session, ...times, round: 0, standsBy: false });
+    const state = { round: 0, standsBy: false, isWithdrawing: false };
+    this.#checks.set(hub, { hub, session: hub.session, ...times, ...state });
     this.#list = null;
     this.changed();
   }
@@ -77,8 +80,9 @@ export class Cluster {
     return this.#checks.size;
   }
 
+  /** The connections that forward, or may begin to. */
   get hubs(): Hub[] {
-    return [...this.#checks.keys()];
+    return this.#all.filter(({ isWithdrawing }) => !isWithdrawing).map(({ hub }) => hub);
   }
 
   /** The connections on which the cluster responds. */
@@ -141,7 +145,8 @@ export class Cluster {
       // The PONG may wait behind input for which we have no room or time. Another server would be no faster.
       if (session.awaitsRoom || !canConfirm) check.waitedMillis = check.quietMillis;
       else if (session.deferredAt < now - awakeMillis) check.waitedMillis += awakeMillis;
-      if (!session.ready && check.waitedMillis >= ABANDON_MILLIS)
+      const isStuck = check.isWithdrawing && !isAlive(check);
+      if (isStuck || (!session.ready && check.waitedMillis >= ABANDON_MILLIS))
         session.close("Stale Connection", null, true);
       else if (check.waitedMillis >= DOUBT_MILLIS && check.quietMillis < DOUBT_MILLIS) late.push(check);
     }
@@ -187,9 +192,30 @@ export class Cluster {
     if (check === undefined) return;
     if (!responds(check)) this.changed();
     check.waitedMillis = check.quietMillis = 0;
+    check.isWithdrawing = false;
     if (check.round !== this.#round) return;
     this.#round++;
     this.election.onProbeRead();
+  }
+
+  /** Rule 14: stops forwarding, and keeps each connection that it can. The others are closed. `isOrderly`:
+   *  the peer has taken over in a switchover. Otherwise messages that are still pending would arrive behind
+   *  those of the peer, so they are dropped and counted. Some may be in the kernel, where only a reset
+   *  reaches them: advanceTimers() resets a connection on which the hub does not confirm the withdrawal. */
+  standDown(isOrderly: boolean, now: Millis): void {
+    for (const check of this.#all) {
+      const { hub, session } = check;
+      if (!session.ready) continue;
+      const mayStay = responds(check) && (isOrderly || !session.hasPendingMessages);
+      if (!mayStay || !session.stopForwarding()) {
+        session.close("Standby", null, !isOrderly);
+        continue;
+      }
+      // Last, because the peer needs no fence where it sees this.
+      hub.hide();
+      Object.assign(check, { sentAt: now, round: 0, standsBy: false, isWithdrawing: true });
+      session.check();
+    }
   }
 
   /** Lets monitoring show each connection as a standby. */
@@ -216,6 +242,10 @@ function probeLate(late: readonly Check[], confirmed: readonly string[], now: Mi
     late.reduce((one, other) => (other.hub.probedAt < one.hub.probedAt ? other : one)).hub.probe(now);
 }
 
-function responds({ waitedMillis, quietMillis }: Check): boolean {
+function responds(check: Check): boolean {
+  return isAlive(check) && !check.isWithdrawing;
+}
+
+function isAlive({ waitedMillis, quietMillis }: Check): boolean {
   return quietMillis < DOUBT_MILLIS && waitedMillis < UNREAD_MILLIS;
 }

@@ -22,6 +22,7 @@ import {
   DEGRADED_MILLIS,
   DOUBT_MILLIS,
   FAILOVER_TIMEOUT_MILLIS,
+  LOGINS_MILLIS,
   PROBES_DESPITE_STALLS,
   PROBES_MIN,
   PROBES_WITH_PRESENCE,
@@ -37,6 +38,8 @@ export interface Situation {
   readonly reach: Reach;
   /** A connection to the cluster forwards, and the cluster responds on it. */
   readonly isForwarding: boolean;
+  /** When a login at the cluster last succeeded while others waited for their turn. */
+  readonly loginsAdvancedAt: Millis;
   /** For a leaving server. withdrawing: it can no longer go back. */
   readonly switchover: "running" | "withdrawing" | "over" | "stuck";
   /** The names of the accounts that `reach` counts as down. */
@@ -367,7 +370,9 @@ export class Election {
   }
 
   /** What we are missing, if the standby is better. Only a recent heartbeat shows that it has checked. */
-  #whyWorse({ now, reach, downAccounts }: Situation): string[] {
+  #whyWorse({ now, reach: all, loginsAdvancedAt, downAccounts }: Situation): string[] {
+    // Rule 14: a standby that is ahead in its logins is no better, and a switchover would slow down both.
+    const reach = now - loginsAdvancedAt < LOGINS_MILLIS ? { ...all, accountsDown: 0 } : all;
     const standby = this.#ablePeer(now, DEGRADED_MILLIS);
     if (standby === null || compareReach(reach, standby) <= 0) return [];
     return causesOf(regionsBehind(reach, standby), accountsBehind(reach, standby) > 0 ? downAccounts() : []);

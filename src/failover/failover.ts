@@ -26,6 +26,7 @@
 //  11. The cluster may still hold the regions' interest from the old server. Do not send it back to them.
 //  12. Switchovers to a better standby that repeat for one cause wait for a growing pause.
 //  13. Input from the cluster is a sign of life. While a PONG is late, the peer confirms that the hub reads.
+//  14. A change of role needs no login: a server that stands down keeps the connections that it can.
 
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { base62 } from "../lib/random.ts";

@@ -9,7 +9,7 @@ import type { Election } from "./election.ts";
 import type { FailoverHost } from "./host.ts";
 import { type Claim, type Hub, isCredible } from "./hub.ts";
 import { forwards } from "./roles.ts";
-import { DOUBT_MILLIS, FORGET_MILLIS, HEARTBEAT_MILLIS } from "./times.ts";
+import { DOUBT_MILLIS, FAILOVER_TIMEOUT_MILLIS, FORGET_MILLIS, HEARTBEAT_MILLIS } from "./times.ts";
 
 /** Maximum number of rivals that are fenced at a time in an account. */
 const RIVALS_MAX = 4;
@@ -67,9 +67,11 @@ export class Fencing {
   /** Rule 1: fences each rival, and the replaced server even if the cluster does not show it. */
   #fenceFirst(hub: Hub, rivals: readonly Claim[], now: Millis): void {
     const { replaced, term } = this.election;
-    // A peer that says that it has left needs no fence, if its claim ends in a moment.
+    // A peer that says that it has left needs no fence, if its claim ends in a moment. After a switchover
+    // the connection forwards already, so a busy peer can have longer.
     const haveLeft = rivals.length > 0 && rivals.every(({ gateway }) => this.#hasLeft(gateway, now));
-    if (haveLeft && now - hub.fence.rivalSince < HEARTBEAT_MILLIS) return;
+    const graceMillis = hub.session.ready ? FAILOVER_TIMEOUT_MILLIS : HEARTBEAT_MILLIS;
+    if (haveLeft && now - hub.fence.rivalSince < graceMillis) return;
     hub.fence.term = term;
     const targets: Target[] = [...rivals];
     if (replaced !== null && !rivals.some((claim) => claim.gateway === replaced.name && isCredible(claim))) {

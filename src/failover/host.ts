@@ -36,7 +36,7 @@ export interface FailoverHost {
   // ---- the cluster ----
   /** The names with which this server logs in there. */
   login(): HubLogin;
-  hubRemotes(): Pick<LeafRemotes, "ofAccounts" | "stop"> | null;
+  hubRemotes(): Pick<LeafRemotes, "ofAccounts" | "logins" | "stop"> | null;
   /** The accounts that have no remote, because their file in a folder of credentials is unusable. */
   accountsWithoutRemote(): string[];
   /** Whether a connection must not forward yet, because the imports of its account are still being read. */

@@ -103,6 +103,14 @@ export class Hub {
     if (before !== undefined) this.session.writePresence(before, false);
   }
 
+  /** Ends our presence subscription. What the connection has seen of earlier terms no longer counts. */
+  hide(): void {
+    if (this.#shown !== null) this.session.writePresence(this.#shown.subject, false);
+    this.#shown = null;
+    this.removed.clear();
+    this.wasClaimed = this.#claims.size > 0;
+  }
+
   /** Asks which server forwards the account. */
   probe(now: Millis): void {
     const nonce = base62(this.random, NONCE_CHARACTERS);

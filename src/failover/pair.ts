@@ -178,7 +178,7 @@ export class Pair {
     const { role, leader } = this.election;
     if (role === "joining") this.#beginSwitchover("joining", leader!.heartbeat!.group, now);
     if (role === "active") this.#switchover?.continueAlone(now);
-    if (forwards(before) && !forwards(role)) this.#standDown(event === "left");
+    if (forwards(before) && !forwards(role)) this.#standDown(event === "left", now);
     // Without -ERR, after which some client libraries would not reconnect.
     if (role === "standby" || role === "leaving")
       for (const each of this.host.downstream()) each.close("Standby");
@@ -204,13 +204,12 @@ export class Pair {
     }
   }
 
-  /** Closes the connections that forward. Messages that are still pending would arrive behind those of the
-   *  peer, so they are dropped and counted. Some may be in the kernel, where only a reset reaches them. */
-  #standDown(isOrderly: boolean): void {
+  /** Stops forwarding. Messages that still wait for a region would arrive behind those of the peer, so they
+   *  are dropped and counted. Some may be in the kernel, where only a reset reaches them. */
+  #standDown(isOrderly: boolean, now: Millis): void {
     // A server that is about to stop would break its new connections off in their handshake.
     if (this.election.cause === "stop") this.host.hubRemotes()?.stop();
-    for (const { session } of this.cluster.hubs)
-      if (session.ready) session.close("Standby", null, !isOrderly);
+    this.cluster.standDown(isOrderly, now);
     for (const session of [...this.host.outbounds()]) {
       if (!session.isRegionPeer && !(isOrderly && this.#switchover!.hasDrained(session))) drop(session);
     }
@@ -256,6 +255,7 @@ export class Pair {
       now,
       reach: this.#ownReach.measure(up, this.isForwarding),
       isForwarding: up.some(({ ready }) => ready),
+      loginsAdvancedAt: this.host.hubRemotes()?.logins?.advancedAt ?? Number.NEGATIVE_INFINITY,
       switchover: this.#switchover?.progress(now) ?? "running",
       downAccounts: () => this.#ownReach.downAccounts(up, this.isForwarding),
       hasPresence: (isAuthor) => this.cluster.hasPresence(isAuthor),

@@ -37,6 +37,10 @@ export const REPLACEABLE_MILLIS: Millis = 1_600;
 /** How long the active server may be missing a region or an account that the standby has. */
 export const DEGRADED_MILLIS: Millis = 1_000;
 
+/** Accounts do not count as missing while their logins wait in a queue that has advanced within this time. It
+ *  is enough for the last logins, and for another attempt of one that was late. */
+export const LOGINS_MILLIS: Millis = 3_000;
+
 /** The pause after the second switchover to a better standby for one cause. It doubles with each further one,
  *  up to the maximum. */
 export const DAMPING_MILLIS_MIN: Millis = 15_000;

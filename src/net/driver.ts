@@ -44,6 +44,10 @@ const QUICK_LINKS_MAX = 1_024;
  *  write. */
 const LARGE_OUTPUT_BYTES = 256 * 1024;
 
+/** A turn begins this many logins at hubs. Bun runs their TLS handshakes outside the budgets of a turn, for
+ *  milliseconds each. They end as fast as they begin, so this keeps them from delaying heartbeats. */
+const LEAF_DIALS_MAX = 2;
+
 /** An open listener that accepts connections once `use` is called. */
 export type StagedListener = Staged & { readonly port: number };
 
@@ -53,6 +57,8 @@ export class Driver implements TurnHost {
   #webSocket: WebSocketListener | null = null;
   readonly #systemTls = new TlsContext(SYSTEM_TLS);
   readonly #deferred = new DeferredLinks(this);
+  /** The connections to hubs that wait for a turn. */
+  readonly #leafDials: LeafDialTarget[] = [];
   readonly inputBudget: InputBudget;
   readonly outputBudget: OutputBudget;
   /** Limits on connections per second, by listener. */
@@ -183,6 +189,11 @@ export class Driver implements TurnHost {
   /** Opens the connection to a hub that the core requested, and reports to it by leafDialed or
    *  leafDialFailed. */
   dialLeaf(request: LeafDialTarget): void {
+    this.#leafDials.push(request);
+    this.planTurn();
+  }
+
+  #dialLeaf(request: LeafDialTarget): void {
     const { index } = request.remote.options;
     const { remotes, proxies } = this.tls.leafs;
     const tls = {
@@ -255,6 +266,7 @@ export class Driver implements TurnHost {
   async stop(graceMillis: number): Promise<void> {
     this.stopListening();
     this.core.stop();
+    this.#leafDials.length = 0;
     this.turn();
     const until = this.clock.now() + graceMillis;
     while (this.#links.size > 0 && this.clock.now() < until) await Bun.sleep(5);
@@ -335,6 +347,8 @@ export class Driver implements TurnHost {
   readonly #plannedTurn = (): void => {
     this.#turnPlanned = false;
     this.wake();
+    for (const request of this.#leafDials.splice(0, LEAF_DIALS_MAX)) this.#dialLeaf(request);
+    if (this.#leafDials.length > 0) this.planTurn();
     if (!this.directReader.isActive) return void this.turn();
     if (this.directReader.read(this)) this.planTurn();
   };

@@ -195,8 +195,7 @@ describe("the active server", () => {
     scene.hub.send("LMSG there 1", "a");
     scene.says = { role: "active", term: 2 };
     expect([scene.pass(100).role, scene.server.dropped]).toEqual(["standby", 1]);
-    expect([scene.hub.ended, scene.toRegion.ended, client.ended]).toEqual(["Standby", "Standby", "Standby"]);
-    expect(scene.logins()).toEqual(["one A/1(x)"]);
+    expect([scene.hub.ended, scene.toRegion.ended, client.ended]).toEqual([null, "Standby", "Standby"]);
   });
 
   test("stops forwarding when it wakes, unless it is alone", () => {
@@ -205,7 +204,7 @@ describe("the active server", () => {
       server.now += 1_700;
       server.wait(0);
     }
-    expect(scenes.map(({ hub }) => hub.ended)).toEqual(["Standby", null]);
+    expect(scenes.map(({ hub }) => hub.session.ready)).toEqual([false, true]);
   });
 
   test("stops forwarding without a network before its standby takes over", () => {

@@ -40,7 +40,7 @@ test("the leaving server forwards only what names the group, and leaves the clus
   expect([scene.heartbeat?.step, interestIn(fromRegion.received())]).toEqual(["offers", []]);
   scene.says = { role: "joining", term: 1, step: "serves" };
   expect(interestIn(scene.pass(100).fromRegion.received())).toEqual([`RS- $G here ${group}`]);
-  expect([scene.pass(300).role, hub.ended, toRegion.ended]).toEqual(["standby", "Standby", null]);
+  expect([scene.pass(300).role, hub.ended, toRegion.ended]).toEqual(["standby", null, null]);
   expect([scene.server.core.switchoverGroups.size, scene.pair.isSwitchingOver]).toEqual([0, true]);
   scene.says = { role: "active", term: 2, cause: "yield" };
   expect([scene.pass(100).pair.isSwitchingOver, scene.pair.status.changes]).toEqual([false, { yield: 1 }]);
@@ -136,7 +136,8 @@ test("the leaving server wants the replies of the regions' requests until it has
     .forget()
     .fromRegion.send(`RMSG $G here + _GR_.${hash6("B")}.abcdef.reply ${group} 1`, "?");
   expect(interestIn(scene.hub.received())).toEqual([`LS+ reply ${group} 1`]);
-  expect(interestIn(becomeActive(scene).hub.received())).toEqual([`LS- reply ${group}`]);
+  expect(interestIn(becomeActive(scene, 100).hub.received())).toEqual([]);
+  expect(interestIn(scene.pass(200).hub.received())).toContain(`LS- reply ${group}`);
 });
 
 test("the successor does not forward what the other server has forwarded, although it reads that after the last heartbeat", () => {
@@ -255,8 +256,7 @@ test("the leaving server waits for responses, and a later one still reaches the 
   scene.hub.send("LS+ _INBOX.1", "LMSG there _INBOX.1 1", "?");
   const reply = scene.toRegion.received()[0]!.split(" ")[3]!;
   expect(becomeActive(leaving(scene).scene, 2_500).heartbeat?.step).toBe("lingers");
-  scene.hub = scene.pass(1_100).accept();
-  scene.forget().fromRegion.send(`RMSG $G ${reply} 1`, "!");
+  scene.pass(1_100).forget().fromRegion.send(`RMSG $G ${reply} 1`, "!");
   expect([scene.role, scene.hub.received()]).toEqual(["standby", ["LMSG _INBOX.1 1", "!"]]);
 });
 

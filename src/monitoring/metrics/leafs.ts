@@ -23,7 +23,7 @@ const STATES = ["disabled", "waiting", "dialing", "standby", "connected"] as con
 export function* scrapeLeafs(scrape: MetricsWriter, core: Core, past: PastTraffic): Sliced<void> {
   const links = new Map<string, LeafSession[]>();
   yield* forEachInSlices(core.leafs?.all ?? [], (session) => {
-    if (!session.ready) return;
+    if (!session.wasReady) return;
     const known = links.get(leafKey(session));
     if (known === undefined) links.set(leafKey(session), [session]);
     else known.push(session);
@@ -51,7 +51,7 @@ function scrapeLink(
   const [role = "", account = "", ...name] = key.split("\n");
   const of = labelsOf({ leaf: name.join("\n"), account: core.accounts.text(Number(account)), role });
   const totals = new LinkTotals(past.leafs.get(key), sessions);
-  const open = sessions.filter(({ closing }) => closing === null);
+  const open = sessions.filter(({ ready, closing }) => ready && closing === null);
   scrape.add("isthmus_leaf_links", of, open.filter(({ disconnectedAt }) => disconnectedAt === NEVER).length);
   scrape.add("isthmus_leaf_rtt_seconds", of, rttSeconds(open));
   scrape.add("isthmus_leaf_pending_bytes", of, pendingBytes(open));

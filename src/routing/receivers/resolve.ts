@@ -321,7 +321,7 @@ export class Resolver {
   /** Returns null if the leaf node is gone or may not get this subject. */
   #leafTarget(work: Work, id: number, isImported: boolean): LeafTarget | null {
     const session = this.host.leaf(id);
-    if (session === undefined || session.closing !== null) return null;
+    if (session?.ready !== true || session.closing !== null) return null;
     if (!check(work, (buf, from, to) => session.maySend(buf, from, to))) return null;
     return { session, isImported, plain: false, chosenBy: NO_NAMES, chosenBytes: 0 };
   }

@@ -312,9 +312,13 @@ export class Leafs implements LeafHost {
     this.core.cleanup.inSlices(change);
   }
 
-  scheduleRemoval(session: LeafSession): void {
+  leafWithdrawn(session: LeafSession): void {
     this.#ready.get(session.account)?.remove(session);
     this.core.stale(session.account);
+  }
+
+  scheduleRemoval(session: LeafSession): void {
+    this.leafWithdrawn(session);
     this.core.cleanup.removeRows(
       () => session.rows.pop(),
       () => this.#byId.delete(session.id),

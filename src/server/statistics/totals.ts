@@ -156,7 +156,7 @@ export class PastTraffic {
     add(this.closed, keyOf(KIND_WORDS[session.kind], reason), 1);
     if (session instanceof GatewayInbound || session instanceof GatewayOutbound) {
       if (session.ready) this.#addGateway(session, reason, own);
-    } else if (session instanceof LeafSession && session.ready) {
+    } else if (session instanceof LeafSession && session.wasReady) {
       addClosed(this.leafs, leafKey(session), session, reason);
     } else if (session instanceof RouteSession && session.ready) {
       addClosed(this.routes, session.serverName, session, reason);

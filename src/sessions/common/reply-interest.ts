@@ -50,6 +50,11 @@ export class ReplyInterest {
     });
   }
 
+  /** Forgets all interest, which the peer no longer has. */
+  clear(): void {
+    this.#expected.dropWhile(() => true);
+  }
+
   /** Whether the peer has the reply as interest of the store. */
   isSubscribed(account: number, reply: Uint8Array): boolean {
     const node = this.core.store.node(account, reply, 0, reply.length);

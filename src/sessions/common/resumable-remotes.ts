@@ -31,8 +31,9 @@ export abstract class ResumableRemote<S, More extends string = never> extends Re
    *  state is "dialing" meanwhile. */
   next: S | null = null;
   everConnected = false;
-  /** Number of sessions after the first one. */
+  /** Number of sessions after the first one, and the id of the last. */
   reconnects = 0;
+  sessionId = 0;
   /** Number of connections that continued a resumable link. */
   resumptions = 0;
   /** Why and when the last session ended; "" if none has. */
@@ -167,7 +168,9 @@ export abstract class ResumableRemotes<
     const { session, stall } = remote;
     const isAtOnce = session !== null && stall !== null && now - stall.endedAt < RECONNECT_MILLIS;
     if (isAtOnce && stall.serverId === this.serverOf(session).id) session.progress.inherit(stall.since);
-    if (remote.everConnected) remote.reconnects++;
+    // A standby that forwards again does so in the same session.
+    if (remote.everConnected && session?.id !== remote.sessionId) remote.reconnects++;
+    remote.sessionId = session?.id ?? 0;
     remote.everConnected = true;
     remote.history.pushOver({ at: now, what: "connected", why: detail });
   }

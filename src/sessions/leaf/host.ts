@@ -42,6 +42,8 @@ export interface LeafHost {
   checkAccount(session: HubSession): string | null;
   /** The handshake is done: the connection now sends and receives messages. */
   leafReady(session: LeafSession, now: Millis): void;
+  /** It no longer does, but stays open. */
+  leafWithdrawn(session: LeafSession): void;
   /** The peer closes the connection because a message was larger than it accepts. */
   payloadRefused(session: LeafSession): void;
   /** Calls `change`, which changes one row of interest, until it returns false: now and in later turns. */

@@ -1,9 +1,10 @@
 // A connection to a hub, from the end of its handshake on. On a server with gateways it begins as a standby:
 // it sends no interest, keeps that of the hub aside, and reads presence subscriptions. src/failover may then
-// call startForwarding(). There is no way back: a connection that must stop forwarding is closed.
+// call startForwarding(), and later stopForwarding().
 
 import { bytesOf, textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
+import { Count } from "../../lib/counters.ts";
 import { HUB_SNAPSHOT_MILLIS } from "../../lib/limits.ts";
 import { namesServer } from "../../lib/region-name.ts";
 import { jetStreamNameOf } from "../../protocol/subject/jetstream-name.ts";
@@ -58,6 +59,8 @@ export abstract class HubSession extends LeafSession {
   #echoes = 0;
   /** The subjects for loop detection in the hub's interest: its own, and one for each other leaf node. */
   #loopSubjects = 0;
+  /** The number of messages that had been written when the output was last empty. */
+  #flushedMessages = 0;
 
   constructor(connection: Connection, context: LeafContext, { remote, url }: LeafDialRequest) {
     super(connection, context, remote.options.hub);
@@ -93,6 +96,16 @@ export abstract class HubSession extends LeafSession {
     return this.#loopSubjects > 1;
   }
 
+  /** Whether the output has messages, and not only protocol lines. */
+  get hasPendingMessages(): boolean {
+    return this.counters[Count.OutMessages]! > this.#flushedMessages;
+  }
+
+  override flushed(now: Millis): void {
+    super.flushed(now);
+    if (this.egress.pendingBytes === 0) this.#flushedMessages = this.counters[Count.OutMessages]!;
+  }
+
   /** The handshake is done. */
   joined(now: Millis): void {
     if (!this.#isSidecar) return this.handshakeDone(now);
@@ -113,6 +126,23 @@ export abstract class HubSession extends LeafSession {
   startForwarding(now: Millis): void {
     this.handshakeDone(now);
     this.#storeKept();
+  }
+
+  /** Makes it a standby again: withdraws our interest, and keeps that of the hub aside. Returns false if the
+   *  connection must be closed instead. Only a new one would get the interest that we have refused. */
+  stopForwarding(): boolean {
+    if (!this.isSnapshotSent || this.ignoredInterestCount > 0 || !this.withdraw()) return false;
+    this.#echoes = 0;
+    this.#storeWithheld();
+    this.host.inSlices(() => {
+      if (this.ready || this.closing !== null || this.rows.count === 0) return false;
+      const line = storedLine(this, this.rows.at(this.rows.count - 1));
+      // The hub may have sent another weight meanwhile.
+      if (!this.#kept.has(line)) this.#keeps(line);
+      removeStored(this, line);
+      return true;
+    });
+    return true;
   }
 
   /** Rule 11: sets the kinds of `Echo` that are withheld. A cluster may have that interest from another
@@ -149,6 +179,7 @@ export abstract class HubSession extends LeafSession {
     if (this.#kept.isEmpty) return;
     const lines = this.#kept.take();
     this.host.inSlices(() => {
+      if (!this.ready) return false;
       const { done, value } = lines.next();
       if (done !== true && !this.#keeps(value)) storeInterest(this, value);
       return done !== true;

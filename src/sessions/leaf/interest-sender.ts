@@ -92,6 +92,20 @@ export class LeafInterestSender extends InterestSender<LeafSnapshot> {
     if (has(before ^ after, ~Lines.Replies)) this.#snapshot(before);
   }
 
+  /** The reverse of start(). Returns false if it cannot be written in one slice, or in the middle of a
+   *  switchover; only closing the connection then removes the interest. */
+  withdraw(): boolean {
+    if (!this.isIdle || (this.#lines !== Lines.Normal && this.#lines !== 0)) return false;
+    // At the end of a switchover, the peer may still have a reply in the group.
+    if (this.#group !== 0) this.#lines |= Lines.Group;
+    this.advertiseAs(0);
+    const loop = this.host.loopSubject(this.session.account);
+    this.write(loop, 0, loop.length, 0, 0);
+    this.#lines = Lines.Normal;
+    this.#group = 0;
+    return this.isIdle;
+  }
+
   /** In a switchover, a snapshot is the difference from the one before it, which must therefore go on. */
   #snapshot(before: number, wasSent: SubjectTest | null = null): void {
     if (this.#group === 0) this.close();
@@ -114,6 +128,8 @@ export class LeafInterestSender extends InterestSender<LeafSnapshot> {
     if (!isAllowed && !this.#removesDenied) return;
     const now = isAllowed ? after : 0;
     const was = isAllowed ? before : before | after;
+    // The peer may have a loop subject that no longer counts, because its region is disconnected.
+    if (was !== 0 && now === 0 && isLoopSubject(subject, 0, length)) this.write(subject, 0, length, 0, 0);
     let isWanted = false;
     let isPlain = false;
     for (const queue of this.queuesAt(node, ALL_HOLDERS)) {

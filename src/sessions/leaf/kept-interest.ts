@@ -17,6 +17,10 @@ export class KeptInterest {
     return this.#weights.size === 0;
   }
 
+  has(line: LeafInterestLine): boolean {
+    return this.#weights.has(keyOf(line));
+  }
+
   /** Returns false if there is no room. */
   add(line: LeafInterestLine): boolean {
     const key = keyOf(line);

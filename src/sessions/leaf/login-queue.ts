@@ -1,6 +1,7 @@
 // Limits the logins that are under way at each hub. A server of a region logs in once for each account, and
 // again for each fence. A thousand handshakes at once would all miss their deadlines, in each attempt.
 
+import type { Millis } from "../../lib/clock.ts";
 import { leafUrlKey } from "./leaf-url.ts";
 import type { LeafDialRequest } from "./remotes.ts";
 
@@ -16,6 +17,9 @@ export class LoginQueue {
   /** By `host:port`, so that a silent hub does not hold up the logins at the others. */
   readonly #hubs = new Map<string, HubLogins>();
 
+  /** When a login last succeeded while others waited for the same hub. */
+  advancedAt: Millis = Number.NEGATIVE_INFINITY;
+
   constructor(private readonly dial: (request: LeafDialRequest) => void) {}
 
   add(request: LeafDialRequest): void {
@@ -24,6 +28,11 @@ export class LoginQueue {
     this.#hubs.set(key, hub);
     hub.waiting.push(request);
     this.#start(hub, LOGINS_MAX);
+  }
+
+  succeeded(request: LeafDialRequest, now: Millis): void {
+    if (this.#hubs.get(leafUrlKey(request.url))?.waiting.length) this.advancedAt = now;
+    this.end(request);
   }
 
   /** The login has succeeded or failed; further calls do nothing. If the hub could not be dialed, all that

@@ -57,7 +57,9 @@ export abstract class LeafSession extends CompressibleSession {
   /** What requests to the JetStream domain of the peer begin with; empty if it has none. */
   ownApi: Uint8Array = NOTHING;
   readonly payload = new PayloadBound();
+  /** It sends and receives messages; and it has at some time. They differ for a standby. */
   ready = false;
+  wasReady = false;
   /** Subjects that we may send to the peer, and that it may send to us. */
   out = SubjectFilter.ALL;
   in = SubjectFilter.ALL;
@@ -297,12 +299,21 @@ export abstract class LeafSession extends CompressibleSession {
   /** The handshake is done: sends our interest, and accepts messages from now on. */
   protected handshakeDone(now: Millis): void {
     this.setOrigin();
-    this.ready = true;
+    this.ready = this.wasReady = true;
     this.reader.messageFault = null;
     this.allowLargeBlocks();
     this.startPings(now, Math.min(FIRST_PING_MILLIS, this.limits.pingMillis));
     this.host.leafReady(this, now);
     if (this.closing === null) this.interestSender.start();
+  }
+
+  /** The reverse of handshakeDone(). Returns false if the connection must be closed instead. */
+  protected withdraw(): boolean {
+    if (!this.interestSender.withdraw()) return false;
+    this.#replyInterest.clear();
+    this.ready = false;
+    this.host.leafWithdrawn(this);
+    return true;
   }
 
   protected override onClosing(): void {

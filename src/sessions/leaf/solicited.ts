@@ -116,7 +116,7 @@ export class LeafSolicited extends HubSession {
   }
 
   override joined(now: Millis): void {
-    this.host.remotes.logins?.end(this.request);
+    this.host.remotes.logins?.succeeded(this.request, now);
     super.joined(now);
   }
 

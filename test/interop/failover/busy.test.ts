@@ -2,10 +2,16 @@
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { AckPolicy, jetstream, jetstreamManager } from "@nats-io/jetstream";
+import { whyNoCertificates } from "../../lab/certificates.ts";
+import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { BusyPair } from "../../lab/scenarios/busy/busy-pair.ts";
 import { oneWayCut } from "../../lab/scenarios/pair/cuts.ts";
-import { regionAt } from "../../lab/scenarios/pair/pair.ts";
+import { type Pair, regionAt } from "../../lab/scenarios/pair/pair.ts";
+import { KILL, YIELD } from "../../lab/scenarios/pair/steps.ts";
 import { expectKept, usePair } from "../../lab/scenarios/pair/suite.ts";
+import { describeUnless } from "../../lab/skip.ts";
+import { whyMissing } from "../../lab/tools/nats-server.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -45,3 +51,28 @@ describeWith("a pair whose cluster answers PINGs late", ["2.15"], () => {
 
   test("a hub that sends but does not read is left", () => expectKept(pair(), oneWayCut("forth")));
 });
+
+describeUnless(
+  whyMissing("2.15") ?? whyNoCertificates(),
+  "a pair with many accounts, TLS and half a core",
+  () => {
+    test("a yield and a kill need no login, and cause no further change of role", async () => {
+      const accounts = 100;
+      await using busy = await BusyPair.start(accounts, 0.5);
+      for (const step of [YIELD, YIELD, KILL]) {
+        const outcome = await busy.run(step);
+        expect([outcome.changes, outcome.duplicated, outcome.loops]).toEqual([1, 0, []]);
+        expect(outcome.connections).toBeLessThan(accounts / 4);
+        if (step === YIELD) await until("the standby has no interest", () => hasNoInterest(busy.pair));
+      }
+    });
+  },
+);
+
+/** Whether the cluster has no subscription of the standby. */
+async function hasNoInterest({ world, standby }: Pair): Promise<boolean> {
+  type Leafz = { leafs: { name: string; subscriptions: number }[] | null };
+  const pages = await Promise.all(world.members("EAST").map((hub) => monitor<Leafz>(hub, "leafz")));
+  const own = pages.flatMap(({ leafs }) => leafs ?? []).filter(({ name }) => name === standby.name);
+  return own.length > 0 && own.every(({ subscriptions }) => subscriptions === 0);
+}

@@ -1,6 +1,7 @@
 // One run of the election: a layout, its faults, and what the clients have noticed.
 
 import type { Millis } from "../../../src/lib/clock.ts";
+import type { LeafSession } from "../../../src/sessions/leaf/session.ts";
 import type { Disturbance } from "../probes.ts";
 import type { Trace } from "../trace.ts";
 import { RegionDeployment } from "./deployment.ts";
@@ -54,6 +55,13 @@ export function runTrial({ seed, layout, faults, periodMillis }: Trial): TrialOu
   for (const { host, core } of world.east) {
     if (core.outbounds.some(({ isRegionPeer, interestCount }) => isRegionPeer && interestCount > 0))
       world.fail(`interest of a peer: at ${host}`);
+  }
+  const standby = world.standby.core.options.leaf!.identity.loginCluster;
+  for (const { host, core } of world.hubs) {
+    const isOfStandby = ({ cluster, closing }: LeafSession): boolean =>
+      cluster === standby && closing === null;
+    if (core.leafs!.all.values().some((leaf) => isOfStandby(leaf) && leaf.rows.count > 0))
+      world.fail(`interest of the standby: at ${host}`);
   }
   const { changes, falseChanges, hasSwitchedOver, hasWestChanged, conflictMillis } = world;
   const strayed = probes.strayed(startedAt, clock.now() - 100).length;
