@@ -243,10 +243,11 @@ export class Election {
     yields: (seen) => this.#planned ?? (this.#isLongDegraded && this.#isWorse(seen) ? "degraded" : null),
     invited: (seen) => this.#whyInvited(seen),
     left: ({ switchover }) => (switchover === "over" ? this.cause : null),
-    stuck: ({ switchover, now }) =>
-      switchover === "stuck" || (switchover === "running" && !this.peer!.recentHeartbeat(now))
-        ? "silent"
-        : null,
+    stuck: ({ switchover, now }) => {
+      // A busy successor is alive as long as its heartbeats arrive, however old their echo is.
+      const isSilent = !this.peer!.isLinked || now - this.#peerAliveAt >= FAILOVER_TIMEOUT_MILLIS;
+      return switchover === "stuck" || (switchover === "running" && isSilent) ? "silent" : null;
+    },
   };
 
   #enter(role: RegionRole, cause: ChangeCause, now: Millis): void {

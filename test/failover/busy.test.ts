@@ -68,3 +68,12 @@ test("a connection that this server does not read responds, for however long", (
   awaitsRoom = false;
   expect(scene.pass(2_200).role).toBe("candidate");
 });
+
+test("a switchover goes on while the heartbeats of a busy successor arrive late", () => {
+  const scene = Scene.active();
+  scene.pair.yield("yield", scene.server.now);
+  scene.pass(500).says = { role: "joining", term: 1, step: "learns", echo: scene.server.now };
+  expect(scene.pass(3_000).role).toBe("leaving");
+  scene.says = null;
+  expect(scene.pass(2_200).role).toBe("active");
+});

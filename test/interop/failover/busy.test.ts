@@ -10,6 +10,7 @@ import { oneWayCut } from "../../lab/scenarios/pair/cuts.ts";
 import { type Pair, regionAt } from "../../lab/scenarios/pair/pair.ts";
 import { KILL, YIELD } from "../../lab/scenarios/pair/steps.ts";
 import { expectKept, usePair } from "../../lab/scenarios/pair/suite.ts";
+import { seededBytes } from "../../lab/seed.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { whyMissing } from "../../lab/tools/nats-server.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
@@ -32,7 +33,7 @@ describeWith("a pair whose cluster answers PINGs late", ["2.15"], () => {
     const manager = await jetstreamManager(east);
     await manager.streams.add({ name: "FILES", subjects: ["files"] });
     await manager.consumers.add("FILES", { durable_name: "far", ack_policy: AckPolicy.Explicit });
-    for (let i = 0; i < 500; i++) await east.request("files", crypto.getRandomValues(new Uint8Array(24_000)));
+    for (let i = 0; i < 500; i++) await east.request("files", seededBytes(24_000));
     const far = jetstream(west, { domain: "east" });
     const consumer = await until("the consumer is reached", () => far.consumers.get("FILES", "far"));
     const states = () => Promise.all(servers.map(async (server) => (await regionAt(server)).since));

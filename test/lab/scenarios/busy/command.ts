@@ -11,7 +11,7 @@ const HELP = `bun run lab busy [options]
 
 Lets two sidecars with many accounts, TLS and little CPU time yield, and then kills the active one. Prints
 what each step costs as a Markdown table. The exit code is 1 if the role changes more often than that, or a
-promise of the guide is broken. The limit is a cgroup if this user can make one; else signals stop the servers.
+promise of the guide is broken. The limit is a cgroup if possible; else signals stop the servers.
 
 options
   --accounts N  default: 1000
