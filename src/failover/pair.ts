@@ -31,6 +31,9 @@ const SWITCHOVER_STEP_MILLIS: Millis = 10;
 /** A step looks at each connection to the cluster, so steps are at least this far apart for each one. */
 const PAUSE_MILLIS_PER_HUB: Millis = 0.05;
 
+/** So many connections begin to forward in a step. A thousand can stall a server until it stands down. */
+const BEGUN_MAX = 100;
+
 const GROUP_CHARACTERS = 22;
 
 /** A heartbeat names this many accounts that are down. Further ones are compared by their number. */
@@ -137,7 +140,7 @@ export class Pair {
     const event = election.step(this.#situation(now));
     if (event !== null) this.#roleChanged(before, event, now);
     const { role, leader } = election;
-    if (role === "active") for (const hub of cluster.hubs) this.fencing.activate(hub, now);
+    if (role === "active") this.#activate(now);
     if (role === "standby") cluster.standBy(now);
     // A switchover to this server ends before one from it begins.
     if (role === "leaving" && !this.#isSharing) this.#beginSwitchover("leaving", this.#newGroup(), now);
@@ -149,6 +152,15 @@ export class Pair {
     this.#links.send({ ...this.#state(reach, now), ...probes }, now);
     this.#reporter.update(reach, showsLeader, now);
     if (this.#isSharing) this.stepSoon(SWITCHOVER_STEP_MILLIS);
+  }
+
+  #activate(now: Millis): void {
+    let begun = 0;
+    for (const hub of this.cluster.hubs) {
+      const { ready } = hub.session;
+      if (ready || begun < BEGUN_MAX) this.fencing.activate(hub, now);
+      if (!ready && hub.session.ready && ++begun === BEGUN_MAX) this.stepSoon();
+    }
   }
 
   /** The invariants of one server. test/simulation/region checks those of the pair. */
