@@ -35,9 +35,10 @@ const FORGET_MILLIS = 4_500;
 const RETURN_MILLIS = 15_000;
 const REST_MILLIS = 90_000;
 
-/** The command that runs an executable of Isthmus with probe.ts. */
+/** The command that runs an executable of Isthmus with probe.ts, and with the variable of the image. */
 export function withProbe(executable: string): string[] {
-  return ["env", `BUN_OPTIONS=--preload=${join(import.meta.dir, "probe.ts")}`, executable];
+  const preload = `BUN_OPTIONS=--preload=${join(import.meta.dir, "probe.ts")}`;
+  return ["env", "BUN_GC_TIMER_INTERVAL=10000", preload, executable];
 }
 
 export class Holdings {

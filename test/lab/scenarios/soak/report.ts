@@ -5,11 +5,15 @@ import { sum, totalOf } from "../../traffic/delivery.ts";
 import { timeText } from "../pair/outcome.ts";
 import { FAULTS } from "./faults.ts";
 import type { Holding } from "./holdings.ts";
+import { growingIn, LASTING, mediansOf, PLATEAU_SECONDS_MIN } from "./memory.ts";
 import { hasTls } from "./plan.ts";
 import type { Round } from "./round.ts";
 import type { Run } from "./soak.ts";
 
 type Cells = readonly (string | number)[];
+
+/** Columns of the table of memory. */
+const PERIODS = 12;
 
 export function roundLine(seed: number, round: Round): string {
   const { faults, longestGapMillis, lost, recoveryMillis, machineMillis, broken, explained } = round;
@@ -22,10 +26,10 @@ export function roundLine(seed: number, round: Round): string {
 }
 
 /** A sentence for each broken promise. */
-export function brokenIn({ seed, rounds, broken }: Run): string[] {
+export function brokenIn({ seed, rounds, broken, memory }: Run): string[] {
   return [
     ...rounds.flatMap((round) => round.broken.map((text) => `Seed ${round.seed}: ${text}`)),
-    ...broken.map((text) => `Run ${seed}: ${text}`),
+    ...[...broken, ...growingIn(memory)].map((text) => `Run ${seed}: ${text}`),
   ];
 }
 
@@ -33,11 +37,13 @@ export function reportOf(runs: readonly Run[]): string {
   const rounds = runs.flatMap((run) => run.rounds);
   const bulk = (of: "lost" | "counted"): string => grouped(sum(rounds.map((round) => round.bulk[of])));
   const broken = runs.flatMap(brokenIn);
+  const longest = runs.reduce((one, other) => (other.seconds > one.seconds ? other : one));
   return [
     runsTable(runs),
     faultsTable(rounds),
     `Full links, and links that were disconnected for too long, lost ${bulk("lost")} bulk messages, and the servers counted ${bulk("counted")}.`,
-    holdingsTable(runs.reduce((longest, run) => (run.seconds > longest.seconds ? run : longest))),
+    holdingsTable(longest),
+    memoryTable(longest),
     broken.length === 0
       ? `No promise was broken. ${excusedText(rounds)}`
       : `${excusedText(rounds)} Broken promises:\n\n${broken.map((text) => `- ${text}`).join("\n")}`,
@@ -150,6 +156,15 @@ function holdingsTable({ seed, holdings }: Run): string {
     [`in run ${seed}`, "descriptors", "rows", "timers", "growth of the heap", "of resident memory"],
     rows,
   );
+}
+
+function memoryTable({ seconds, memory }: Run): string {
+  const periods = Math.min(PERIODS, memory.length);
+  const minutes = Array.from({ length: periods }, (_, at) => ((at + 1) * seconds) / periods / 60);
+  const cellOf = (bytes: number | null) => (bytes === null ? "–" : bytes / 2 ** 20);
+  const rows = LASTING.map((name) => [name, ...mediansOf(memory, name, periods).map(cellOf)]);
+  const table = markdown(["resident MiB, until minute", ...minutes], rows);
+  return seconds >= PLATEAU_SECONDS_MIN ? table : `${table}\n\nThe run is too short to judge the plateau.`;
 }
 
 function markdown(head: Cells, rows: readonly Cells[]): string {

@@ -3,6 +3,7 @@
 import { expect, test } from "bun:test";
 import type { Fate } from "../../traffic/delivery.ts";
 import { FAULTS } from "./faults.ts";
+import { growingIn } from "./memory.ts";
 import { hasTls, planOf } from "./plan.ts";
 import { type Circumstances, type Effect, type Event, judge } from "./promises.ts";
 import { recover } from "./round.ts";
@@ -104,4 +105,20 @@ test("a seed decides its faults and the next seed, and a run comes to each fault
     seed = next;
   }
   expect(seen).toEqual(new Set(FAULTS.map(({ name }) => name)));
+});
+
+test("memory must reach a plateau within an hour, and a peak is no growth", () => {
+  const findings = (minutes: number, mibAt: (minute: number) => number): string[] =>
+    growingIn(
+      Array.from({ length: minutes + 1 }, (_, minute) => ({
+        seconds: minute * 60,
+        residentBytes: { north: mibAt(minute) * 2 ** 20 },
+      })),
+    );
+  expect(findings(60, (minute) => 100 + minute)).toEqual([
+    "north has reached no plateau: its resident memory grew from 138 to 153 MiB between the last two quarters",
+  ]);
+  expect(findings(60, (minute) => 100 + Math.min(minute, 30))).toEqual([]);
+  expect(findings(60, (minute) => (minute > 57 ? 200 : 100))).toEqual([]);
+  expect(findings(30, (minute) => 100 + 2 * minute)).toEqual([]);
 });

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { compileForTests } from "../../../runner/executable.ts";
 import { type Holding, Holdings, withProbe } from "./holdings.ts";
+import { type MemorySample, sampleMemory } from "./memory.ts";
 import { hasTls, planOf } from "./plan.ts";
 import { roundLine } from "./report.ts";
 import { type Round, recover, runRound } from "./round.ts";
@@ -33,6 +34,8 @@ export interface Run {
   mirrored: number;
   /** By role: at the first and at the last look. */
   holdings: Record<string, readonly [Holding, Holding]>;
+  /** One after each round. */
+  readonly memory: MemorySample[];
 }
 
 const ROUNDS_A_LOOK = 10;
@@ -41,7 +44,8 @@ const ROUNDS_A_LOOK = 10;
 export async function soak(options: SoakOptions, print: (line: string) => void): Promise<Run> {
   const { hours, only, out } = options;
   let { seed } = options;
-  const run: Run = { seed, seconds: 0, trafficSeconds: 0, rounds: [], broken: [], mirrored: 0, holdings: {} };
+  const counts = { seconds: 0, trafficSeconds: 0, mirrored: 0 };
+  const run: Run = { seed, ...counts, rounds: [], broken: [], holdings: {}, memory: [] };
   const first = planOf(seed, only).planned.map(({ fault }) => fault.name);
   print(`To replay a round: bun run lab soak --hours 0${only === "" ? "" : ` --only '${only}'`} --seed SEED`);
   print(`Building and starting the servers. The first round has: ${first.join(" + ")}`);
@@ -82,6 +86,7 @@ export async function soak(options: SoakOptions, print: (line: string) => void):
       writeFileSync(join(out, `${seed}.log`), story);
     run.seconds = Math.round((performance.now() - begunAt) / 1_000);
     run.trafficSeconds = Math.round(traffic.seconds - secondsBefore);
+    run.memory.push(sampleMemory(topology, run.seconds));
     isOver = round.isStuck || run.seconds >= hours * 3_600;
     if (!round.isStuck && (isOver || run.rounds.length % ROUNDS_A_LOOK === 0)) await look();
     writeFileSync(join(out, `${run.seed}.json`), JSON.stringify(run));
