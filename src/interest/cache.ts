@@ -20,6 +20,8 @@ const COUNTER = 4;
 const WEIGHT = 5;
 /** Bits of the key for the kind of source. */
 const SOURCE_BITS = 2;
+/** Slots that releaseOutdated reads between two pauses. */
+const SLOTS_AT_ONCE = 4_096;
 
 /** Values of type T by (account, source, subject). */
 export class InterestCache<T> {
@@ -101,11 +103,27 @@ export class InterestCache<T> {
   /** Empties the next slot if its value has a weight. */
   #evictNext(): void {
     this.#evicted = (this.#evicted + 1) % this.#values.length;
-    const at = this.#evicted * FIELDS + WEIGHT;
-    if (this.#meta[at] === 0) return;
+    if (this.#meta[this.#evicted * FIELDS + WEIGHT] !== 0) this.#evict(this.#evicted);
+  }
+
+  #evict(slot: number): void {
+    const at = slot * FIELDS + WEIGHT;
     this.#weight -= this.#meta[at]!;
     this.#meta[at] = 0;
-    this.#values[this.#evicted] = undefined;
+    this.#values[slot] = this.#long[slot] = undefined;
+  }
+
+  /** Empties the slots of outdated values. Yields where other work may run. */
+  *releaseOutdated(): Generator<void, void> {
+    for (let first = 0; first < this.#values.length; first += SLOTS_AT_ONCE) {
+      this.#releaseOutdated(first, Math.min(first + SLOTS_AT_ONCE, this.#values.length));
+      yield;
+    }
+  }
+
+  #releaseOutdated(first: number, end: number): void {
+    for (let slot = first; slot < end; slot++)
+      if (this.#values[slot] !== undefined && !this.#isCurrent(slot * FIELDS)) this.#evict(slot);
   }
 
   /** The number of values, including outdated ones. */

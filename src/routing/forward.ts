@@ -347,6 +347,13 @@ export class Forwarder {
 
   // ---- cached receivers ----
 
+  /** Lets go of the closed sessions in the caches. Yields where other work may run. */
+  *releaseClosed(): Generator<void, void> {
+    yield* this.cache.releaseOutdated();
+    this.#resolver.releaseOutdated();
+    yield* this.fastPath?.releaseClosed() ?? [];
+  }
+
   /** @hot Returns the receivers of the message in the frame. It also offers them to the fast path, which
    *  must happen before the delivery: that may change the interest. */
   #targets(from: Sender, source: Source, frame: Frame): TargetSet {

@@ -43,6 +43,7 @@ import { ConfiguredUsers } from "./auth/configured-users.ts";
 import { Logins } from "./auth/logins.ts";
 import { ClashWatch } from "./clash-watch.ts";
 import { Clients } from "./clients.ts";
+import { ClosedReceivers } from "./closed-receivers.ts";
 import type { OpenSocket, PeerContext } from "./common/context.ts";
 import { InterestCleanup } from "./common/interest-cleanup.ts";
 import { System } from "./common/system.ts";
@@ -109,6 +110,7 @@ export class Core implements PeerContext, RoutingHost {
   totalConnections = 0;
   readonly startedAt: Millis;
   readonly replyWindow: ReplyWindow;
+  readonly #closedReceivers = new ClosedReceivers(this);
   #lastId = 0;
 
   constructor(
@@ -217,6 +219,7 @@ export class Core implements PeerContext, RoutingHost {
     tickSessions(this.sessions.values(), this.options, now);
     for (const part of this.#timedParts) attempt(log, () => part?.tick(now));
     attempt(log, () => this.readiness.tick(now));
+    attempt(log, () => this.#closedReceivers.tick(now));
     attempt(log, () => this.cleanup.step());
   }
 
@@ -361,7 +364,7 @@ export class Core implements PeerContext, RoutingHost {
       });
     }
     this.past.add(session, reason, this.users.own, now);
-    this.fastPath?.sessionEnded(session);
+    this.#closedReceivers.add(session, now);
     this.system.ended(session, reason, now);
   }
 

@@ -34,6 +34,27 @@ describe("a closed connection", () => {
     }
   });
 
+  test("leaves the caches of receivers, where the entries of open connections stay", () => {
+    const server = new TestServer({ fastPath: true });
+    const { forwarder } = server.core;
+    const login = { user: "a", pass: "a" };
+    const [sender, staying, closing] = [server.client(login), server.client(login), server.client(login)];
+    staying.send("SUB own 1", "SUB both 2");
+    closing.send("SUB gone 1", "SUB both 2");
+    const publish = (): void => {
+      for (const subject of ["own", "both", "gone"]) sender.send(`PUB ${subject} 2\r\nhi`);
+    };
+    for (let n = 0; n < 4; n++) publish();
+    expect(forwarder.fastPath!.size).toBe(3);
+    closing.disconnect();
+    server.wait(5_000);
+    server.core.tick(server.core.now());
+    expect(forwarder.fastPath!.size).toBe(1);
+    publish();
+    Array.from(forwarder.flushDeliveries());
+    expect([...staying.session.subscriptions.values()].map(({ delivered }) => delivered)).toEqual([5, 5]);
+  });
+
   test("releases received data even while its session is referenced", () => {
     const server = new TestServer();
     const client = server.client({ user: "a", pass: "a" });

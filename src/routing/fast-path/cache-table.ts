@@ -26,7 +26,7 @@ export const BAR = bytesOf(" | ");
 const WORD = 2;
 const DOUBLE = 3;
 const CACHE_LINE = 64;
-/** Plans that flushDeliveries reads between two pauses. */
+/** Plans that are read between two pauses. */
 const PLANS_AT_ONCE = 256;
 /** When less is free, the cache is full: it takes no new subjects, and renews those that it has. */
 const RESERVE_BYTES = 8 << 20;
@@ -199,10 +199,31 @@ export class CacheTable {
     this.#release(account, plans);
   }
 
+  /** Lets go of the plans that have a closed receiver. A client that closes outdates only the entries of its
+   *  subjects, and not the plans of its account. Yields where other work may run. */
+  *releaseClosed(): Generator<void, void> {
+    let count = 0;
+    for (const account of this.#plans.keys()) this.releaseOutdated(account);
+    for (const { byAddress, subscriptions } of this.#plans.values()) {
+      for (const plans of [byAddress, subscriptions]) {
+        for (const [address, plan] of plans) {
+          if (
+            "session" in plan ? plan.session.ended : allTargets(plan).some(({ session }) => session.ended)
+          ) {
+            flushPlan(this.memory, address, plan);
+            plans.delete(address);
+          }
+          if (++count % PLANS_AT_ONCE === 0) yield;
+        }
+      }
+    }
+  }
+
   #release(account: number, { byAddress, subscriptions }: AccountPlans): void {
     this.#flush(byAddress);
     this.#flush(subscriptions);
-    // Ends flushDeliveries, for which these addresses may soon be those of other plans.
+    // Ends flushDeliveries and releaseClosed, for which these addresses may soon be those of other plans.
+    byAddress.clear();
     subscriptions.clear();
     this.#plans.delete(account);
   }

@@ -196,6 +196,12 @@ export class FastPath {
     if (this.#outputs.isWorn) this.#table.clear();
   }
 
+  /** Lets go of closed sessions. Yields where other work may run. */
+  releaseClosed(): Generator<void, void> {
+    this.#from = null;
+    return this.#table.releaseClosed();
+  }
+
   #run(
     from: Sender,
     account: number,

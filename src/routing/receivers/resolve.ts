@@ -93,6 +93,12 @@ export class Resolver {
     return this.#shared.find(account, source, this.#matched, buf, from, to);
   }
 
+  /** Forgets the outdated shared sets, and the receivers of the last subject. */
+  releaseOutdated(): void {
+    this.#shared.releaseOutdated();
+    for (const table of Object.values(this.#tables)) table.clear();
+  }
+
   /** Returns the regions that get the frame's message. These are those of the set, with one exception: if
    *  the sender or its cluster has all members of a queue group on this side, a region serves that group.
    *  With `listed`, the message is only for the groups that its line names. */

@@ -78,6 +78,12 @@ export class SharedSets {
     this.#weight += set.weight;
   }
 
+  /** Forgets the outdated sets. */
+  releaseOutdated(): void {
+    for (const [hash, { signature, version }] of this.#sets)
+      if (version !== this.generations.ofAccount(signature[0]!)) this.#sets.delete(hash);
+  }
+
   /** @hot Returns the current sets with the last signature. */
   #signed(account: number): TargetSet[] | undefined {
     const known = this.#sets.get(this.#hash);

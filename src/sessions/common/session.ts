@@ -246,7 +246,7 @@ export abstract class Session {
     }
     this.keepalive.stop();
     this.held = null;
-    // Cached results may refer to the session for a while, so its buffers are released now.
+    // Cached results may refer to the session for some seconds, so its buffers are released now.
     this.reader?.drop();
     this.#dropOutput();
     this.onEnd(this.closing, now);
