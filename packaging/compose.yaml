@@ -2,8 +2,8 @@
 # standby. Prometheus and Grafana watch them. Run in the root folder of the repository:
 #
 #   bun run build && skopeo copy oci-archive:dist/isthmus-0.5.0-image.tar docker-daemon:isthmus:0.5.0
-#   packaging/certificates.sh --region east packaging/compose/certificates east-{1,2} east-nats-{1,2}
-#   packaging/certificates.sh --region west packaging/compose/certificates west-{1,2} west-nats-{1,2}
+#   packaging/certificates.sh --region east packaging/compose/certificates east-{1,2} east-nats-{1,2} east-inspect
+#   packaging/certificates.sh --region west packaging/compose/certificates west-{1,2} west-nats-{1,2} west-inspect
 #   packaging/certificates.sh packaging/compose/certificates client
 #   chmod -R a+rX packaging/compose/certificates/*/    # for the users in the containers; others cannot open the folder above
 #   docker compose -f packaging/compose.yaml up
@@ -48,6 +48,7 @@ services:
     volumes:
       - ./compose/isthmus.yaml:/etc/isthmus/appliance.yaml:ro
       - ./compose/certificates/east-1:/run/secrets/tls:ro
+      - ./compose/certificates/east-inspect:/run/secrets/inspect:ro
     ports: ["127.0.0.1:8441:8443"]
     networks: { east: { aliases: [monitoring.east-1] }, wan: {} }
   east-2:
@@ -56,6 +57,7 @@ services:
     volumes:
       - ./compose/isthmus.yaml:/etc/isthmus/appliance.yaml:ro
       - ./compose/certificates/east-2:/run/secrets/tls:ro
+      - ./compose/certificates/east-inspect:/run/secrets/inspect:ro
     networks: { east: { aliases: [monitoring.east-2] }, wan: {} }
   west-1:
     <<: *isthmus
@@ -63,6 +65,7 @@ services:
     volumes:
       - ./compose/isthmus.yaml:/etc/isthmus/appliance.yaml:ro
       - ./compose/certificates/west-1:/run/secrets/tls:ro
+      - ./compose/certificates/west-inspect:/run/secrets/inspect:ro
     ports: ["127.0.0.1:8442:8443"]
     networks: { west: { aliases: [monitoring.west-1] }, wan: {} }
   west-2:
@@ -71,6 +74,7 @@ services:
     volumes:
       - ./compose/isthmus.yaml:/etc/isthmus/appliance.yaml:ro
       - ./compose/certificates/west-2:/run/secrets/tls:ro
+      - ./compose/certificates/west-inspect:/run/secrets/inspect:ro
     networks: { west: { aliases: [monitoring.west-2] }, wan: {} }
 
   east-nats-1:

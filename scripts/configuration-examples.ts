@@ -35,6 +35,9 @@ leafnodes:
       user: sidecar
       password: $APP_PASSWORD
       deny_exports: ["local.>"]
+    - urls: ["tls://nats-1.east.example.com:7422", "tls://nats-2.east.example.com:7422"]
+      inspect: true                           # a sidecar reads its cluster's imports
+      credentials: inspect.creds
 `,
   "authorization.users[]": `
 authorization:

@@ -3,9 +3,8 @@
 
 import { Regions } from "../../test/interop/sidecar/imports/regions.ts";
 import { SHAPES } from "../../test/interop/sidecar/imports/shapes.ts";
-import type { JsonObject } from "../../test/lab/member.ts";
 import { problemsAt } from "../../test/lab/monitoring/endpoints.ts";
-import { withRemotes } from "../../test/lab/topology/sidecars.ts";
+import { withoutInspect } from "../../test/lab/topology/sidecars.ts";
 import { cpuMicros } from "../../test/lab/usage.ts";
 import { until } from "../../test/lab/wait.ts";
 import type { Report, SuiteOptions } from "../lib/report.ts";
@@ -23,10 +22,7 @@ export async function run({ quick }: SuiteOptions): Promise<Report> {
   const regions = await Regions.start(Array.from({ length: accounts / 2 }, () => SHAPES[0]!));
   try {
     const servers = ["east", "west"].flatMap((region) => regions.sidecars(region));
-    await servers[1]!.reload(
-      withRemotes((all: JsonObject[]) => all.filter(({ inspect }) => !inspect)),
-      60_000,
-    );
+    await servers[1]!.reload(withoutInspect(true), 60_000);
     const isUp = async () => (await Promise.all(servers.map(problemsAt))).flat().length === 0;
     await until("all accounts are connected", isUp, 120_000);
     // The compiler is still at work after the start.

@@ -21,3 +21,7 @@ leafnodes:
     - urls: ["nats-leaf://${REGION}-nats-1:7422", "nats-leaf://${REGION}-nats-2:7422"]
       tls: { cert_file: /run/secrets/tls/tls.crt, key_file: /run/secrets/tls/tls.key, ca_file: /run/secrets/tls/region.crt }
       compression: "off"
+    # Reads the cluster's imports. Without it, imported events would arrive twice, and imported services run twice.
+    - urls: ["nats-leaf://${REGION}-nats-1:7422", "nats-leaf://${REGION}-nats-2:7422"]
+      tls: { cert_file: /run/secrets/inspect/tls.crt, key_file: /run/secrets/inspect/tls.key, ca_file: /run/secrets/inspect/region.crt }
+      inspect: true

@@ -56,6 +56,7 @@ leafnodes: {listen: '127.0.0.1:-1', max_pending: 8MB, min_version: 2.10.0, isola
       link: linkOf(undefined),
       maxControlLine: 131_072,
     },
+    clusterHasNoImports: false,
     resumable: resumableOf(),
     writeDeadlineMillis: 10_000,
     listen: {

@@ -330,6 +330,7 @@ describe("remotes", () => {
       ["31 leafnodes.remotes[1]: URLs, account and credentials are the same as in remotes[0] already"],
     ],
     ["{url: nats://h, credentials: a}, {url: nats://h, creds: b}", []],
+    ["{url: nats://h}, {url: nats://h, inspect: true}", []],
     ["{url: nats://h, user: a, password: p}, {url: nats://h, account: A, user: b, password: p}", []],
     ["{url: nats://h, user: a}", ["17 leafnodes.remotes[0].user: user needs password beside it"]],
     [

@@ -46,6 +46,7 @@ test("remotes without a listener have nats-server's defaults", () => {
   expect(leaf).toEqual({
     listener: null,
     remotes: [REMOTE],
+    clusterHasNoImports: false,
     writeDeadlineMillis: 10_000,
     limits: { ...LIMITS, pendingMax: 67_108_864 },
     resumable: resumableOf(),
@@ -81,6 +82,7 @@ test("a port alone opens a listener on loopback, where leaf nodes log in like cl
       isolate: false,
     },
     remotes: [],
+    clusterHasNoImports: false,
     writeDeadlineMillis: 4_000,
     limits: { ...LIMITS, pendingMax: 8_388_608 },
     resumable: resumableOf(),

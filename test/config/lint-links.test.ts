@@ -227,9 +227,14 @@ const sidecar = (...remotes: string[]): string =>
 
 table("imports-unread", [
   [
-    sidecar("account: A", "account: B"),
-    "1:22 leafnodes.remotes: warning: if these accounts import from each other, events arrive twice",
-    sidecar("account: A", "account: B", "inspect: true"),
+    sidecar("account: A"),
+    "1:22 leafnodes.remotes: warning: if the cluster's accounts have imports, events arrive twice",
+    sidecar("account: A", "inspect: true"),
   ],
-  [sidecar("account: A", "account: B", "inspect: true, disabled: true"), "1:22", sidecar("account: A")],
+  [
+    sidecar("account: A", "inspect: true, disabled: true"),
+    "1:22",
+    sidecar("account: A").replace("]}\n", "], cluster_has_no_imports: true}\n"),
+  ],
+  [sidecar("account: A"), "1:22", sidecar("account: A, hub: true")],
 ]);

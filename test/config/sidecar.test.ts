@@ -47,6 +47,13 @@ test("each account has a connection to every server, and the system account one 
   expect(() => plan(ACCOUNTS, { servers: [] })).toThrow("write --servers HOST,HOST");
 });
 
+test("without a user for inspect, the file says that the cluster has no imports, if that is so", () => {
+  const importing = ACCOUNTS.replace("A {", "B { imports: [{stream: {account: A, subject: a}}] }, A {");
+  const confs = ["", `${ACCOUNTS}\nno_sys_acc: true`, ACCOUNTS, `${importing}\nno_sys_acc: true`];
+  const stated = confs.map((conf) => plan(conf).yaml.leafnodes.cluster_has_no_imports);
+  expect(stated).toEqual([true, true, undefined, undefined]);
+});
+
 test("the sidecars get the max_payload of each account, which the cluster does not announce", () => {
   const limited = ACCOUNTS.replace("A {", "B { users: [] }, A { limits { max_payload: 1KB },");
   expect(plan(limited).yaml.accounts).toEqual({ B: {}, A: { limits: { max_payload: 1_024 } } });

@@ -96,6 +96,7 @@ function deploy(region: string, { round = 0, password = "right", timeout = "3m" 
     config: {
       gateway: { name: region, gateways, tls: { secretName: "gateway" } },
       leafnodes: { remotes: [{ urls: [`nats-leaf://nats.${region}:7422`], ...login }] },
+      merge: { leafnodes: { cluster_has_no_imports: true } },
     },
     secretNames: ["nats"],
     container: { image: { registry: "registry.example.com" }, env: { ROUND: String(round) } },

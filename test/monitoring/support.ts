@@ -94,6 +94,7 @@ const LEAF: NonNullable<CoreOptions["leaf"]> = {
     maxPayload: 1_048_576,
   },
   limits: { pingMillis: 120_000, pingMax: 2, pendingMax: 67_108_864, link: ONE_LANE, maxControlLine: 65_536 },
+  clusterHasNoImports: true,
   resumable: PLAIN_LINK,
   listen: LISTEN,
   remotes: [],

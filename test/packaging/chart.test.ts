@@ -2,21 +2,23 @@
 // configurations, and the servers of two regions connect to each other with them.
 
 import { afterAll, expect, setDefaultTimeout, test } from "bun:test";
-import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { connect } from "@nats-io/transport-node";
+import { connect, credsAuthenticator } from "@nats-io/transport-node";
 import { parse, parseAllDocuments } from "yaml";
 import { readConfiguration } from "../../src/config/read/read.ts";
 import { formatDiagnostic } from "../../src/config/schema/diagnostic.ts";
 import { PRODUCT_VERSION } from "../../src/lib/version.ts";
 import { requestAt } from "../../src/monitoring/requests.ts";
 import { ROOT } from "../architecture/sources.ts";
+import { Operator } from "../lab/operator.ts";
 import { guardProcesses } from "../lab/process.ts";
 import { describeUnless, testUnless, whyNo } from "../lab/skip.ts";
 import { findHelm } from "../lab/tools/helm.ts";
 import { Deployment, whyNoDeployment } from "../lab/topology/deployment.ts";
-import { reaches } from "../lab/traffic/messages.ts";
+import { allReach, collect, reaches } from "../lab/traffic/messages.ts";
+import { until } from "../lab/wait.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();
@@ -202,6 +204,14 @@ describeUnless(whyNo("helm", helm), "the chart", () => {
     );
   });
 
+  test("the notes warn of a sidecar that does not read the imports, unless the cluster has none", () => {
+    const warns = (...set: string[]): boolean =>
+      runHelm("install", "isthmus", CHART, "--dry-run=client", "-f", EXAMPLE, ...set).out.includes("WARNING");
+    const without = ["--set-json", 'config.leafnodes.remotes=[{"url":"nats://nats:7422"}]'];
+    const stated = ["--set", "config.merge.leafnodes.cluster_has_no_imports=true"];
+    expect([warns(), warns(...without), warns(...without, ...stated)]).toEqual([false, true, false]);
+  });
+
   test("the values in the documents give configurations without a warning", () => {
     expect(BLOCKS.length).toBe(2);
     for (const block of BLOCKS) {
@@ -234,32 +244,68 @@ describeUnless(whyNo("helm", helm), "the chart", () => {
   });
 });
 
+/** A cluster in which APP imports a service, as `nats.conf`, and the files of the secrets in the guide. */
+async function operatedCluster(secrets: string) {
+  const operator = await Operator.create(dir);
+  const [provider, app] = [await operator.account("PROVIDER"), await operator.account("APP")];
+  await operator.renew(provider, { exports: [{ type: "service", subject: "svc" }] });
+  await operator.renew(app, { imports: [{ type: "service", subject: "svc", account: provider.id }] });
+  const permissions = { pub: { allow: ["$SYS.REQ.SERVER.*.ACCOUNTZ"] }, sub: { allow: ["_ISTHMUS.>"] } };
+  const files = {
+    "nats-app/isthmus.creds": await operator.credentialsFile(app, "isthmus"),
+    "nats-inspect/inspect.creds": await operator.credentialsFile(operator.system, "inspect", { permissions }),
+    "app.creds": await operator.credentialsFile(app, "app"),
+    "provider.creds": await operator.credentialsFile(provider, "provider"),
+  };
+  for (const [name, file] of Object.entries(files)) cpSync(file, join(secrets, name));
+  const tls = { cert_file: "/run/secrets/tls/tls.crt", key_file: "/run/secrets/tls/tls.key" };
+  const listeners = { listen: "0.0.0.0:4222", leafnodes: { listen: "0.0.0.0:7422", tls } };
+  return JSON.stringify({ ...operator.config(), ...listeners }, null, 2);
+}
+
 const why = helm === undefined ? "there is no helm" : whyNoDeployment();
-testUnless(why, "messages cross between two regions of the chart, also after a server ended", async () => {
-  const regions = ["east", "west"];
-  const servers = regions.flatMap((region) => [0, 1].map((at) => `${region}-${at}`));
-  const hosts = servers.map((name) => `${name},${name.replace(/(\w+)-(\d)/, "gw-$2.$1.example.com")}`);
-  const deployment = new Deployment([...hosts, ...regions.map((region) => `nats-${region}`)]);
-  try {
-    const clients = regions.map(async (region) => {
-      const nats = `nats-${region}`;
-      const users = "accounts { APP { users: [ { user: app, password: app } ] } }";
-      const login = "authorization { user: isthmus, password: secret, account: APP }";
-      const config = `listen: "0.0.0.0:4222"\n${users}\nleafnodes { listen: "0.0.0.0:7422"\n${login} }\n`;
-      await deployment.start(nats, { isNats: true, config });
-      const remotes = [{ urls: [`nats-leaf://isthmus:secret@${nats}:7422`], account: "APP" }];
-      const text = rendered({ config: { gateway: { name: region }, leafnodes: { remotes } } });
-      for (const [at, configuration] of Object.values(configurationsOf(text)).entries())
-        await deployment.start(`${region}-${at}`, { config: configuration });
-      return connect({ servers: `${deployment.addressOf(nats)}:4222`, user: "app", pass: "app" });
-    });
-    const [east, west] = await Promise.all(clients);
-    await reaches(east!, west!, 30_000);
-    await deployment.stop("east-0");
-    await reaches(east!, west!, 30_000);
-    await reaches(west!, east!, 30_000);
-    await Promise.all([east!.close(), west!.close()]);
-  } finally {
-    await deployment.close();
-  }
-});
+testUnless(
+  why,
+  "with the guide's values, a service runs once, and messages cross after a server ended",
+  async () => {
+    const regions = ["east", "west"];
+    const servers = regions.flatMap((region) => [0, 1].map((at) => `${region}-${at}`));
+    const hosts = servers.map((name) => `${name},${name.replace(/(\w+)-(\d)/, "gw-$2.$1.example.com")}`);
+    const hubs = regions.map((region) => `nats-${region},nats-0.${region},nats-1.${region}`);
+    const deployment = new Deployment([...hosts, ...hubs]);
+    const secrets = join(dir, "secrets");
+    const client = (region: string, user: string) => {
+      const authenticator = credsAuthenticator(readFileSync(join(secrets, `${user}.creds`)));
+      return connect({ servers: `${deployment.addressOf(`nats-${region}`)}:4222`, authenticator });
+    };
+    try {
+      const config = await operatedCluster(secrets);
+      cpSync(join(deployment.certificatesOf("nats-east"), "ca.crt"), join(secrets, "nats-app/ca.crt"));
+      for (const region of regions) {
+        await deployment.start(`nats-${region}`, { isNats: true, config });
+        const text = rendered({ config: { gateway: { name: region } } })
+          .replaceAll("nats-headless.nats", region)
+          .replaceAll("/run/secrets/nats-", `${secrets}/nats-`);
+        for (const [at, configuration] of Object.values(configurationsOf(text)).entries())
+          await deployment.start(`${region}-${at}`, { config: configuration });
+      }
+      const [east, west] = [await client("east", "app"), await client("west", "app")];
+      const provider = await client("west", "provider");
+      const requests = await collect(provider, "svc");
+      await deployment.hasNoProblems("east-0");
+      await allReach(east, west);
+      // The request of east is for the service of east.
+      east.publish("svc", "east");
+      await reaches(east, west);
+      west.publish("svc", "west");
+      await until("the request of west arrives", () => requests.texts.includes("west"));
+      expect(requests.texts).toEqual(["west"]);
+      await deployment.stop("east-0");
+      await reaches(east, west, 30_000);
+      await reaches(west, east, 30_000);
+      await Promise.all([east.close(), west.close(), provider.close()]);
+    } finally {
+      await deployment.close();
+    }
+  },
+);

@@ -83,7 +83,12 @@ test("Prometheus collects the metrics of every Isthmus server", () => {
 
 const why = whyNoDeployment();
 testUnless(why, "messages cross between the regions of compose", async () => {
-  const hosts = [...SERVERS.map((name) => `${name},monitoring.${name}`), "client"];
+  const hosts = [
+    ...SERVERS.map((name) => `${name},monitoring.${name}`),
+    "client",
+    "east-inspect",
+    "west-inspect",
+  ];
   const deployment = new Deployment(hosts, ["east", "west"]);
   const client = (name: string, owner = "client"): Promise<NatsConnection> => {
     const folder = deployment.certificatesOf(owner);
@@ -91,13 +96,21 @@ testUnless(why, "messages cross between the regions of compose", async () => {
     const tls = { caFile: caFile!, certFile: certFile!, keyFile: keyFile! };
     return connect({ servers: `tls://${deployment.addressOf(name)}:4222`, tls });
   };
+  /** The configuration of a sidecar, with the folder that compose mounts for `inspect`. */
+  const fileOf = (name: string): string => {
+    const [, folder] = /certificates\/([\w-]+):\/run\/secrets\/inspect:/.exec(`${services[name]!.volumes}`)!;
+    return read("compose/isthmus.yaml").replaceAll(
+      "/run/secrets/inspect",
+      deployment.certificatesOf(folder!),
+    );
+  };
   let gateway: ServerProcess | undefined;
   const hubs: ServerProcess[] = [];
   try {
     for (const name of SERVERS.toSorted((a, b) => b.length - a.length)) {
       const isNats = name.includes("nats");
       const { environment: env = {} } = services[name]!;
-      const config = read(isNats ? "compose/nats.conf" : "compose/isthmus.yaml");
+      const config = isNats ? read("compose/nats.conf") : fileOf(name);
       const server = await deployment.start(name, { isNats, config, env });
       if (name === "east-1") gateway = server;
       if (isNats) hubs.push(server);
@@ -108,6 +121,8 @@ testUnless(why, "messages cross between the regions of compose", async () => {
     const [east, west] = [await client("east-nats-1"), await client("west-nats-2")];
     await reaches(east, west, 30_000);
     await reaches(west, east, 30_000);
+    // The sidecars have read the imports.
+    await deployment.hasNoProblems("east-1");
     // Of the two servers beside each cluster only one forwards.
     const orders = await collect(west, "orders.>");
     await reaches(east, west);
@@ -127,7 +142,7 @@ testUnless(why, "messages cross between the regions of compose", async () => {
     // A client's certificate is of the same authority, but not for a region.
     await deployment.stop("west-1");
     const env = { ...services["west-1"]!.environment, MONITORING: "client:8443" };
-    const config = read("compose/isthmus.yaml").replace("region.crt", "ca.crt");
+    const config = fileOf("west-1").replace("region.crt", "ca.crt");
     await deployment.start("client", { config, env });
     await until("the client may not log in as a leaf node", () =>
       hubs.some(({ log }) => log.includes("certificate signed by unknown authority")),

@@ -219,6 +219,23 @@ test("an account's problems include those of the inspecting remote", () => {
   ]);
 });
 
+test("a sidecar that does not inspect has a problem, unless its cluster has no imports", () => {
+  const gateway = { remotes: [{ name: "B", urls: [url("b")] }] };
+  const isListed = (remote: object, clusterHasNoImports = false, more: object = { gateway }): boolean => {
+    const leaf = { remotes: [{ account: "$G", urls: [HUB], ...remote }], clusterHasNoImports };
+    const { core } = new TestServer({ ...more, leaf });
+    return problemsOfAccount(core, "$G").some(({ kind }) => kind === "imports not read");
+  };
+  expect(isListed({})).toBe(true);
+  const others = [
+    isListed({}, true),
+    isListed({ hub: true }),
+    isListed({ disabled: true }),
+    isListed({}, false, { gateway: null }),
+  ];
+  expect(others).toEqual([false, false, false, false]);
+});
+
 test("the inspecting connection forwards no message and no interest", () => {
   const cluster = new Cluster();
   cluster.respond(responseOf());

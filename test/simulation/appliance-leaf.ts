@@ -75,6 +75,7 @@ export function leafOptions(
     resumable: PLAIN_LINK,
     listen: links.some((link) => dialerOf(link) !== place) ? listen : null,
     remotes,
+    clusterHasNoImports: true,
   };
 }
 

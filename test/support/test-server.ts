@@ -220,6 +220,7 @@ function leafOptions(given: TestServerOptions["leaf"] = {}): LeafOptions {
       maxControlLine: 65_536,
     },
     resumable: PLAIN_LINK,
+    clusterHasNoImports: true,
     ...given,
     listen: { ...LEAF_LISTEN, ...given.listen },
     remotes: (given.remotes ?? []).map((remote, index) => ({ ...LEAF_REMOTE, index, ...remote })),

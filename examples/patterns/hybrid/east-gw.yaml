@@ -26,3 +26,5 @@ leafnodes:
   # One connection to the cluster, to any of its servers.
   remotes:
     - urls: [$EAST_1_LEAF, $EAST_2_LEAF, $EAST_3_LEAF]
+  # This cluster has no accounts. Beside one that has, replace this line by a remote with inspect: true.
+  cluster_has_no_imports: true

@@ -39,6 +39,12 @@ config:
     #   credentials: /run/secrets/nats-app/isthmus.creds
     #   tls: { ca_file: /run/secrets/nats-app/ca.crt }
     #   compression: "off"  # the cluster is near, and compression takes processor time of both
+    # One more entry reads the cluster's imports, with a user of its system account. Without it, imported events arrive
+    # twice, and imported services run twice.
+    # - urls: ["nats-leaf://nats-0.nats-headless.nats:7422", "nats-leaf://nats-1.nats-headless.nats:7422"]
+    #   inspect: true
+    #   credentials: /run/secrets/nats-inspect/inspect.creds
+    #   tls: { ca_file: /run/secrets/nats-app/ca.crt }
   monitor:
     port: 8443
   # Any other keys of the configuration.

@@ -12,6 +12,8 @@ export function checkRepeatedRemotes(remotes: readonly LeafRemoteSettings[], loc
   const clusters = new Map<string, number>();
   for (const [at, remote] of remotes.entries()) {
     const path: Path = ["leafnodes", "remotes", at];
+    // It belongs to no account, and its login may differ only by the certificate.
+    if (remote.inspect) continue;
     if (LINK_KEYS.some((key) => remote[key] === undefined && locations.isGiven([...path, key]))) continue;
     const before = first.get(linkOf(remote));
     if (before === undefined) {

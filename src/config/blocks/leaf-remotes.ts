@@ -193,7 +193,7 @@ export type LeafRemoteSettings = ValueOf<typeof REMOTE>;
 /** A remote has no name, so its addresses and its account stand for it. */
 export function hubName(remote: LeafRemoteSettings): string {
   const addresses = leafUrlsOf(remote).map(({ host, port }) => `${host}:${port}`);
-  return `${addresses.join(", ")} ${remote.account ?? GLOBAL_ACCOUNT}`;
+  return `${addresses.join(", ")} ${remote.inspect ? "inspect" : (remote.account ?? GLOBAL_ACCOUNT)}`;
 }
 
 export function checkRemotes(

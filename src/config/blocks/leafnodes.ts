@@ -182,6 +182,11 @@ export const LEAFNODES = block(
         entries: { added: "connects to the hub", removed: "closes the connection to the hub" },
       },
     ),
+    cluster_has_no_imports: key(
+      flag(),
+      "States that no account of a sidecar's cluster imports from another, so no remote needs inspect.",
+      { default: false },
+    ),
   },
   {
     write_timeout: SLOW_WRITES,
@@ -302,6 +307,7 @@ export function buildLeaf(settings: Settings, leaf: LeafSettings) {
     listener: buildListener(leaf),
     /** In the order of the file; includes disabled remotes. */
     remotes: (leaf.remotes ?? []).map((remote, index) => buildRemote(leaf, remote, index)),
+    clusterHasNoImports: leaf.cluster_has_no_imports,
     writeDeadlineMillis: leaf.write_deadline ?? settings.write_deadline,
     limits: {
       pingMillis: leaf.ping_interval ?? settings.ping_interval,

@@ -6,7 +6,6 @@ import { ALL_OTHERS, type RemoteSettings, urlsOf } from "../blocks/gateway-remot
 import { rulesOf } from "../blocks/gateway-subjects.ts";
 import { leafUrlsOf } from "../blocks/leaf-remotes.ts";
 import { type ConfiguredListener, isLoopback, isPublic, isReachable } from "../blocks/listeners.ts";
-import { isCredentialsFolder } from "../blocks/users.ts";
 import { type BoundAddress, formatAddress } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import type { Linted } from "./lint.ts";
@@ -234,14 +233,13 @@ export function lintSingleUrls({ settings: { gateway, leafnodes }, locations }: 
   locations.dangers("single-url", single.remotes, hub);
 }
 
-/** Both clusters would apply an import between two accounts that cross. */
+/** Both clusters would apply an import, even if only the importing account crosses. */
 export function lintUnreadImports({ settings: { gateway, leafnodes }, locations }: Linted): void {
-  const remotes = (leafnodes?.remotes ?? []).filter(({ disabled, hub }) => !disabled && !hub);
-  if (gateway === undefined || remotes.some(({ inspect }) => inspect)) return;
-  const hasFolder = remotes.some(({ credentials }) => isCredentialsFolder(credentials));
-  if (!hasFolder && new Set(remotes.map(({ account }) => account)).size < 2) return;
+  if (gateway === undefined || leafnodes === undefined || leafnodes.cluster_has_no_imports) return;
+  const remotes = (leafnodes.remotes ?? []).filter(({ disabled, hub }) => !disabled && !hub);
+  if (remotes.length === 0 || remotes.some(({ inspect }) => inspect)) return;
   const message =
-    "if these accounts import from each other, events arrive twice and services run twice; add a remote " +
-    "with inspect: true and a user of the cluster's system account";
+    "if the cluster's accounts have imports, events arrive twice and services run twice; add a remote with " +
+    "inspect: true and a user of its system account, or write leafnodes.cluster_has_no_imports: true";
   locations.danger("imports-unread", ["leafnodes", "remotes"], message);
 }

@@ -79,7 +79,10 @@ export function planSidecar(cluster: ClusterFile, request: SidecarRequest): Side
     max_control_line: lineMax > DEFAULT_LINE_BYTES ? lineMax : undefined,
     accounts: accountLimitsOf(root, logins),
     gateway: gatewayOf(root.get("gateway"), request),
-    leafnodes: { remotes: logins.remotes.map((login) => ({ ...login, ...hub })) },
+    leafnodes: {
+      remotes: logins.remotes.map((login) => ({ ...login, ...hub })),
+      cluster_has_no_imports: needsNoInspect(root, logins) || undefined,
+    },
   });
   const files = new Map([["appliance.yaml", yaml]]);
   if (hasOperator(root)) files.set("users.sh", usersScript(root, request.region));
@@ -90,6 +93,12 @@ export function planSidecar(cluster: ClusterFile, request: SidecarRequest): Side
     steps: stepsOf(root, request, yaml, changed.size > 0),
     warnings: cluster.diagnostics,
   };
+}
+
+/** A cluster without accounts, or without a system account, has no user for `inspect`. */
+function needsNoInspect(root: ConfKey, { remotes }: SidecarLogins): boolean {
+  const hasImports = root.get("accounts").keys.some((account) => account.get("imports").items.length > 0);
+  return !hasImports && !remotes.some((remote) => "inspect" in remote);
 }
 
 /** nats-server does not announce the max_payload of an account, and closes the connection for a larger

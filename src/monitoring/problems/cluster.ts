@@ -6,13 +6,28 @@ import type { Core } from "../../server/core.ts";
 import { InterestKind } from "../../sessions/common/kind.ts";
 import type { ClusterImport } from "../../sessions/leaf/account-details.ts";
 import type { HubSession } from "../../sessions/leaf/hub-session.ts";
+import { forwardsAsSpoke } from "../../sidecar/cluster-account.ts";
 import type { Found } from "./kinds.ts";
 import { outageOf } from "./links.ts";
 
 /** The search for a queue group ends after this many rows of one account's interest. */
 const SEARCHED_ROWS_MAX = 2_000;
 
-export const CLUSTER_CHECKS = [importsUnknown, accountSettings, equalNames, leafNodesNotPreferred];
+export const CLUSTER_CHECKS = [
+  importsNotRead,
+  importsUnknown,
+  accountSettings,
+  equalNames,
+  leafNodesNotPreferred,
+];
+
+function* importsNotRead({ leafs, gateways, inspector }: Core): Iterable<Found> {
+  if (leafs === null || gateways === null || leafs.options.clusterHasNoImports) return;
+  const isSidecar = leafs.remotes.all.some(({ options }) => !options.disabled && forwardsAsSpoke(options));
+  if (!isSidecar || inspector.remote !== null) return;
+  const reason = "no remote has inspect, so imported events arrive twice, and imported services run twice";
+  yield { kind: "imports not read", reason };
+}
 
 function* importsUnknown(core: Core): Iterable<Found> {
   const { remote, isConnected, accounts } = core.inspector;

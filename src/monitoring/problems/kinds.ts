@@ -49,6 +49,9 @@ export const REMEDIES = {
     "give all clusters and accounts the same max_payload, with room for the header that a service import adds",
   "over budget":
     "if it needs so much for a good reason, raise the named key: in the region's entry, if that has a budget",
+  "imports not read":
+    "add a remote with inspect: true and a system account user; if no account has imports, write " +
+    "leafnodes.cluster_has_no_imports: true",
   "imports unknown":
     "give the remote with inspect a system account user that may publish to $SYS.REQ.SERVER.*.ACCOUNTZ and " +
     "subscribe to _ISTHMUS.>",

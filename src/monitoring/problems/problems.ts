@@ -41,8 +41,10 @@ function withRemedy(found: Found): Problem {
 }
 
 /** Without the remote that inspects, the imports of every account are unknown. */
+const OF_ALL_ACCOUNTS: ReadonlySet<string> = new Set<Found["kind"]>(["imports not read", "imports unknown"]);
+
 export function problemsOfAccount(core: Core, name: string): Problem[] {
-  return problemsOf(core).filter(
-    ({ kind, account }) => (account ?? (kind === "imports unknown" && name)) === name,
+  return problemsOf(core).filter(({ kind, account }) =>
+    account === undefined ? OF_ALL_ACCOUNTS.has(kind) : account === name,
   );
 }

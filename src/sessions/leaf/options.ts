@@ -140,4 +140,6 @@ export interface LeafOptions {
   /** null: leaf nodes are not accepted. */
   readonly listen: LeafListenOptions | null;
   readonly remotes: readonly LeafRemoteOptions[];
+  /** The configuration states it, so a sidecar without a remote that inspects has no problem. */
+  readonly clusterHasNoImports: boolean;
 }

@@ -5,10 +5,12 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type { Statusz } from "../../../src/monitoring-api/shapes/statusz.ts";
 import { whyNoCertificates } from "../certificates.ts";
 import { startWithFile } from "../member.ts";
 import type { ServerProcess } from "../process.ts";
 import { findNatsServer, REPO_ROOT, whyMissing } from "../tools/nats-server.ts";
+import { until } from "../wait.ts";
 
 interface Started {
   readonly isNats?: boolean;
@@ -80,6 +82,17 @@ export class Deployment {
     const started = await startWithFile(command, file, name);
     this.#started.set(name, started);
     return started;
+  }
+
+  /** Waits until a server, with monitoring at port 8222, knows of no problem in any region. */
+  async hasNoProblems(name: string): Promise<void> {
+    const hasNone = async (): Promise<boolean> => {
+      const response = await fetch(`http://${this.addressOf(name)}:8222/statusz`, { keepalive: false });
+      const { problems } = (await response.json()) as Statusz;
+      if (problems.length > 0) throw new Error(JSON.stringify(problems));
+      return true;
+    };
+    await until(`${name} lists no problem`, hasNone, 40_000);
   }
 
   async stop(name: string): Promise<void> {

@@ -3,7 +3,7 @@
 import { join } from "node:path";
 import { regionOf } from "../../../src/lib/region-name.ts";
 import { LinkTap } from "../faults/link-tap.ts";
-import { isIsthmus, type JsonObject } from "../member.ts";
+import { HAS_STAND_IN, isIsthmus, type JsonObject } from "../member.ts";
 import { freePorts, loopback, type Ports } from "../ports.ts";
 import {
   accountsOf,
@@ -147,8 +147,12 @@ export class Wiring {
       ...(spec.cabled ? { ignore_discovered_servers: true } : {}),
       ...link.remote,
     }));
+    const isSidecar = spec.gateways !== undefined && isIsthmus(kindsOf(spec)[index]!) && !HAS_STAND_IN;
+    const inspects = links.some(({ remote }) => remote?.["inspect"] === true);
     return {
       ...listenerKeys(site, "leaf", index),
+      // A description whose clusters have imports gives its sidecars a link that inspects.
+      ...(isSidecar && !inspects ? { cluster_has_no_imports: true } : {}),
       // A tap can't read compressed data. nats-servers before 2.10 don't know this key.
       ...(spec.tapped && spec.kind !== "2.9" ? { compression: "off" } : {}),
       ...spec.leafnodes,
