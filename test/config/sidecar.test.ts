@@ -148,6 +148,7 @@ test.each([
   [account('mappings { "a.*": "b.{{wildcard(1)}}", "b.x": c }'), 'accounts.A.mappings["a.*"]'],
   [account("exports: [{service: s, latency: l}]"), "accounts.A.exports[0].latency"],
   [account('imports: [{stream: {account: B, subject: ">"}}]'), "accounts.A.imports[0]"],
+  [account('imports: [{stream: {account: B, subject: "_INBOX.>"}}]'), "accounts.A.imports[0]"],
 ])("a warning names the key: %s", (conf, key) => {
   expect(plan(conf).warnings).toMatch(/^nats.conf:1:\d+ /);
   expect(plan(conf).warnings).toContain(` ${key}: warning: `);

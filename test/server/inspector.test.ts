@@ -191,7 +191,7 @@ test("megabytes of open requests are left out, and make the next request later",
 
 test.each([
   [[STREAM, { ...STREAM, account: "STAYS", local_subject: "ev.x" }], "imports overlap"],
-  [[{ ...STREAM, local_subject: "*.>" }], "import of all subjects"],
+  [[{ ...STREAM, local_subject: "*.>" }], "import too wide"],
 ])("imports that the rule cannot serve are a problem: %j", (imports, kind) => {
   const cluster = new Cluster();
   cluster.respond(responseOf(STREAM, { ...STREAM, account: "STAYS", local_subject: "other.>" }));

@@ -2,6 +2,7 @@
 // Source: nats-server 2.15 opts.go.
 
 import { NATS_VERSION } from "../../lib/version.ts";
+import { overlapsInboxes } from "../../sidecar/wide-imports.ts";
 import { subjectsCollide } from "../blocks/traffic.ts";
 import type { ConfKey } from "./cluster-file.ts";
 
@@ -80,8 +81,10 @@ function checkAccount(account: ConfKey): void {
     warnIfOn(entry.get("latency"), "requests that another region answers give no samples");
   for (const entry of account.get("imports").items) {
     const subject = entry.get("to").text || entry.get("stream", "service").get("subject").text;
-    if (!/^(?:\*\.)*>$/.test(subject) || entry.get("prefix").exists) continue;
-    entry.warn(`imports all subjects, so none of this account's own cross; add a prefix, or see ${BRIDGE}`);
+    if (!overlapsInboxes(subject.replace(/(?<=^|\.)\$\d+/g, "*")) || entry.get("prefix").exists) continue;
+    entry.warn(
+      `overlaps _INBOX.>, so this account's own responses do not cross; add a prefix, or see ${BRIDGE}`,
+    );
   }
 }
 

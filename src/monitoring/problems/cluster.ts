@@ -2,16 +2,20 @@
 // would with nats-server's gateways.
 
 import { bytesOf } from "../../lib/bytes.ts";
+import { intersection } from "../../protocol/subject/match.ts";
 import type { Core } from "../../server/core.ts";
 import { InterestKind } from "../../sessions/common/kind.ts";
 import type { ClusterImport } from "../../sessions/leaf/account-details.ts";
 import type { HubSession } from "../../sessions/leaf/hub-session.ts";
 import { forwardsAsSpoke } from "../../sidecar/cluster-account.ts";
+import { overlapsInboxes } from "../../sidecar/wide-imports.ts";
 import type { Found } from "./kinds.ts";
 import { outageOf } from "./links.ts";
 
-/** The search for a queue group ends after this many rows of one account's interest. */
-const SEARCHED_ROWS_MAX = 2_000;
+/** The search for a queue group reads this many groups of an account's interest, with or without a queue. */
+const SEARCHED_GROUPS_MAX = 20_000;
+/** It compares this many queue groups with each other. */
+const COMPARED_GROUPS_MAX = 500;
 
 export const CLUSTER_CHECKS = [
   importsNotRead,
@@ -43,10 +47,10 @@ function* accountSettings({ inspector }: Core): Iterable<Found> {
   for (const { name: account, details, session } of inspector.accounts) {
     if (details === null || session === null) continue;
     const { repeatedMapping, trackedService } = details;
-    const all = session.rule.imports.find(({ subject }) => /^(?:\*\.)*>$/.test(subject));
-    if (all !== undefined) {
-      const reason = `it imports the ${all.type} "${all.subject}", so its own messages do not cross`;
-      yield { kind: "import of all subjects", account, reason };
+    const wide = session.rule.imports.find(({ subject }) => overlapsInboxes(subject));
+    if (wide !== undefined) {
+      const reason = `it imports the ${wide.type} "${wide.subject}", so its own messages there, such as responses, do not cross`;
+      yield { kind: "import too wide", account, reason };
     }
     const covered = details.imports.find((each) => isCoveredStream(each, session));
     if (covered !== undefined) {
@@ -86,19 +90,21 @@ function* leafNodesNotPreferred(core: Core): Iterable<Found> {
   }
 }
 
-/** A queue group with members both in the cluster and in a region; null if none is found. */
-function groupInOtherRegion(
-  { store, queues, outbounds }: Core,
-  { rows, account }: HubSession,
-): string | null {
+/** A queue group on overlapping subjects in the cluster and in a region; null if none is found. */
+function groupInOtherRegion({ store, queues, outbounds }: Core, { account }: HubSession): string | null {
   if (!outbounds.some(({ accounts }) => (accounts.get(account)?.queueRows ?? 0) > 0)) return null;
-  for (let at = 0; at < Math.min(rows.count, SEARCHED_ROWS_MAX); at++) {
-    const own = store.rowGroup(rows.at(at));
-    const queue = store.groupQueue(own);
-    if (queue === 0) continue;
-    for (let group = store.nodeFirstGroup(store.groupNode(own)); group !== 0; group = store.nextGroup(group))
-      if (store.groupClass(group) === InterestKind.Gateway && store.groupQueue(group) === queue)
-        return queues.text(queue);
+  const found: { queue: number; holder: number; subject: string }[] = [];
+  using cursor = store.cursor(account);
+  for (let left = SEARCHED_GROUPS_MAX; left > 0 && !cursor.isDone; ) {
+    const node = cursor.next();
+    for (let group = store.nodeFirstGroup(node); group !== 0 && left-- > 0; group = store.nextGroup(group)) {
+      const [queue, holder] = [store.groupQueue(group), store.groupClass(group)];
+      if (queue === 0 || (holder !== InterestKind.Hub && holder !== InterestKind.Gateway)) continue;
+      const subject = store.subjectText(node);
+      const others = found.filter((other) => other.queue === queue && other.holder !== holder);
+      if (others.some((other) => intersection(other.subject, subject) !== null)) return queues.text(queue);
+      if (found.push({ queue, holder, subject }) >= COMPARED_GROUPS_MAX) return null;
+    }
   }
   return null;
 }

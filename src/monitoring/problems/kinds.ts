@@ -46,7 +46,7 @@ export const REMEDIES = {
   "subscription refused":
     "raise max_subscriptions of the cluster, the account and the sidecar's user, or let fewer subjects cross",
   "message too large":
-    "give all clusters and accounts the same max_payload, with room for the header that a service import adds",
+    "raise max_payload in the receiving cluster and restart it; a get's response is a third larger than the stored message",
   "over budget":
     "if it needs so much for a good reason, raise the named key: in the region's entry, if that has a budget",
   "imports not read":
@@ -55,7 +55,7 @@ export const REMEDIES = {
   "imports unknown":
     "give the remote with inspect a system account user that may publish to $SYS.REQ.SERVER.*.ACCOUNTZ and " +
     "subscribe to _ISTHMUS.>",
-  "import of all subjects": "give the import a prefix or a narrower subject, or use a bridge",
+  "import too wide": "give the import a prefix, or a subject that does not overlap _INBOX.>, or use a bridge",
   "imports overlap": "let both exporting accounts cross, or give the imports different prefixes",
   "mapping applied twice": "map to subjects that no mapping has as its source, or use a bridge",
   "equal JetStream names":

@@ -51,7 +51,15 @@ function topology({ east, west }: Sites, tls: (site: Site) => JsonObject): Descr
   const peer = { kind: "isthmus", site: east, accounts: [account], gateways: ["east"], leafnodes } as const;
   const clusters: ClusterSpec[] = [
     { ...cluster, name: "EAST", site: east, domain: "east" },
-    { ...cluster, name: "WEST", site: west, domain: "west", servers: 2, leafnodes: { tls: westTls } },
+    {
+      ...cluster,
+      name: "WEST",
+      site: west,
+      domain: "west",
+      servers: 2,
+      cluster: { name: "west" },
+      leafnodes: { tls: westTls },
+    },
     ...PAIR.map((name) => ({ ...peer, name })),
     { name: "west", kind: "isthmus", site: west, leafnodes: null, stopped: true },
   ];

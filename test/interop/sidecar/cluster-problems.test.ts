@@ -43,7 +43,7 @@ describeWith("settings of the cluster's accounts", ["2.15"], () => {
       },
       exports: [{ stream: ">" }, { service: "timed", latency: "samples" }],
     },
-    ALL: { imports: [{ stream: { account: "APP", subject: ">" } }] },
+    ALL: { imports: [{ stream: { account: "APP", subject: "_INBOX.>" } }] },
     FINE: fine,
   };
   const accountsWith = (settings: Record<string, JsonObject>): JsonObject => {
@@ -74,7 +74,7 @@ describeWith("settings of the cluster's accounts", ["2.15"], () => {
     const expected = [
       "mapping applied twice APP canary",
       "latency not tracked APP timed",
-      "import of all subjects ALL",
+      "import too wide ALL",
     ];
     await listed([server], expected);
     const metrics = await metricsAt(server);
@@ -94,8 +94,8 @@ describeWith("settings of the cluster's accounts", ["2.15"], () => {
 
   test("a queue group of two regions is a problem only while the cluster has leaf nodes", async () => {
     const server = world.member("east/1");
-    for (const name of ["EAST", "west"])
-      (await world.client(name, { account: "FINE" })).subscribe("jobs", { queue: "workers" });
+    for (const [name, subject] of Object.entries({ EAST: "job.*", west: "job.print" }))
+      (await world.client(name, { account: "FINE" })).subscribe(subject, { queue: "workers" });
     await Bun.sleep(500);
     await listed([server], []);
     await world.member("EDGE").start();
