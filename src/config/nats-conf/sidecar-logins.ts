@@ -49,13 +49,25 @@ set -eu
 umask 077
 folder=$(dirname "$0")
 mkdir -p "$folder/creds"
+add() {
+  keys=$(nsc describe account --name "$account" --field nats.signing_keys)
+  case $keys in *'"user_scope"'*) add_scoped "$@"; return ;; esac
+  nsc add user --account "$account" --name "$name" "$@"
+  nsc edit user --account "$account" --name "$name" --conn-type LEAFNODE
+}
+# A user of a scoped signing key has the permissions of that key, so the sidecars get a key of their own.
+add_scoped() {
+  case $keys in *"\\"role\\":\\"$name\\""*) ;; *)
+    nsc edit signing-key --account "$account" --sk generate --role "$name" --conn-type LEAFNODE "$@"
+    echo "users.sh: account $account has a new signing key; push it to the cluster with nsc push" >&2 ;;
+  esac
+  nsc add user --account "$account" --name "$name" --private-key "$name"
+}
 create() {
   file=$folder/$1 account=$2 name=$3
   shift 3
   [ -e "$file" ] && return
-  nsc describe user --account "$account" --name "$name" >/dev/null 2>&1 ||
-    nsc add user --account "$account" --name "$name" "$@"
-  nsc edit user --account "$account" --name "$name" --conn-type LEAFNODE
+  nsc describe user --account "$account" --name "$name" >/dev/null 2>&1 || add "$@"
   nsc generate creds --account "$account" --name "$name" --output-file "$file"
 }
 system=${system || `$(nsc describe operator --field nats.system_account | tr -d '"')`}
