@@ -19,6 +19,7 @@ import type { Connection } from "../common/session.ts";
 import type { GatewayHost } from "./host.ts";
 import type { ModeHistory } from "./mode-history.ts";
 import type { GatewayOptions } from "./options.ts";
+import { OrderedPongs } from "./ordered-pongs.ts";
 import type { OutboundAccount } from "./outbound-account.ts";
 import type { OutboundAccounts } from "./outbound-accounts.ts";
 import { OutboundHandshake } from "./outbound-handshake.ts";
@@ -63,6 +64,7 @@ export class GatewayOutbound extends ProtocolSession {
   /** Kinds of names that exceeded a limit and are already in the log. */
   readonly #warned = new Set<string>();
   readonly #handshake = new OutboundHandshake(this);
+  readonly #pongs = new OrderedPongs(this.egress);
   #unfinished: Generator<void, void> | null = null;
 
   constructor(
@@ -188,6 +190,11 @@ export class GatewayOutbound extends ProtocolSession {
     }
   }
 
+  override flushed(now: Millis): void {
+    super.flushed(now);
+    if (this.closing === null) this.#pongs.writeDue(now);
+  }
+
   /** Makes the remote send all interest of an account with leaf nodes, which need it. A server in optimistic
    *  mode switches when it learns of a leaf node. Source: leafnode.md §18, [V: 2.8.4]. */
   askForInterest(account: number): void {
@@ -209,7 +216,8 @@ export class GatewayOutbound extends ProtocolSession {
       case Op.Broken:
         return this.closeForFault(this.reader.fault);
       case Op.Ping:
-        return this.egress.bytes(PONG_LINE);
+        // Only an Isthmus server sends reports. A nats-server closes a connection whose PONGs are late.
+        return this.sendsReports ? this.#pongs.pinged(now) : this.egress.bytes(PONG_LINE);
       case Op.Pong:
         return this.#pong(now);
       case Op.Err:
