@@ -43,6 +43,7 @@ import { connectionTls, logMonitoringListeners, monitorOptions, notReadyText } f
 import { PASSWORD_THREADS, passwordMatches } from "./password.ts";
 import { RunFiles } from "./run-files.ts";
 import { stateOf } from "./state.ts";
+import { type SwitchoverResult, switchOver } from "./switch-over.ts";
 import { notifySystemd } from "./systemd.ts";
 import { TlsContexts } from "./tls-contexts.ts";
 
@@ -56,9 +57,6 @@ interface StartedParts {
   readonly monitor: MonitorServer;
   readonly system: SystemService;
 }
-
-/** How often to look whether a switchover has ended. Each of its steps has a time limit. */
-const YIELD_LOOK_MILLIS = 20;
 
 export class IsthmusServer {
   readonly log: Log;
@@ -230,19 +228,9 @@ export class IsthmusServer {
     return session.name;
   }
 
-  /** Lets a standby take over. Resolves with null when one has, else with a sentence that says why not. */
-  async switchOver(cause: PlannedCause): Promise<string | null> {
-    const pair = this.core?.pair ?? null;
-    if (pair === null) return 'there is no standby: gateway.name does not have the form "region/server"';
-    const ended = async (): Promise<void> => {
-      while (pair.isSwitchingOver) await Bun.sleep(YIELD_LOOK_MILLIS);
-    };
-    if (pair.status.role === "joining") await ended();
-    const refusal = pair.yield(cause, this.#clock.now());
-    this.#driver.planTurn();
-    if (refusal !== null) return refusal;
-    await ended();
-    return pair.status.role === "standby" ? null : "the standby did not take over; see its log";
+  /** Lets a standby take over. Resolves when it has, or cannot. */
+  switchOver(cause: PlannedCause): Promise<SwitchoverResult> {
+    return switchOver(this.core?.pair ?? null, cause, this.#clock, () => this.#driver.planTurn());
   }
 
   /** Reopens the log file; false if there is none. Throws the system's error. */
@@ -278,7 +266,9 @@ export class IsthmusServer {
     this.#credentials.stop();
     clearInterval(this.#problemTimer);
     if (this.#started !== null) {
-      await this.switchOver("stop");
+      const { refusal } = await this.switchOver("stop");
+      if (refusal !== null && this.core?.pair?.isForwarding === true)
+        this.log.warn(`The stop interrupts messages: ${refusal}`);
       await this.#driver.stop(STOP_GRACE_MILLIS);
     }
     await this.#adminSocket?.stop();
@@ -316,12 +306,12 @@ export class IsthmusServer {
     const { core } = started;
     const changes = planOf(this.#loaded, next);
     requireReloadable(changes);
-    let successor: string | null = null;
+    let switchover: Omit<AppliedPlan, "changes"> = {};
     let prepared = this.#prepare(next, started);
     if (core.pair !== null && wouldInterrupt(core.gateways, core.leafs, prepared.options)) {
       // New ports and files must not stay open meanwhile.
       prepared.parts.drop();
-      successor = await switchOverBeforeReload(this, core.pair);
+      switchover = await switchOverBeforeReload(this, core.pair);
       prepared = this.#prepare(next, started);
     }
     const { parts, options, tls, credentials, accountFiles } = prepared;
@@ -342,7 +332,7 @@ export class IsthmusServer {
       changes.push({ key: `account ${key}`, what: "changed", effect: "now", ...CHECKS_AGAIN });
     }
     this.#driver.turn();
-    return successor === null ? { changes } : { changes, switched_over_to: successor };
+    return { changes, ...switchover };
   }
 
   requireRunning(): void {

@@ -6,8 +6,8 @@ import { EXIT_REFUSED, type Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 import type { ServerClient } from "./server-client.ts";
 
-/** Time limit for a response. Unit: milliseconds. */
-const RESPONSE_MILLIS = 60_000;
+/** Time limit for a response. A yield can wait for full links for minutes. Unit: milliseconds. */
+export const RESPONSE_MILLIS = 300_000;
 
 interface Reloaded extends Partial<AppliedPlan> {
   readonly diagnostics?: readonly { file: string; line: number; path: string; message: string }[];
@@ -45,7 +45,8 @@ export const yieldToStandby = adminCommand<{ active: string }>(
   ({ active }) => [`"${active}" is active`],
 );
 
-/** A command that sends one request and prints the answer. It exits with 1 if the server refuses. */
+/** A command that sends one request and prints the answer. It exits with 1 if the server refuses, or says
+ *  that messages may be lost. */
 function adminCommand<Answer>(
   requestOf: (word: string | undefined) => [method: string, path: string],
   linesOf: (answer: Answer) => string[],
@@ -54,10 +55,13 @@ function adminCommand<Answer>(
     server.requireAdmin();
     const [method, path] = requestOf(words[0]);
     const { status, body } = await server.request(path, { method, timeoutMillis: RESPONSE_MILLIS });
-    const { error } = body as { error?: string };
+    const { error, message_loss: loss } = body as { error?: string; message_loss?: string };
     if (flags["json"] === "true") out.line(JSON.stringify(body));
     else if (error !== undefined) throw new Error(error);
-    else out.lines(linesOf(body as Answer), false);
-    return status < 300 ? 0 : EXIT_REFUSED;
+    else {
+      out.lines(linesOf(body as Answer), false);
+      if (loss !== undefined) throw new Error(loss);
+    }
+    return status < 300 && loss === undefined ? 0 : EXIT_REFUSED;
   };
 }

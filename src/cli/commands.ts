@@ -171,7 +171,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     run: asking(logLevel),
   },
   yield: {
-    says: "Switch over to the standby",
+    says: "Switch over to the standby; exits with 1 if that is refused or may have lost messages",
     words: [],
     extraWordAdvice: "a server yields all accounts together; write isthmus yield",
     flags: BY_SOCKET,

@@ -1,9 +1,10 @@
 // `isthmus rollout`: reloads the servers of a region one by one, or guides their restarts. Standbys come
 // first, so a bad configuration or version stops the rollout before it reaches the active server.
 
-import { type Change, planLine } from "../config/plan.ts";
+import { type AppliedPlan, type Change, planLine } from "../config/plan.ts";
 import { type Diagnostic, formatDiagnostic } from "../config/schema/diagnostic.ts";
 import type { Millis } from "../lib/clock.ts";
+import { RESPONSE_MILLIS } from "./admin.ts";
 import type { Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 import {
@@ -21,9 +22,6 @@ const POLL_MILLIS: Millis = 100;
 /** How long all must be well before the next step. New connections get their interest in this time. */
 const STABLE_MILLIS: Millis = 1_000;
 
-/** Time limit for a reload or a switchover. */
-const RESPONSE_MILLIS: Millis = 60_000;
-
 /** The defaults of --timeout. A restart may wait for a person. */
 const WAIT_SECONDS = { reload: 30, restart: 600 };
 
@@ -34,7 +32,8 @@ interface RolloutServer {
   readonly changes: readonly Change[];
 }
 
-/** Exits with 0 when all servers are done. Otherwise it throws an Error that says how far it came. */
+/** Exits with 0 when all servers are done, and none has reported a loss of messages. Otherwise it throws an
+ *  Error that says how far it came. */
 export async function rollout({ words, flags }: Invocation, out: Out): Promise<number> {
   const action = flags["restart"] === "true" ? "restart" : "reload";
   const servers = await inspect(words, action);
@@ -57,6 +56,7 @@ export async function rollout({ words, flags }: Invocation, out: Out): Promise<n
       throw new Error(`the rollout stopped at ${name}: ${(error as Error).message}. ${rest}`);
     }
   }
+  if (steps.hasLoss) throw new Error("all servers are done, but messages may be lost, as said above");
   return 0;
 }
 
@@ -67,10 +67,10 @@ async function inspect(sockets: readonly string[], action: "reload" | "restart")
   for (const admin of sockets) {
     const client = new ServerClient({ admin });
     const before = await readState(client);
-    const changes = await post(client, "/-/plan").catch((error: Error) => {
+    const { changes } = await post(client, "/-/plan").catch((error: Error): AppliedPlan => {
       // The file may have keys that only the next version knows.
       if (action === "reload") problems.push(`${before.name}: ${error.message}`);
-      return [];
+      return { changes: [] };
     });
     const stuck = changes.find(({ effect }) => effect === "restart");
     if (action === "reload" && stuck !== undefined)
@@ -84,6 +84,8 @@ async function inspect(sockets: readonly string[], action: "reload" | "restart")
 }
 
 class RolloutSteps {
+  /** A server has reported that messages may be lost. That is no reason to leave the rollout half done. */
+  hasLoss = false;
   readonly #warned = new Set<string>();
 
   constructor(
@@ -102,9 +104,16 @@ class RolloutSteps {
 
   /** The server itself switches over first, if the reload would interrupt messages. */
   async reload({ client, before: { name } }: RolloutServer): Promise<void> {
-    const changes = await post(client, "/-/reload");
+    const { changes, message_loss } = await post(client, "/-/reload");
     for (const line of changes.length === 0 ? ["nothing changed"] : changes.map(planLine))
       this.out.line(`${name}: ${line}`);
+    this.#reportLoss(name, message_loss);
+  }
+
+  #reportLoss(name: string, line: string | undefined): void {
+    if (line === undefined) return;
+    this.hasLoss = true;
+    this.out.lines([`${name}: ${line}`], false);
   }
 
   async restart({ client, before: { name, id } }: RolloutServer): Promise<void> {
@@ -117,7 +126,7 @@ class RolloutSteps {
       (other) => other !== own && other.accountsUp.length > 0 && missesNothing(other),
     );
     if (own.region.active === name && hasSuccessor) {
-      await post(client, "/-/yield");
+      this.#reportLoss(name, (await post(client, "/-/yield")).message_loss);
       this.out.line(`${name}: switched over to ${await this.healthy()}`);
     }
     this.out.line(`${name}: restart it now`);
@@ -156,10 +165,10 @@ class RolloutSteps {
   }
 }
 
-/** Sends an admin request, and returns the changes in its answer. Throws the reason of a refusal. */
-async function post(client: ServerClient, path: string): Promise<readonly Change[]> {
+/** Sends an admin request, and returns its answer. Throws the reason of a refusal. */
+async function post(client: ServerClient, path: string): Promise<AppliedPlan> {
   const { status, body } = await client.request(path, { method: "POST", timeoutMillis: RESPONSE_MILLIS });
-  const answer = body as { changes?: Change[]; diagnostics?: Diagnostic[]; error?: string };
-  if (status === 200) return answer.changes ?? [];
+  const answer = body as Partial<AppliedPlan> & { diagnostics?: Diagnostic[]; error?: string };
+  if (status === 200) return { changes: [], ...answer };
   throw new Error(answer.error ?? answer.diagnostics?.map(formatDiagnostic).join("; ") ?? `status ${status}`);
 }

@@ -23,6 +23,8 @@ export interface AppliedPlan {
   readonly changes: readonly Change[];
   /** The server of the region that took over before the reload; absent if none did. */
   readonly switched_over_to?: string;
+  /** Says why the switchover may have lost messages, or why there was none; absent if all went well. */
+  readonly message_loss?: string;
 }
 
 /** Keys that need a restart, and whose value may come from another key or a file. The value in use counts. */

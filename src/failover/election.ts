@@ -28,6 +28,7 @@ import {
   PROBES_WITH_PRESENCE,
   REPLACEABLE_MILLIS,
   STEP_MILLIS_MAX,
+  SWITCHOVER_GRACE_MILLIS,
 } from "./times.ts";
 
 const LONG_AGO: Millis = Number.NEGATIVE_INFINITY;
@@ -40,8 +41,8 @@ export interface Situation {
   readonly isForwarding: boolean;
   /** When a login at the cluster last succeeded while others waited for their turn. */
   readonly loginsAdvancedAt: Millis;
-  /** For a leaving server. withdrawing: it can no longer go back. */
-  readonly switchover: "running" | "withdrawing" | "over" | "stuck";
+  /** withdrawing: the leaving server can no longer go back. */
+  readonly switchover: "none" | "running" | "withdrawing" | "over" | "stuck";
   /** The names of the accounts that `reach` counts as down. */
   downAccounts(): readonly string[];
   /** Whether the cluster had authentic presence subscriptions of the named server, and has removed all. */
@@ -181,7 +182,15 @@ export class Election {
   }
 
   /** Makes the next step begin a switchover. Returns null, or why there can be none. */
-  yield(cause: PlannedCause, { now, reach }: Situation): string | null {
+  yield(cause: PlannedCause, seen: Situation): string | null {
+    const refusal = this.whyNoSwitchover(cause, seen);
+    if (refusal === null) this.#planned = cause;
+    return refusal;
+  }
+
+  // ---- outputs ----
+
+  whyNoSwitchover(cause: PlannedCause, { now, reach }: Situation): string | null {
     if (this.role === "leaving") return null;
     if (this.role !== "active") {
       const active = this.leader === null ? "" : ` but a standby; "${this.leader.name}" is active`;
@@ -190,13 +199,9 @@ export class Election {
     const standby = this.#ablePeer(now);
     if (standby === null) return "there is no standby that is connected to this server and to the cluster";
     const [region] = regionsBehind(standby, reach);
-    if (region !== undefined && cause !== "stop")
-      return `the standby "${this.peer!.name}" does not reach "${region}"`;
-    this.#planned = cause;
-    return null;
+    if (region === undefined || cause === "stop") return null;
+    return `the standby "${this.peer!.name}" does not reach "${region}"`;
   }
-
-  // ---- outputs ----
 
   /** Rule 2: whether to probe at the cluster, because no heartbeat says which server is active. */
   needsProbes(now: Millis): boolean {
@@ -245,8 +250,9 @@ export class Election {
     left: ({ switchover }) => (switchover === "over" ? this.cause : null),
     stuck: ({ switchover, now }) => {
       // A busy successor is alive as long as its heartbeats arrive, however old their echo is.
-      const isSilent = !this.peer!.isLinked || now - this.#peerAliveAt >= FAILOVER_TIMEOUT_MILLIS;
-      return switchover === "stuck" || (switchover === "running" && isSilent) ? "silent" : null;
+      const isSilent = now - this.#peerAliveAt >= FAILOVER_TIMEOUT_MILLIS + SWITCHOVER_GRACE_MILLIS;
+      const isGone = isSilent || !this.peer!.isLinked;
+      return switchover === "stuck" || (switchover === "running" && isGone) ? "silent" : null;
     },
   };
 
@@ -270,7 +276,7 @@ export class Election {
     const awake = this.awakeMillis(now);
     const hasNoCluster = reach.accountsUp === 0;
     // Rule 4: the leader may have sent heartbeats during the stall, which are too old to count now.
-    if (this.#wasStalled(now)) this.#silentMillis = this.#unansweredProbes = 0;
+    if (now - this.#steppedAt >= REPLACEABLE_MILLIS) this.#silentMillis = this.#unansweredProbes = 0;
     if (awake < now - this.#steppedAt || hasNoCluster) this.#awakeProbes = 0;
     this.#silentMillis = Math.min(this.#silentMillis + awake, now - (leader?.seenAt ?? LONG_AGO));
     if (leader?.isForwarding === true && now - leader.seenAt < DOUBT_MILLIS) this.#unansweredProbes = 0;
@@ -315,7 +321,7 @@ export class Election {
     // A subscription with an unknown MAC may be from the leader's next process, if this one was stalled.
     const isLeader = (name: string): boolean => name === leader.name;
     if (!leader.isLinked && isPresenceGone(leader.name) && !hasPresence(isLeader)) return "gone";
-    return hasProbed && this.#silentMillis >= FAILOVER_TIMEOUT_MILLIS ? "silent" : null;
+    return hasProbed && this.#silentMillis >= leader.timeoutMillis ? "silent" : null;
   }
 
   /** If both servers could take over, the better one goes first, and then the smaller name. */
@@ -329,11 +335,12 @@ export class Election {
   }
 
   /** Returns the cause for which the peer may be taking over from this server; null if it cannot be. */
-  #whyUnsure({ now, reach, isForwarding }: Situation): ChangeCause | null {
+  #whyUnsure(seen: Situation): ChangeCause | null {
+    const { now, reach, isForwarding } = seen;
     if (!this.hadPeerAt(Math.max(this.#forwardedAt, this.since))) return null;
     // After a stall or a cut, the messages in our sockets would arrive behind those of the peer.
     const isCutOff = reach.accountsUp === 0 && now - this.#peerAliveAt >= REPLACEABLE_MILLIS;
-    if (this.#wasStalled(now) || isCutOff) return "silent";
+    if (this.#wasStalled(seen) || isCutOff) return "silent";
     const hasNothingToForward = reach.accountsUp === 0 || reach.reaches.length === 0;
     if (this.#isLongDegraded && hasNothingToForward) return "degraded";
     // A leaving server that has lost the cluster must probe before it is active again.
@@ -356,8 +363,11 @@ export class Election {
     return isReady ? leader.cause : null;
   }
 
-  #wasStalled(now: Millis): boolean {
-    return now - this.#steppedAt >= REPLACEABLE_MILLIS;
+  /** Rule 7: a peer that knows of the switchover waits longer. Its echo shows that it does. */
+  #wasStalled({ now, switchover }: Situation): boolean {
+    const isKnown =
+      switchover !== "none" && (this.role !== "leaving" || this.peer!.heartbeatAt >= this.since);
+    return now - this.#steppedAt >= REPLACEABLE_MILLIS + (isKnown ? SWITCHOVER_GRACE_MILLIS : 0);
   }
 
   /** For DEGRADED_MILLIS, this server has had no cluster, or has been worse than the standby. */

@@ -18,7 +18,7 @@
 //   4. Time in which this process was stalled does not count as silence of the peer.
 //   5. Neither does time in which the cluster did not read our probes.
 //   6. After losing all connections to the cluster, forward again only if the peer cannot have taken over.
-//   7. A silent server is replaced after 2 s, whatever the load.
+//   7. A silent server is replaced after 2 s, whatever the load. In a switchover it has 2.4 s.
 //   8. Any client can forge a presence subscription, but not its MAC, whose key is in the heartbeats. One
 //      without a valid MAC never makes an active server leave, and neither does a single account.
 //   9. Compare only the regions and accounts that both servers have configured.

@@ -7,7 +7,13 @@ import type { HubLogin } from "../sessions/leaf/fence.ts";
 import type { DampedCause } from "./damping.ts";
 import type { Reach } from "./reach.ts";
 import { ROLES } from "./roles.ts";
-import { CHANGE_REASONS, type ChangeCause, type RegionRole, type ReportedClash } from "./status.ts";
+import {
+  CHANGE_REASONS,
+  type ChangeCause,
+  type MessageLoss,
+  type RegionRole,
+  type ReportedClash,
+} from "./status.ts";
 
 /** What a server says of itself. */
 export interface HeartbeatState extends Reach, HubLogin {
@@ -22,6 +28,8 @@ export interface HeartbeatState extends Reach, HubLogin {
   readonly group: string;
   /** Its step in the last switchover, see switchover.ts; "" before the first one. */
   readonly step: string;
+  /** What it may have lost in its last switchover as the successor. */
+  readonly loss?: MessageLoss;
   /** For the MACs of its presence subscriptions and reply tags. Random, and new with each start. */
   readonly key: string;
   /** Rule 13: the nonces of the latest probes of its peer that the cluster has passed on. Absent if the
@@ -59,6 +67,7 @@ const CHECKS: Record<keyof Heartbeat, (value: unknown) => boolean> = {
   peer: (value) => value === null || isText(value),
   group: (value) => isText(value) && /^\w{0,64}$/.test(value),
   step: isText,
+  loss: (value) => value === undefined || (isCount(Object(value).dropped) && isTexts(Object(value).reasons)),
   reaches: isTexts,
   missing: isTexts,
   accountsUp: isCount,

@@ -22,6 +22,8 @@ import { Reporter } from "./reporter.ts";
 import { forwards, type RegionEvent } from "./roles.ts";
 import type { PairStatus, PlannedCause, RegionRole } from "./status.ts";
 import { Switchover } from "./switchover.ts";
+import type { SwitchoverReport } from "./switchover-report.ts";
+import { SwitchoverSupervisor } from "./switchover-supervisor.ts";
 import { DOUBT_MILLIS } from "./times.ts";
 
 /** Longest time between two steps: normally, and during a switchover. */
@@ -53,6 +55,7 @@ export class Pair {
   readonly #links = new PeerLinks();
   readonly #ownReach: OwnReach;
   readonly #reporter: Reporter;
+  readonly #supervisor: SwitchoverSupervisor;
   /** The current switchover, or the last one. */
   #switchover: Switchover | null = null;
   #wakesAt: Millis = NEVER;
@@ -68,6 +71,7 @@ export class Pair {
     this.cluster = new Cluster(election, () => this.stepSoon());
     this.#ownReach = new OwnReach(host);
     this.#reporter = new Reporter(election, host.log);
+    this.#supervisor = new SwitchoverSupervisor(host, election);
   }
 
   start(now: Millis): void {
@@ -88,13 +92,12 @@ export class Pair {
 
   /** Whether a switchover from or to this server is under way. */
   get isSwitchingOver(): boolean {
-    const { role, leader } = this.election;
-    if (this.deadline === NEVER) return false;
-    return (
-      role === "leaving" ||
-      role === "joining" ||
-      leader?.recentHeartbeat(this.host.core.now())?.role === "joining"
-    );
+    return this.deadline !== NEVER && (this.#supervisor.isLeaving || this.election.role === "joining");
+  }
+
+  /** Of the current or last switchover; null before the first. */
+  get report(): SwitchoverReport | null {
+    return this.#supervisor.report;
   }
 
   /** Whether this server forwards, and the peer could take over. False after the stop. */
@@ -116,9 +119,10 @@ export class Pair {
     return { regions: regionsBehind(reach, peer), accounts };
   }
 
-  /** Begins a switchover. Returns null, or a sentence that says why there can be none. */
+  /** Requests a switchover, whose result is in `report`. Returns null, or why there can be none. */
   yield(cause: PlannedCause, now: Millis): string | null {
-    const refusal = this.election.yield(cause, this.#situation(now));
+    const refusal = this.election.whyNoSwitchover(cause, this.#situation(now));
+    if (refusal === null && this.election.role === "active") this.#supervisor.request(cause, now);
     this.tick(now);
     return refusal;
   }
@@ -137,13 +141,16 @@ export class Pair {
     cluster.advanceTimers(election.awakeMillis(now), now);
     this.#switchover?.tick(before === "active" ? null : heard, now);
     this.#ownReach.review(before === "standby" ? (heard?.missing ?? []) : [], now);
-    const event = election.step(this.#situation(now));
+    const seen = this.#situation(now);
+    this.#supervisor.beforeStep(seen);
+    const event = election.step(seen);
     if (event !== null) this.#roleChanged(before, event, now);
     const { role, leader } = election;
     if (role === "active") this.#activate(now);
     if (role === "standby") cluster.standBy(now);
     // A switchover to this server ends before one from it begins.
     if (role === "leaving" && !this.#isSharing) this.#beginSwitchover("leaving", this.#newGroup(), now);
+    this.#supervisor.afterStep(this.#isSharing, now);
     this.#assertInvariants();
     cluster.send(now);
     const reach = this.#reach;
@@ -151,7 +158,7 @@ export class Pair {
     const probes = showsLeader || leader === null ? { probes: cluster.peerProbes } : {};
     this.#links.send({ ...this.#state(reach, now), ...probes }, now);
     this.#reporter.update(reach, showsLeader, now);
-    if (this.#isSharing) this.stepSoon(SWITCHOVER_STEP_MILLIS);
+    if (this.#isSharing || this.#supervisor.isLeaving) this.stepSoon(SWITCHOVER_STEP_MILLIS);
   }
 
   #activate(now: Millis): void {
@@ -188,8 +195,12 @@ export class Pair {
 
   #roleChanged(before: RegionRole, event: RegionEvent, now: Millis): void {
     const { role, leader } = this.election;
+    this.#supervisor.roleChanged(event, this.#switchover, now);
     if (role === "joining") this.#beginSwitchover("joining", leader!.heartbeat!.group, now);
     if (role === "active") this.#switchover?.continueAlone(now);
+    // A connection that did not respond when the switchover began has not switched over.
+    if (event === "left" && this.cluster.hubs.some(({ session }) => this.#switchover!.hasLeftOut(session)))
+      this.report!.addOwn("an account was left out, because the cluster did not respond");
     if (forwards(before) && !forwards(role)) this.#standDown(event === "left", now);
     // Without -ERR, after which some client libraries would not reconnect.
     if (role === "standby" || role === "leaving")
@@ -233,7 +244,7 @@ export class Pair {
     this.#switchover?.release();
     const hubs = this.cluster.responding.filter(({ session }) => session.ready === (side === "leaving"));
     const { term, cause } = this.election;
-    const plan = { side, group, hubs, term, isUrgent: cause === "degraded" };
+    const plan = { side, group, hubs, term, cause, report: this.report! };
     this.#switchover = new Switchover(this.host, plan, now);
   }
 
@@ -268,7 +279,7 @@ export class Pair {
       reach: this.#ownReach.measure(up, this.isForwarding),
       isForwarding: up.some(({ ready }) => ready),
       loginsAdvancedAt: this.host.hubRemotes()?.logins?.advancedAt ?? Number.NEGATIVE_INFINITY,
-      switchover: this.#switchover?.progress(now) ?? "running",
+      switchover: this.#switchover?.progress(now) ?? "none",
       downAccounts: () => this.#ownReach.downAccounts(up, this.isForwarding),
       hasPresence: (isAuthor) => this.cluster.hasPresence(isAuthor),
       isPresenceGone: (gateway) => this.cluster.isPresenceGone(gateway),
@@ -279,9 +290,11 @@ export class Pair {
     const { election, host } = this;
     const { role, term, cause } = election;
     const switchover = this.#switchover;
+    const loss = this.#supervisor.successorLoss;
     const steps = {
       group: switchover?.step === "opens" ? switchover.group : "",
       step: switchover?.step ?? "",
+      ...(loss === null ? {} : { loss }),
     };
     const { report } = host.clashes;
     const clashes = role === "active" && report.length > 0 ? { clashes: report } : {};

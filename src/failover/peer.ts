@@ -6,7 +6,7 @@ import type { HubLogin } from "../sessions/leaf/fence.ts";
 import type { Heartbeat } from "./heartbeat.ts";
 import type { PresenceEvent } from "./hub.ts";
 import { forwards } from "./roles.ts";
-import { FAILOVER_TIMEOUT_MILLIS } from "./times.ts";
+import { FAILOVER_TIMEOUT_MILLIS, SWITCHOVER_GRACE_MILLIS } from "./times.ts";
 
 export class Peer {
   /** Its latest heartbeat, which it wrote after `heartbeatAt` on our clock. */
@@ -55,6 +55,17 @@ export class Peer {
   /** Returns its latest heartbeat if that is recent and its connection is still open; else null. */
   recentHeartbeat(now: Millis, withinMillis = FAILOVER_TIMEOUT_MILLIS): Heartbeat | null {
     return this.isLinked && now - this.heartbeatAt < withinMillis ? this.heartbeat : null;
+  }
+
+  /** The same for a server that is in a switchover itself. */
+  switchoverHeartbeat(now: Millis): Heartbeat | null {
+    return this.recentHeartbeat(now, FAILOVER_TIMEOUT_MILLIS + SWITCHOVER_GRACE_MILLIS);
+  }
+
+  /** Rule 7: after this silence it is replaced. */
+  get timeoutMillis(): Millis {
+    const { step = "" } = this.heartbeat ?? {};
+    return FAILOVER_TIMEOUT_MILLIS + (step === "" || step === "ended" ? 0 : SWITCHOVER_GRACE_MILLIS);
   }
 
   /** Whether it has said within the failover timeout that it forwards. */

@@ -23,6 +23,21 @@ export type ChangeCause = keyof typeof CHANGE_REASONS;
 /** The changes that an operator causes. */
 export type PlannedCause = Extract<ChangeCause, "yield" | "stop" | "reload">;
 
+/** What a switchover may have lost. */
+export interface MessageLoss {
+  /** Messages that the two servers have dropped. Those that were sent but not acknowledged may have arrived.
+   *  What the cluster or a region has dropped is not known. */
+  readonly dropped: number;
+  readonly reasons: readonly string[];
+}
+
+/** One sentence for the log and for commands. */
+export function lossLine({ dropped, reasons }: MessageLoss): string {
+  const count = dropped === 1 ? "1 message" : `up to ${dropped} messages`;
+  const what = dropped === 0 ? "may have lost messages" : `dropped ${count}, and may have lost more`;
+  return `The switchover ${what}: ${reasons.join("; ")}`;
+}
+
 export interface ActiveChange {
   readonly at: Millis;
   readonly active: string;

@@ -1,5 +1,5 @@
 // A switchover: the active server leaves, and its peer succeeds it. There is no gap and no duplicate, except
-// for the races in docs/develop/decisions/0016-one-active-server.md.
+// for the races in docs/develop/decisions/0016-one-active-server.md, and for what its report names.
 //
 // For a moment both forward, as members of one queue group. So the server at which a message is published
 // chooses one of them, and names the group in the message line. Each of them forwards only messages that name
@@ -20,9 +20,7 @@
 
 import { bytesOf } from "../lib/bytes.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
-import { arePeers } from "../lib/region-name.ts";
-import { aliveAt } from "../sessions/common/keepalive.ts";
-import { UNREACHABLE_MILLIS } from "../sessions/common/resumable.ts";
+import { regionOf } from "../lib/region-name.ts";
 import type { Session } from "../sessions/common/session.ts";
 import {
   type GroupChange,
@@ -37,7 +35,12 @@ import type { Situation } from "./election.ts";
 import type { Heartbeat } from "./heartbeat.ts";
 import type { FailoverHost } from "./host.ts";
 import type { Hub } from "./hub.ts";
-import { FAILOVER_TIMEOUT_MILLIS, HEARTBEAT_MILLIS, STUCK_MILLIS } from "./times.ts";
+import { regionLinks } from "./link-sync.ts";
+import type { ChangeCause } from "./status.ts";
+import { type Question, SwitchoverLinks } from "./switchover-links.ts";
+import type { SwitchoverReport } from "./switchover-report.ts";
+import { STEPS, type SwitchoverEvent, type SwitchoverStep } from "./switchover-steps.ts";
+import { HEARTBEAT_MILLIS, linkWaitMillis, STUCK_MILLIS } from "./times.ts";
 
 /** Time in which a change of interest reaches the other servers of a cluster, after one has read it. On busy
  *  machines it is longer: twice the time in which all hubs and regions have answered. */
@@ -52,60 +55,6 @@ const WEIGHT = 100;
 /** Long snapshots of interest extend the time limits of a step by this much at most. */
 const SNAPSHOTS_MILLIS_MAX = 30_000;
 
-type LeavingStep = "shares" | "clears" | "opens" | "leaves" | "lingers" | "uncovers" | "offers";
-type JoiningStep = "learns" | "joins" | "waits" | "reads" | "announces" | "serves";
-type SwitchoverStep =
-  | LeavingStep
-  | "withdraws"
-  | "drains"
-  | "left"
-  | JoiningStep
-  | "replaces"
-  | "ends"
-  | "ended";
-
-type SwitchoverEvent =
-  /** The cluster or the regions know what the step has changed. */
-  | "known"
-  /** The successor has stored all interest of the cluster. */
-  | "stored"
-  /** No response is due that only this server can deliver. */
-  | "answered"
-  /** The election has made this server active. */
-  | "alone"
-  /** The successor waits, and messages that only it can forward are being lost. */
-  | "urgent"
-  /** The peer's heartbeat shows that step. */
-  | "waits"
-  | "offers"
-  | "serves";
-
-/** A step ignores the events that its row does not list. `#enter` has what each step does. */
-const STEPS: Readonly<Record<SwitchoverStep, Partial<Record<SwitchoverEvent, SwitchoverStep>>>> = {
-  // The leaving server.
-  shares: { known: "clears", alone: "replaces" }, // joins the group, and adds the cover
-  clears: { known: "opens", alone: "replaces" }, // removes the regions' queue groups from the cluster
-  opens: { waits: "leaves", urgent: "uncovers", alone: "replaces" }, // invites the successor
-  leaves: { known: "lingers", alone: "replaces" }, // leaves the group at the cluster
-  lingers: { answered: "uncovers", alone: "replaces" }, // waits for responses to its last requests
-  uncovers: { known: "offers", alone: "replaces" }, // removes the cover
-  offers: { serves: "withdraws", alone: "replaces" }, // lets the successor announce itself to the regions
-  withdraws: { known: "drains" }, // removes its groups from the regions
-  drains: { known: "left" }, // sends the messages that wait for regions
-  left: {},
-  // Its successor, which begins during `opens`.
-  learns: { stored: "joins", alone: "replaces" }, // stores the cluster's interest
-  joins: { known: "waits", alone: "replaces" }, // joins the group at the cluster
-  waits: { offers: "reads", alone: "replaces" }, // waits until the cover is gone
-  reads: { known: "announces", alone: "replaces" }, // reads the lines that remove the cover
-  announces: { known: "serves", alone: "replaces" }, // sends the cluster's interest to the regions
-  serves: { alone: "replaces" }, // forwards both directions until the other server has left
-  // The server that is active in the end.
-  replaces: { known: "ends" }, // adds its normal interest
-  ends: { known: "ended" }, // leaves the group
-  ended: {},
-};
-
 export interface SwitchoverPlan {
   readonly side: "leaving" | "joining";
   /** What the names of the queue groups begin with. */
@@ -113,8 +62,9 @@ export interface SwitchoverPlan {
   readonly hubs: readonly Hub[];
   /** For the presence subscriptions of the successor. */
   readonly term: number;
-  /** The leaving server is missing a region or an account. */
-  readonly isUrgent: boolean;
+  /** degraded: the leaving server is missing a region or an account, and the switchover is *urgent*. */
+  readonly cause: ChangeCause;
+  readonly report: SwitchoverReport;
 }
 
 export class Switchover {
@@ -124,34 +74,35 @@ export class Switchover {
   readonly #groups = new Map<number, SwitchoverGroup>();
   readonly #phase: SwitchoverPhase;
   #hubs: readonly HubSession[];
-  readonly #isUrgent: boolean;
+  readonly #plan: Pick<SwitchoverPlan, "side" | "cause" | "report">;
+  readonly #links: SwitchoverLinks;
   /** What the cluster has of our interest. */
   #lines: number;
-  /** The connections that must answer a PING before the step is `known`. */
-  #asks = { hubs: false, regions: false };
-  #answeredAt: Millis = 0;
+  /** Who must answer a PING before the step is `known`; null once they were asked. */
+  #question: Question | null = null;
+  #responsesDueUntil: Millis = 0;
   #haveBothForwarded = false;
   /** When the step began, and when its snapshots last made progress. */
   #enteredAt: Millis = 0;
   #movedAt: Millis = 0;
-  /** When they got that PING, and when all servers will know it. */
-  #askedAt: Millis = NEVER;
+  /** When all servers will know its change. */
   #knownAt: Millis = NEVER;
-  /** Connections to regions that did not answer in time. Later steps do not wait for them. */
-  readonly #late = new WeakSet<Session>();
+  /** Why a yield goes no further; null while it does. */
+  #obstacle: string | null = null;
   /** The regions that know this server as a member of the group; null while it is none. */
   #members: WeakSet<Session> | null = null;
 
   constructor(
     private readonly host: FailoverHost,
-    { side, group, hubs, term, isUrgent }: SwitchoverPlan,
+    { side, group, hubs, term, cause, report }: SwitchoverPlan,
     now: Millis,
   ) {
     const joins = side === "joining";
     this.group = group;
     this.#phase = { prefix: bytesOf(group), isExclusive: joins, isSilent: joins };
     this.#hubs = hubs.map(({ session }) => session);
-    this.#isUrgent = isUrgent;
+    this.#plan = { side, cause, report };
+    this.#links = new SwitchoverLinks(host, report, linkWaitMillis(cause), now);
     this.#lines = joins ? 0 : Lines.Normal;
     for (const hub of hubs) {
       const { account, interestSender } = hub.session;
@@ -159,6 +110,7 @@ export class Switchover {
       interestSender.share(shared.id, joins ? WEIGHT : 1, this.#lines);
       host.core.switchoverGroups.set(account, shared);
       host.core.stale(account);
+      report.watch(hub.session, "the cluster");
       if (joins) hub.show(term);
     }
     this.step = joins ? "learns" : "shares";
@@ -184,7 +136,7 @@ export class Switchover {
     for (const region of this.host.inbounds())
       if (this.#members?.has(region) === false) this.#advertiseToRegion(region, "add");
     const getsSnapshot = (peer: Session): boolean =>
-      !peer.isSnapshotSent && this.#waitsFor(peer) && now - peer.blockedSince < HEARTBEAT_MILLIS;
+      !peer.isSnapshotSent && this.#links.isInStep(peer) && now - peer.blockedSince < HEARTBEAT_MILLIS;
     const successor = other?.role === "joining" ? other : null;
     // The heartbeat of a server in another role has a step of an earlier switchover.
     const step = successor !== null || other?.role === "leaving" ? other!.step : "";
@@ -194,9 +146,9 @@ export class Switchover {
       this.#movedAt = Math.min(now, this.#enteredAt + SNAPSHOTS_MILLIS_MAX);
     if (STEPS[this.step].known !== undefined && this.#isKnown(now)) this.#on("known", now);
     if (this.#hubs.every((hub) => hub.closing !== null || hub.isSnapshotSent)) this.#on("stored", now);
-    if (now >= this.#answeredAt) this.#on("answered", now);
+    if (this.step === "lingers" && this.#mayOffer(successor, now)) this.#on("answered", now);
     this.#haveBothForwarded ||= step !== "";
-    if (successor !== null) this.#dropCutRegions(now);
+    if (successor !== null) this.#dropOvertaken(now);
     if (step === "waits" && this.#isUrgent) this.#on("urgent", now);
     const isOnlyMember = this.step === "waits" && (step === "lingers" || step === "offers");
     if (isOnlyMember && this.#lines === Lines.Group) this.#advertiseToHubs(Lines.Group | Lines.Queues);
@@ -205,20 +157,39 @@ export class Switchover {
 
   /** The election has made this server active. */
   continueAlone(now: Millis): void {
+    // Nothing is left to lose in a switchover that the successor has not joined.
+    if (this.#plan.side === "leaving" && !this.#haveBothForwarded) this.#links.waitsUntil = now;
     this.#on("alone", now);
+  }
+
+  /** Reports that the leaving server gives up, and returns why. `silence` says that the peer is silent. */
+  giveUp(silence: string | null): string {
+    const { step } = this;
+    const waitsForPeer = step === "opens" || step === "offers";
+    const slow = waitsForPeer ? "the standby did not take over; see its log" : "the cluster does not respond";
+    const why = this.#obstacle ?? silence ?? slow;
+    // A silent peer may have joined.
+    if (this.#haveBothForwarded || (step === "opens" && silence !== null))
+      this.#plan.report.add(`it was given up while both servers could forward (${why})`);
+    return why;
   }
 
   progress(now: Millis): Situation["switchover"] {
     const { step } = this;
-    const isStuck = now - this.#movedAt >= STUCK_MILLIS;
+    if (step === "ended" || step === "left") return step === "left" ? "over" : "none";
+    const isStuck = now - Math.max(this.#movedAt, this.#links.waitedAt) >= STUCK_MILLIS;
     if (step === "withdraws" || step === "drains") return isStuck ? "over" : "withdrawing";
-    if (step === "left") return "over";
-    return isStuck && step !== "ended" ? "stuck" : "running";
+    return isStuck || this.#obstacle !== null ? "stuck" : "running";
   }
 
   /** Whether the region has read all messages that the leaving server has forwarded to it. */
   hasDrained(outbound: Session): boolean {
-    return this.step === "left" && this.#waitsFor(outbound);
+    return this.step === "left" && this.#links.isInStep(outbound);
+  }
+
+  /** Whether the connection forwards, but takes no part. */
+  hasLeftOut({ ready, account }: HubSession): boolean {
+    return ready && !this.#groups.has(account);
   }
 
   /** Stops sharing, at any step. */
@@ -247,11 +218,13 @@ export class Switchover {
   /** Makes the change of interest with which the current step begins. */
   #enter(now: Millis): void {
     this.#enteredAt = this.#movedAt = now;
-    this.#askedAt = this.#knownAt = NEVER;
-    this.#asks = { hubs: false, regions: false };
+    this.#knownAt = NEVER;
+    this.#question = {};
+    this.#obstacle = null;
     switch (this.step) {
       case "shares":
         this.#advertiseToRegions("add");
+        this.#ask({ regions: this.#waitsUntilClear ? "clear" : "interest" });
         return this.#advertiseToHubs(Lines.Normal | Lines.Cover | Lines.Group);
       case "clears":
         this.#phase.isExclusive = true;
@@ -261,7 +234,8 @@ export class Switchover {
       case "leaves":
         return this.#advertiseToHubs(Lines.Cover | Lines.Replies);
       case "lingers":
-        this.#answeredAt = this.host.responsesDueUntil();
+        this.#responsesDueUntil = this.host.responsesDueUntil();
+        if (this.#waitsUntilClear) this.#ask({ regions: "clear" });
         return this.#withholdGroups();
       case "offers":
         return this.#withholdGroups();
@@ -271,8 +245,12 @@ export class Switchover {
       case "withdraws":
         return this.#advertiseToRegions("withdraw");
       case "drains":
-        this.#asks.regions = true;
+        this.#ask({ regions: "messages" });
         return this.#advertiseToHubs(0);
+      case "left":
+        for (const link of [...this.#hubs, ...regionLinks(this.host)])
+          if (link.closing === null && this.#links.hasAnswered(link)) this.#plan.report.release(link);
+        return;
       case "learns":
         // Do not subscribe yet: a message for an unknown queue group would also be forwarded.
         for (const hub of this.#hubs) {
@@ -284,18 +262,17 @@ export class Switchover {
       case "joins":
         return this.#advertiseToHubs(Lines.Group);
       case "reads":
-        this.#asks.hubs = true;
-        return;
+        return this.#ask({ hubs: this.#hubs });
       case "announces":
         for (const hub of this.#hubs) hub.withhold(0);
         return this.#announce();
       case "replaces":
         this.#announce();
-        this.#asks.regions = true;
+        this.#ask({ regions: "interest" });
         return this.#advertiseToHubs(this.#lines | Lines.Normal | Lines.Group);
       case "ends":
         // Until now, the input could have messages that the peer has forwarded. A cut link still can.
-        if (this.#haveBothForwarded) this.#dropCutRegions(now);
+        if (this.#haveBothForwarded) this.#links.dropCut(regionLinks(this.host, this.#staleDirection), now);
         this.#phase.isExclusive = false;
         this.#advertiseToHubs(Lines.Normal);
         return this.#advertiseToRegions("remove");
@@ -314,68 +291,84 @@ export class Switchover {
     this.#phase.isSilent = false;
   }
 
+  get #isUrgent(): boolean {
+    return this.#plan.cause === "degraded";
+  }
+
+  /** Waiting is pointless once messages may be lost, as when a stop has begun in spite of a full link. */
+  get #waitsUntilClear(): boolean {
+    return !this.#isUrgent && this.#plan.report.loss === null;
+  }
+
+  /** The successor's own messages are the newest ones, so they may wait for a cut link. undefined: both. */
+  get #staleDirection(): "inbound" | undefined {
+    return this.#plan.side === "joining" ? "inbound" : undefined;
+  }
+
+  #ask(more: Question): void {
+    this.#question = { ...this.#question, ...more };
+  }
+
   /** Whether the last change is known. It is written, then read by hubs and regions, and then spreads in
    *  their clusters. */
   #isKnown(now: Millis): boolean {
-    if (this.#knownAt !== NEVER) return now >= this.#knownAt;
-    const drains = this.step === "drains";
-    const hubs = this.#asks.hubs ? this.#hubs.filter(({ closing }) => closing === null) : [];
-    const links = this.#asks.regions ? [...(drains ? this.host.outbounds() : this.host.inbounds())] : [];
-    const regions = links.filter(
-      (each) => each.ready && this.#waitsFor(each) && !arePeers(this.host.name, each.gateway),
-    );
-    const hasAsked = this.#askedAt !== NEVER;
-    // A PING would pass the messages that wait in lanes.
-    const isWritten = (peer: Session) =>
-      drains ? (peer.egress.lanes?.bytes ?? 0) === 0 : peer.isSnapshotSent;
-    const isDone = (peer: Session): boolean => (hasAsked ? peer.isSynced : isWritten(peer));
-    const isOverdue = now - (hasAsked ? this.#askedAt : this.#movedAt) >= FAILOVER_TIMEOUT_MILLIS;
-    const slowHubs = hubs.filter((each) => !isDone(each));
-    if (isOverdue) this.#dropSilentHubs(slowHubs, now);
-    const slow = regions.filter((each) => !isDone(each));
-    if (slowHubs.length > 0 || (slow.length > 0 && !isOverdue)) return false;
-    for (const each of slow) this.#late.add(each);
-    if (hasAsked) {
-      const spread = Math.max(SPREAD_MILLIS, slow.length > 0 ? 0 : 2 * (now - this.#askedAt));
-      this.#knownAt = now + Math.min(SPREAD_MILLIS_MAX, spread);
-      return drains || this.step === "reads";
+    // Until the successor is invited, a link that has been cut meanwhile can wait without being overtaken.
+    const mayWait = (this.step === "shares" || this.step === "clears") && this.#waitsUntilClear;
+    if (mayWait && this.#knownAt !== NEVER && this.#links.hasNewCut) {
+      this.#knownAt = NEVER;
+      this.#ask({ regions: "clear" });
     }
-    for (const peer of [...hubs, ...regions]) peer.sync();
-    this.#askedAt = now;
-    return false;
+    if (this.#knownAt !== NEVER) return now >= this.#knownAt;
+    if (!this.#haveAnswered(now)) return false;
+    this.#knownAt = now + Math.min(SPREAD_MILLIS_MAX, Math.max(SPREAD_MILLIS, 2 * this.#links.answerMillis));
+    return this.step === "drains" || this.step === "reads";
   }
 
-  /** A silent hub makes a planned switchover fail. But it must not delay an urgent one, or the last two
-   *  steps, which cannot be given up: the keepalive needs minutes to close it. */
-  #dropSilentHubs(hubs: readonly HubSession[], now: Millis): void {
-    if (!this.#isUrgent && this.step !== "replaces" && this.step !== "ends") return;
-    for (const hub of hubs)
-      if (now - aliveAt(hub, now) >= FAILOVER_TIMEOUT_MILLIS) hub.close("Stale Connection", null, true);
+  #haveAnswered(now: Millis): boolean {
+    const { step } = this;
+    const links = this.#links;
+    if (this.#question !== null) links.ask(this.#question, now);
+    this.#question = null;
+    const haveAnswered = links.haveAnswered(this.#movedAt, now, (obstacle) => {
+      // Until the successor is invited, a yield can be given up without a loss.
+      if ((step === "shares" || step === "clears") && this.#plan.cause === "yield") this.#obstacle = obstacle;
+      else this.#plan.report.addOwn(obstacle);
+    });
+    // A silent hub makes a planned switchover fail. But it must not delay an urgent one, or the last two
+    // steps, which cannot be given up.
+    if (this.#isUrgent || step === "replaces" || step === "ends") links.dropSilentHubs(now);
+    return haveAnswered && this.#obstacle === null;
   }
 
-  /** The pending messages of a cut link would arrive behind the successor's if the link came back. A link
-   *  that is only slow stays. */
-  #dropCutRegions(now: Millis): void {
-    const links = [...this.host.inbounds(), ...this.host.outbounds()];
-    const isCut = (link: Session): boolean =>
-      now - link.disconnectedAt >= UNREACHABLE_MILLIS ||
-      (this.#late.has(link) && now - aliveAt(link, now) >= FAILOVER_TIMEOUT_MILLIS);
-    const cut = new Set(links.filter(isCut).map(({ gateway }) => gateway));
-    for (const link of links) if (cut.has(link.gateway)) link.close("Standby", null, true);
+  /** Whether the regions may turn to the successor. Nothing overtakes their messages while this step lasts,
+   *  so it waits for our links to them, and then for those of the successor. */
+  #mayOffer(successor: Heartbeat | null, now: Millis): boolean {
+    if (now < this.#responsesDueUntil || !this.#haveAnswered(now) || successor === null) return false;
+    const reached = regionLinks(this.host, "inbound").map(({ gateway }) => regionOf(gateway));
+    const missing = successor.missing.find((region) => reached.includes(region));
+    if (missing === undefined) return true;
+    const since = Math.max(this.#enteredAt, this.#responsesDueUntil, this.#links.waitedAt);
+    this.#movedAt = now;
+    if (this.#waitsUntilClear && now - since < STUCK_MILLIS) return false;
+    this.#plan.report.add(`the successor does not reach "${missing}"`);
+    return true;
   }
 
-  #waitsFor(region: Session): boolean {
-    return region.disconnectedAt === NEVER && !this.#late.has(region);
+  /** The cluster's messages take the successor's links as soon as it has joined, and those of the regions
+   *  after the offer. An urgent switchover waits for neither. */
+  #dropOvertaken(now: Millis): void {
+    const isOffered = this.#isUrgent || ["offers", "withdraws", "drains"].includes(this.step);
+    this.#links.dropCut(regionLinks(this.host, isOffered ? undefined : "outbound"), now);
   }
 
   #advertiseToHubs(lines: number): void {
     this.#lines = lines;
-    this.#asks.hubs = true;
+    this.#ask({ hubs: this.#hubs });
     for (const hub of this.#hubs) if (hub.closing === null) hub.interestSender.advertiseAs(lines);
   }
 
   #advertiseToRegions(what: GroupChange): void {
-    this.#asks.regions = true;
+    this.#ask({ regions: "interest" });
     this.#members = what === "add" || what === "announce" ? new WeakSet() : null;
     for (const region of this.host.inbounds()) this.#advertiseToRegion(region, what);
   }

@@ -2,6 +2,7 @@
 // docs/develop/decisions/0016-one-active-server.md.
 
 import type { Millis } from "../lib/clock.ts";
+import type { ChangeCause } from "./status.ts";
 
 /** Shortest interval of heartbeats, of probes and of PINGs to the cluster. The timer rounds it up to 200. */
 export const HEARTBEAT_MILLIS: Millis = 150;
@@ -61,6 +62,20 @@ export const ABSENT_MILLIS: Millis = 8_000;
 
 /** A switchover is given up when one of its steps makes no progress for this time. */
 export const STUCK_MILLIS: Millis = 5_000;
+
+/** How long a planned switchover waits for links that make progress: once before it begins, and once in all
+ *  its steps. A link of 10 Mbit/s sends its largest backlog in a minute. A stop has 30 s in all under systemd
+ *  and Kubernetes, and a reload may bring the rule that cuts a hostile region off. */
+export function linkWaitMillis(cause: ChangeCause): Millis {
+  return cause === "yield" ? 60_000 : cause === "stop" || cause === "reload" ? 10_000 : 0;
+}
+
+/** While both servers forward, the messages of one may wait this long for a cut link or a paused process, and
+ *  then arrive behind those of the other. Older ones are dropped. */
+export const OVERTAKEN_MILLIS: Millis = 2_000;
+
+/** In a switchover, this is added to REPLACEABLE_MILLIS and to the failover timeout. */
+export const SWITCHOVER_GRACE_MILLIS: Millis = OVERTAKEN_MILLIS - REPLACEABLE_MILLIS;
 
 /** Time in which a cluster forgets the interest of a connection that has ended. */
 export const FORGET_MILLIS: Millis = 1_000;

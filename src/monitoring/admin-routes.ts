@@ -1,5 +1,6 @@
 // Routes of the admin API and their handlers. Every answer but a tap is JSON.
 
+import { lossLine, type MessageLoss } from "../failover/status.ts";
 import { bytesOf } from "../lib/bytes.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { Level } from "../lib/log.ts";
@@ -27,8 +28,8 @@ export interface AdminActions {
   tap(options: TapRequest): ReadableStream<Uint8Array> | Failure;
   /** Closes a connection and returns its name; null if no connection has this id. */
   kick(id: number): string | null;
-  /** Lets a standby take over. Resolves with null when one has, else with the reason. */
-  switchOver(): Promise<string | null>;
+  /** Lets a standby take over. `refusal` says why none did. */
+  switchOver(): Promise<{ readonly refusal: string | null; readonly loss: MessageLoss | null }>;
   /** The gateway name of the active server of our region. */
   activeServer(): string;
 }
@@ -154,8 +155,12 @@ function tapped(acts: AdminActions, query: Query): AdminResponse {
 
 async function yielded(acts: AdminActions, query: URLSearchParams): Promise<AdminResponse> {
   if (query.has("account")) return refused(400, "a server yields all accounts together; leave out account");
-  const refusal = await acts.switchOver();
-  return refusal === null ? done({ active: acts.activeServer() }) : refused(409, refusal);
+  const { refusal, loss } = await acts.switchOver();
+  const active = acts.activeServer();
+  if (loss === null) return refusal === null ? done({ active }) : refused(409, refusal);
+  const body = { message_loss: lossLine(loss), dropped: loss.dropped };
+  if (refusal === null) return done({ active, ...body });
+  return done({ error: `${refusal}. ${body.message_loss}`, ...body }, 409);
 }
 
 function kicked(acts: AdminActions, cid: string): AdminResponse {

@@ -22,7 +22,7 @@ test("a new file among 3,000 is found long before all of them are due", async ()
   const watch = new CredentialsWatch({
     log: new Log({ write: () => {} }, { now: () => 0 }),
     core: { pair: null, leafs: null } as Core,
-    switchOver: async () => null,
+    switchOver: async () => ({ refusal: null, loss: null }),
     useCredentials: ({ remotes }: CredentialsSet) => void counts.push(remotes.length),
   });
   try {

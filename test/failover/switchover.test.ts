@@ -1,4 +1,4 @@
-// The two sides of an orderly switchover, line by line. Tests with nats-servers show that it loses nothing.
+// The two sides of an orderly switchover, line by line. switchover-report.test.ts has its faults.
 
 import { expect, test } from "bun:test";
 import { hash6 } from "../../src/lib/digest.ts";
@@ -216,11 +216,20 @@ test("a switchover that fails in the middle of a list leaves nothing behind at t
 test("a region that stalls from one failed switchover into the next keeps nothing of their groups", () => {
   const scene = Scene.active();
   scene.hub.send(...LONG_SUBJECTS.map((subject) => `LS+ ${subject}`));
-  scene.forget().fromRegion.readableBytes = 0;
-  expect(leaving(scene).scene.pass(8_000).heartbeat).toMatchObject({ role: "active", step: "ended" });
-  scene.pair.yield("yield", scene.server.now);
+  scene.forget().pair.yield("yield", scene.server.now);
+  // The region answers the check before the switchover, and then reads no more than a few lines.
+  scene.fromRegion.resumeReading(100);
+  expect(scene.pass(6_000).heartbeat).toMatchObject({ role: "active", step: "ended" });
+  expect([scene.pair.report?.refusal, scene.pair.report?.loss]).toEqual([
+    'the link to "B" does not respond',
+    null,
+  ]);
+  // One more byte keeps the write deadline off.
+  scene.fromRegion.resumeReading(1);
+  scene.pair.yield("reload", scene.server.now);
+  for (let i = 0; i < 200 && scene.role === "active"; i++) scene.pass(50);
   scene.fromRegion.resumeReading();
-  expect(scene.pass(7_000).heartbeat).toMatchObject({ role: "active", step: "ended" });
+  expect(scene.pass(7_000).heartbeat).toMatchObject({ role: "active", term: 3, step: "ended" });
   expect(stateAfter(scene.fromRegion.received()).length).toBe(0);
 });
 
@@ -238,17 +247,6 @@ test.each([
   }
   frozen.readableBytes = 0;
   expect(scene.pass(millis).heartbeat).toMatchObject({ role: "leaving", cause: "degraded", step: "opens" });
-});
-
-test("what a region has not read at the end is dropped", () => {
-  const { scene, group } = leaving();
-  scene.toRegion.readableBytes = 0;
-  scene.hub.send(`LMSG there | ${group} 1`, "e");
-  expect([becomeActive(scene, 3_000).role, scene.toRegion.ended, scene.server.dropped]).toEqual([
-    "standby",
-    "Standby",
-    1,
-  ]);
 });
 
 test("the leaving server waits for responses, and a later one still reaches the cluster", () => {

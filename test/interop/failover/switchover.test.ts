@@ -1,4 +1,5 @@
-// What an operator plans loses and duplicates no message, and reorders none by more than a moment.
+// Without a fault, what an operator plans loses and duplicates no message, and reorders none by more than a
+// moment.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { FAILOVER_TIMEOUT_MILLIS } from "../../../src/failover/times.ts";

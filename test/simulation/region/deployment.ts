@@ -150,7 +150,9 @@ export class RegionDeployment extends Deployment {
       this.clock.now() - this.#leftAt <= FAILOVER_TIMEOUT_MILLIS;
     if (role === "joining" && !isInvited)
       this.fail(`late join: ${server.host} joins a switchover that is over`);
-    // A switchover or an election can outlast its reason.
+    // A switchover or an election can outlast its reason. A planned one may have waited for its links.
+    const isPlanned = role === "leaving" && (cause === "yield" || cause === "stop");
+    if (isPlanned) this.harm([server], 0);
     if (server === this.active)
       this.#hasResigned = role !== "active" && (this.#hasResigned || this.#isHarmed(server));
     this.#observeConflict(server, role);

@@ -68,7 +68,7 @@ export class Pair {
     return this.world.members("EAST").findIndex(({ name }) => name === leafs[0]?.name);
   }
 
-  /** Throws the status and the answer if the server refuses. */
+  /** Throws the status and the answer if the server refuses. A loss of messages is in the result. */
   async yield(server = this.active, query = ""): Promise<unknown> {
     const answer = await fetch(`http://isthmus/-/yield${query}`, {
       unix: socketOf(server.name),
