@@ -53,6 +53,7 @@ import { Gateways } from "./gateways/gateways.ts";
 import { LameDuck, type LameDuckTimes } from "./lame-duck.ts";
 import { Inspector } from "./leafs/inspector.ts";
 import { Leafs } from "./leafs/leafs.ts";
+import { logLostBytes } from "./lost-bytes.ts";
 import { Operator } from "./operator/operator.ts";
 import type { CoreOptions, Environment } from "./options.ts";
 import { Readiness } from "./readiness.ts";
@@ -353,16 +354,7 @@ export class Core implements PeerContext, RoutingHost {
 
   ended(session: Session, reason: CloseReason, now: Millis): void {
     this.sessions.delete(session.id);
-    if (session.lostBytes > 0) {
-      const { name, lostBytes, fields, egress } = session;
-      const { closed = 0, unconfirmed = 0 } = egress.lanes?.losses.byCause() ?? {};
-      const messages =
-        closed + unconfirmed > 0 ? `: ${closed} messages not sent, ${unconfirmed} not acknowledged` : "";
-      this.world.log.warn(`${name} - dropped ${lostBytes} pending bytes on close${messages}`, {
-        ...fields,
-        reason,
-      });
-    }
+    logLostBytes(session, reason);
     this.past.add(session, reason, this.users.own, now);
     this.#closedReceivers.add(session, now);
     this.system.ended(session, reason, now);
