@@ -58,7 +58,7 @@ interface Measured {
 export async function run({ quick, only, markdown }: SuiteOptions): Promise<Report> {
   const why = whyNoWanWorld() ?? whyNoNatsCli();
   if (why !== undefined) throw new Error(`cannot run: ${why}`);
-  const figures = [];
+  const figures: { name: string; nats: Measured; isthmus: Measured }[] = [];
   for (const each of selected(quick ? CASES.slice(0, QUICK_CASES) : CASES, only)) {
     progress(`bulk: ${each.name}`);
     figures.push({ name: each.name, nats: await measure(each, false), isthmus: await measure(each, true) });

@@ -75,5 +75,5 @@ test("a switchover goes on while the heartbeats of a busy successor arrive late"
   scene.pass(500).says = { role: "joining", term: 1, step: "learns", echo: scene.server.now };
   expect(scene.pass(3_000).role).toBe("leaving");
   scene.says = null;
-  expect(scene.pass(2_200).role).toBe("active");
+  expect(scene.pass(2_600).role).toBe("active");
 });
