@@ -27,7 +27,7 @@ export const DEFAULT_BUDGET: BudgetOptions = {
 };
 
 /** The default of a region under an allow list, which is not trusted with our memory or that of the cluster.
- *  It allows messages of 8 MiB, the largest max_payload that nats-server recommends. */
+ *  It allows messages of 2 MiB, twice nats-server's default max_payload. */
 export const UNTRUSTED_BUDGET: BudgetOptions = {
   memoryBytes: 128 * 1024 ** 2,
   interestBytes: 512 * 1024 ** 2,
@@ -48,8 +48,10 @@ export const PENDING_PART = 1 / 4;
 const CLUSTER_BACKLOG_PART = 1 / 8;
 /** The largest payload. A message is copied up to four times on its way, in steps that cannot be divided. */
 const PAYLOAD_PART = 1 / 16;
-/** How many messages of that size may arrive at the same time. */
-const LARGEST_AT_ONCE = 2;
+/** The allocator returns freed copies late, so a flood of the largest messages takes 30 times their size. */
+const UNTRUSTED_PAYLOAD_PART = 1 / 64;
+/** The messages that arrive at the same time: two of PAYLOAD_PART, or more smaller ones. */
+const ARRIVING_PART = 2 * PAYLOAD_PART;
 /** The part of the interest that is for long subjects. A few megabytes of them would otherwise take all. */
 const LONG_PART = 1 / 128;
 
@@ -85,7 +87,7 @@ export class RegionBudget {
     this.isUntrusted = isUntrusted;
     this.clusterBacklog.max = memoryBytes * CLUSTER_BACKLOG_PART;
     this.#memoryBytes = memoryBytes;
-    this.messages.max = LARGEST_AT_ONCE * this.messageBytesMax;
+    this.messages.max = memoryBytes * ARRIVING_PART + 2 * SERVER_LINE_BYTES;
     this.tables.max = memoryBytes * TABLES_PART;
     this.longInterest.max = interestBytes * LONG_PART;
     this.usualInterest.max = interestBytes - this.longInterest.max;
@@ -94,7 +96,7 @@ export class RegionBudget {
 
   /** Maximum size of one message, with its line. */
   get messageBytesMax(): number {
-    return this.#memoryBytes * PAYLOAD_PART + SERVER_LINE_BYTES;
+    return this.#memoryBytes * (this.isUntrusted ? UNTRUSTED_PAYLOAD_PART : PAYLOAD_PART) + SERVER_LINE_BYTES;
   }
 
   /** Maximum bytes that the connections may hold besides messages and tables. */

@@ -141,14 +141,14 @@ describe("a large message", () => {
     expect(reserving.length).toBe(16);
   });
 
-  test("of more than 8 MiB is skipped at once within the defaults under an allow list", () => {
+  test("of more than 2 MiB is skipped at once within the defaults under an allow list", () => {
     const server = serverOf(UNTRUSTED_BUDGET);
-    const reserved = [8 * MIB, 9 * MIB].map((bytes) => {
+    const reserved = [2 * MIB, 3 * MIB].map((bytes) => {
       const peer = server.inbound("us");
       peer.sendRaw(begin(bytes));
       return Math.floor(peer.session.memory.message.reservedBytes / MIB);
     });
-    expect(reserved).toEqual([8, 0]);
+    expect(reserved).toEqual([2, 0]);
     expect(reasons(server)[0]).toContain("gateway.budget.memory: 1 messages were refused");
   });
 

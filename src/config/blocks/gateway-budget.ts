@@ -12,7 +12,7 @@ const BACKLOGS = 16;
 export const BUDGET = block({
   memory: key(
     size({ min: 16 * MIB, max: TIB }),
-    "Memory for its connections; 1/16 for a message (default: 1GB or 16 × max_pending; under an allow list 128MB).",
+    "Memory for its connections and messages (default: 1GB, or 16 × max_pending; under an allow list 128MB).",
   ),
   interest: key(
     size({ min: MIB, max: TIB }),

@@ -94,8 +94,7 @@ describeWith("the budget of a region", ["2.15"], () => {
         listen: at(port),
         gateways: [{ name: "us", urls: [`nats://${at(us.port)}`], authorization: login, ...entry }],
       },
-      // Room for all messages of a test, however late the nats-server reads them.
-      leafnodes: { max_pending: 128 * MIB, remotes: [{ urls: [`nats-leaf://${leaf}`] }] },
+      leafnodes: { remotes: [{ urls: [`nats-leaf://${leaf}`] }] },
     });
     return { hub, sidecar, port, outbound: await us.dialed(WAIT_MILLIS) };
   }
@@ -116,8 +115,31 @@ describeWith("the budget of a region", ["2.15"], () => {
     expect(links.filter((link) => link.closed)).toEqual([]);
   });
 
+  test("holds against a flood of the largest messages, while the region reads none of ours", async () => {
+    const { sidecar, port, outbound } = await start({ allow: ["in", "out"] });
+    const client = await world.client("hub");
+    let received = 0;
+    client.subscribe("in", { callback: () => void received++ });
+    await receivesInterest(await dialAsGateway(port, US), "$G", "in");
+    outbound.send(wholeInterest("us", "$G", ["out"]));
+    const isForwarded = (): boolean => outbound.text.includes("RMSG $G out");
+    await until("our messages reach the region", () => client.publish("out") ?? isForwarded(), WAIT_MILLIS);
+    outbound.pause();
+    const before = peakMebibytes(sidecar);
+    const frames = framesOf(Buffer.concat(Array(10).fill(messageOf("$G in", 2 * MIB))));
+    for (let i = 0; i < 4; i++) await dialResumable(port, frames);
+    for (let i = 0; i < 300; i++) {
+      client.publish("out", Buffer.alloc(MIB / 2), { reply: "_INBOX.1" });
+      await client.flush();
+    }
+    await until("the region's messages arrive", () => received === 40, WAIT_MILLIS);
+    const dropsOurs = async () => (await problemsOf(sidecar)).includes('"losses"');
+    await until("our messages are dropped and counted", dropsOurs, WAIT_MILLIS);
+    expect(peakMebibytes(sidecar) - before).toBeLessThan(GROWTH_MEBIBYTES_MAX);
+  });
+
   test.each([
-    ["many large messages at once wait for each other", { allow: ["large"] }, 8, 4, 8 * MIB],
+    ["many large messages at once wait for each other", { allow: ["large"] }, 12, 4, 2 * MIB],
     ["a message of 64 MiB passes within the defaults", {}, 1, 0, 64 * MIB],
   ])("loses nothing: %s", async (_, entry, plain, compressed, bytes) => {
     const { port } = await start(entry);
