@@ -42,7 +42,7 @@ export const RULE_MUTATIONS: readonly (Mutation & { readonly rule: number })[] =
     rule: 4,
     what: "and so does the silence before it",
     file: "src/failover/election.ts",
-    from: "if (this.#wasStalled(now)) this.#silentMillis",
+    from: "if (now - this.#steppedAt >= REPLACEABLE_MILLIS) this.#silentMillis",
     to: "if (false) this.#silentMillis",
   },
   {

@@ -161,7 +161,7 @@ describeWith("a scripted gateway", ["isthmus"], () => {
     client.publish(subject, "");
     await until("all four have come", () => messagesOn(link.frames, subject).length >= 4);
     const from = link.text.indexOf(`RMSG $G ${subject}`);
-    expect(link.text.slice(from)).toStartWith(
+    expect(link.text.slice(from).replaceAll("PING\r\n", "")).toStartWith(
       `RMSG $G ${subject} | red 5\r\nplain\r\nRMSG $G ${subject} + old.reply red 7\r\nreplied\r\n` +
         `HMSG $G ${subject} | red 20 26\r\nNATS/1.0\r\nX-A: 1\r\n\r\nheaded\r\n` +
         `RMSG $G ${subject} | red 0\r\n\r\n`,
