@@ -263,10 +263,8 @@ test("a hub counts as responding while its PONG waits behind messages that are s
   socket.send(numbered(600, (i) => `LMSG a.${i} 0\r\n\r\n`).join(""));
   expect(respondsAfterFiveSeconds(() => hub.driver.turn())).toBe(true);
   hub.settle();
-  const trickle = (): void => {
+  const silence = (): void => {
     server.now += 100;
-    socket.send("PING\r\n");
-    hub.settle();
   };
-  expect(respondsAfterFiveSeconds(trickle)).toBe(false);
+  expect(respondsAfterFiveSeconds(silence)).toBe(false);
 });

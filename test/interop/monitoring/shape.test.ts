@@ -65,7 +65,9 @@ describeUnless(whyNoIsthmus() ?? why, "Isthmus shows what nats-server shows", ()
     world.add(`${name}-SPOKE`, "2.15", {
       leafnodes: { remotes: [{ url: `nats://a:a@127.0.0.1:${at.leaf}` }] },
     });
-    return world.add(name, kind, configOf(name, at, other, hubAt), at);
+    const config = configOf(name, at, other, hubAt);
+    const leafnodes = { ...(config["leafnodes"] as JsonObject), cluster_has_no_imports: true };
+    return world.add(name, kind, kind === "isthmus" ? { ...config, leafnodes } : config, at);
   }
 
   /** Creates one of everything: links, a client that stays and one that leaves, subscriptions, messages. */
