@@ -33,13 +33,7 @@ import type { RoutingHost } from "./receivers/host.ts";
 import { isForAny, isNamed } from "./receivers/queue-list.ts";
 import { othersWant, plainTarget, type ReplyDestination, ReplyRouter } from "./receivers/reply-router.ts";
 import { Resolver } from "./receivers/resolve.ts";
-import {
-  countOmitted,
-  isUnreachable,
-  isUntrustedRegion,
-  type Sender,
-  TargetSet,
-} from "./receivers/targets.ts";
+import { countOmitted, isUnreachable, type Sender, TargetSet } from "./receivers/targets.ts";
 import { isTraced } from "./trace/trace.ts";
 import { type TracePublisher, Tracer } from "./trace/tracer.ts";
 
@@ -358,7 +352,8 @@ export class Forwarder {
    *  must happen before the delivery: that may change the interest. */
   #targets(from: Sender, source: Source, frame: Frame): TargetSet {
     const { account, hash, buf, subjectFrom, subjectTo } = frame;
-    if (frame.replyTo > frame.replyFrom && !isUntrustedRegion(from))
+    // An untrusted region could name the subjects of events as its inboxes.
+    if (frame.replyTo > frame.replyFrom && !from.source.isUntrustedRegion)
       this.host.inboxes.remember(account, buf, frame.replyFrom, frame.replyTo, from.lastActivity);
     // A mapping of the account drops the message.
     if (subjectTo === subjectFrom) return this.#noReceivers;

@@ -1,18 +1,18 @@
-// Decides what happens to an awaited message (see lanes/inboxes.ts) for a link at its limit: the
-// connection that it came from is not read until the link has taken more. Only where that would hold up
-// others is the message dropped. The reasons are in docs/develop/decisions/0052-backpressure.md.
+// Decides what happens to an awaited message (see lanes/inboxes.ts) for a link at its limit: the connection
+// that it came from is not read until the link has taken more. Only where that would hold up others, or would
+// not help, is the message dropped. The reasons are in docs/develop/decisions/0052-backpressure.md.
 
 import type { Backlog } from "./lanes/backlog.ts";
 import type { LaneQueue } from "./lanes/lane-queue.ts";
+import { SURPLUS } from "./lanes/limits.ts";
 import type { MessageSource, Receiver } from "./source.ts";
 
-/** Messages of a source that cannot be paused have a limit of this many times `max_pending`. */
+/** Where no pause bounds the backlog, its limit is this many times `max_pending`. */
 const UNPAUSED_LIMIT = 3;
 
 export interface LinkReceiver extends Receiver {
   readonly egress: Receiver["egress"] & {
     readonly full: boolean;
-    readonly lanes: LaneQueue | null;
     sortAwaitedOver(limit: number): Backlog | null;
   };
   /** The peer is under an allow list, and must hold up nobody. */
@@ -31,12 +31,26 @@ export class Backpressure {
     if (full && lanes !== null) this.#limit(receiver, lanes);
   }
 
-  #limit({ egress, isUntrusted }: LinkReceiver, lanes: LaneQueue): void {
-    const pausable = !isUntrusted && this.source?.isPausable === true ? this.source : null;
-    const limit = egress.pendingMax * (pausable === null && !isUntrusted ? UNPAUSED_LIMIT : 1);
-    const backlog = egress.sortAwaitedOver(limit);
-    if (backlog === null || !lanes.isOverLimit(backlog.account.id, limit)) return;
-    if (pausable === null || lanes.isStalled) lanes.refuseNewest(backlog, limit);
-    else pausable.pauseFor(egress, backlog.account.id);
+  #limit({ egress, isUntrusted, isLongDistance }: LinkReceiver, lanes: LaneQueue): void {
+    const { pendingMax } = egress;
+    const backlog = egress.sortAwaitedOver(pendingMax);
+    if (backlog === null || backlog.awaited.count === 0) return;
+    if (!lanes.isOverLimit(backlog.account.id, pendingMax)) return;
+    // Its surplus would keep the link over the limit, and with that the other sources paused.
+    if (this.source?.isUntrustedRegion === true && isLongDistance) return lanes.dropNewest(backlog);
+    const pausable = this.source?.isPausable === true ? this.source : null;
+    const isTight = isUntrusted || (pausable !== null && lanes.isStalled);
+    if (isRefused(lanes, backlog, pendingMax * (isTight ? 1 : UNPAUSED_LIMIT))) lanes.dropNewest(backlog);
+    else if (pausable === null) lanes.unpausedBytes += backlog.awaited.newestBytes;
+    else if (!isUntrusted && lanes.pauses(backlog.account.id, pendingMax))
+      pausable.pauseFor(egress, backlog.account.id);
   }
+}
+
+/** A backlog refuses messages when the surplus is used up, and then until the link is within the limit again.
+ *  So the receiver sees one gap, and a small message does not pass where the large ones before it did not. */
+function isRefused(lanes: LaneQueue, backlog: Backlog, limit: number): boolean {
+  if (lanes.awaitedBytes > limit * (1 + SURPLUS) && lanes.isOverLimit(backlog.account.id, limit))
+    backlog.refusesAbove = Math.min(backlog.refusesAbove, limit);
+  return lanes.awaitedBytes > backlog.refusesAbove;
 }

@@ -22,6 +22,8 @@ export class MessageSource {
   canPause = (): boolean => false;
   /** True for a gateway or route, where a pause for one account would hold up all others. */
   isShared = false;
+  /** True for a gateway of a region under an allow list. */
+  isUntrustedRegion = false;
   /** For a gateway: what its region has sent, and our cluster has not read yet. */
   clusterBacklog: ClusterBacklog | null = null;
   /** The outputs in which an account is over the limit since a message of this source. */
@@ -41,13 +43,13 @@ export class MessageSource {
     const pauses = this.#pauses;
     while (pauses.length > 0) {
       const { output, account } = pauses.at(-1)!;
-      if (output.lanes!.isOverLimit(account, output.pendingMax) && !output.lanes!.isStalled) return true;
+      if (output.lanes!.pauses(account, output.pendingMax)) return true;
       pauses.pop();
     }
     return this.clusterBacklog?.isFull === true;
   }
 
-  /** The pause lasts until the account is within the limit of this output, or the link has stalled. */
+  /** The pause lasts as long as the lanes of this output ask for it. */
   pauseFor(output: Output, account: number): void {
     if (!this.#pauses.some((pause) => pause.output === output && pause.account === account))
       this.#pauses.push({ output, account });

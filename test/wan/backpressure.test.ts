@@ -179,11 +179,28 @@ test("a stalled link pauses nobody, and loses the end of an upload as a whole", 
   const before = sendUntilPaused(sender, "PUB upload _INBOX.1", 1_000);
   server.wait(INPUT_PAUSE_MILLIS);
   expect(sendUntilPaused(sender, "PUB upload _INBOX.1", 500, before)).toBe(500);
+  us.resumeReading(100_000);
   // The metadata of an object: it would fit, and would replace the previous version.
   sender.send("PUB upload _INBOX.1 6", "#9999#");
   const ids = drain(LIMIT);
   expect(ids).toEqual(range(ids.length));
   expect([ids.length > before, ids.length + dropped(us)]).toEqual([true, before + 501]);
+});
+
+test("a link whose peer acknowledges is not stalled, although its socket takes nothing", () => {
+  const { server, us, client } = fullLink();
+  const sender = client();
+  sendUntilPaused(sender, "PUB upload _INBOX.1", 1_000);
+  for (let seconds = 1; seconds <= 12; seconds++, server.wait(1_000))
+    us.session.egress.age(server.now, 100 - seconds);
+  expect(sender.session.awaitsRoom).toBe(true);
+});
+
+test("senders that each add one request and then wait do not grow the backlog without a bound", () => {
+  const { us, client } = fullLink();
+  for (let i = 0; i < 60; i++) client().send("PUB upload _INBOX.1 500000", ".".repeat(500_000));
+  expect(us.session.egress.pendingBytes).toBeWithin(LIMIT * 3, LIMIT * 4.25);
+  expect(dropped(us)).toBeGreaterThan(0);
 });
 
 test("a region under an allow list pauses nobody, and what it does not take is dropped and counted", () => {
@@ -195,7 +212,8 @@ test("a region under an allow list pauses nobody, and what it does not take is d
 });
 
 describe("a full link to a leaf node", () => {
-  function fullLeaf() {
+  function fullLeaf(isUntrusted = false) {
+    const budgets = { others: { ...DEFAULT_BUDGET, isUntrusted }, remotes: new Map() };
     const limits = {
       pingMillis: 120_000,
       pingMax: 2,
@@ -203,7 +221,7 @@ describe("a full link to a leaf node", () => {
       link: ONE_LANE,
       maxControlLine: 65_536,
     };
-    const all = fullLink([], { leaf: { limits } });
+    const all = fullLink([], { leaf: { limits }, gateway: { budgets } });
     const leaf = all.server.spoke("edge", LOGINS.ACC);
     leaf.send("LS+ edge", "LS+ jobs workers 1");
     leaf.readableBytes = 0;
@@ -218,6 +236,23 @@ describe("a full link to a leaf node", () => {
     expect(leaf.session.egress.pendingBytes).toBeLessThan(LIMIT * 4);
     expect(dropped(leaf)).toBeGreaterThan(500);
   });
+
+  test.each([false, true])(
+    "that a region keeps full pauses no client for long; untrusted: %p",
+    (isUntrusted) => {
+      const { server, inbound, leaf, client } = fullLeaf(isUntrusted);
+      sendUntilPaused(inbound, "RMSG ACC edge _INBOX.1", 400);
+      const local = client();
+      local.send("PUB edge _INBOX.2 6", "#9999#");
+      for (let seconds = 0; seconds < 2; seconds++, server.wait(1_000)) {
+        leaf.resumeReading(300_000);
+        sendUntilPaused(inbound, "RMSG ACC edge _INBOX.1", 40);
+      }
+      expect(local.session.awaitsRoom).toBe(false);
+      leaf.resumeReading();
+      expect(idsOf(leaf.receivedRaw())).toContain(9999);
+    },
+  );
 
   test("still gets the requests for a queue group that has no other member", () => {
     const { inbound, leaf } = fullLeaf();

@@ -20,7 +20,7 @@ import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
 import type { RoutingHost } from "../receivers/host.ts";
 import type { Resolver } from "../receivers/resolve.ts";
-import { isUnreachable, isUntrustedRegion, type Sender, type TargetSet } from "../receivers/targets.ts";
+import { isUnreachable, type Sender, type TargetSet } from "../receivers/targets.ts";
 import { BAR, CacheTable } from "./cache-table.ts";
 import type { FastPathMemory } from "./memory.ts";
 import { OutputBuffers } from "./output-buffers.ts";
@@ -84,7 +84,7 @@ export class FastPath {
       this.#share(subject, length, key, keyBytes, slot);
     memory.keepsReply = (from, to) => this.#keepsReply(from - memory.layout.ARENA, to - memory.layout.ARENA);
     memory.sawCustomReply = (from, to) => {
-      if (!isUntrustedRegion(this.#from!))
+      if (!this.#from!.source.isUntrustedRegion)
         host.inboxes.remember(this.#account, memory.bytes, from, to, this.#now);
     };
     memory.words[memory.layout.SEED >> 2] = host.seed;

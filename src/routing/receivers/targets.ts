@@ -2,7 +2,6 @@
 
 import type { ClientSession } from "../../sessions/client/session.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
-import { Kind } from "../../sessions/common/kind.ts";
 import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import type { OutboundAccount } from "../../sessions/gateway/outbound-account.ts";
@@ -15,11 +14,6 @@ import type { Handler } from "./system-subscriptions.ts";
 
 /** A connection from which messages come. */
 export type Sender = ClientSession | GatewayInbound | LeafSession | RouteSession;
-
-/** @hot The replies of such a region are not remembered as inboxes: it could name the subjects of events. */
-export function isUntrustedRegion({ kind, isUntrusted }: Sender): boolean {
-  return isUntrusted && kind === Kind.GatewayInbound;
-}
 
 /** Messages and bytes of their payloads. */
 export interface Volume {

@@ -57,6 +57,7 @@ export class Egress implements ArenaBlock {
   /** What ended at this position was written by that time. */
   #seenPosition = 0;
   #seenAt: Millis = 0;
+  #unconfirmedBytes = 0;
   /** Bytes that the transport has taken, before encoding. */
   sentBytes = 0;
   /** Bytes that the transport has taken, as they were on the wire. */
@@ -269,9 +270,12 @@ export class Egress implements ArenaBlock {
     this.#isFirstFixed = true;
   }
 
-  /** Lets messages grow older in the lanes while nothing is written or flushed. Call it at each tick. */
-  age(now: Millis): void {
+  /** Lets messages grow older in the lanes while nothing is written or flushed. Call it at each tick, with the
+   *  bytes that the peer has not acknowledged: a peer can read on while the socket takes nothing. */
+  age(now: Millis, unconfirmedBytes: number): void {
     if (this.lanes === null || this.pendingBytes === 0) return;
+    if (unconfirmedBytes < this.#unconfirmedBytes) this.lanes.moves();
+    this.#unconfirmedBytes = unconfirmedBytes;
     this.#useLanes(this.lanes, false);
     this.lanes.expireInStall(now);
   }

@@ -228,7 +228,7 @@ export abstract class Session {
 
   /** Records what only monitoring and the log need. Must be called several times a second. */
   observeOutput(now: Millis): void {
-    this.egress.age(now);
+    this.egress.age(now, this.resumable?.sent?.unconfirmedBytes ?? 0);
     this.pendingAge.record(this.egress, now);
     if (this.counters[Count.TooLarge]! > this.#tooLargeSeen) this.tooLargeAt = now;
     this.#tooLargeSeen = this.counters[Count.TooLarge]!;

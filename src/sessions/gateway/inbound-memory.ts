@@ -25,7 +25,7 @@ export class InboundMemory {
   ) {
     this.message = new UnfinishedMessage(budget);
     this.tables = new Charge(budget.tables);
-    session.isUntrusted = budget.isUntrusted;
+    session.source.isUntrustedRegion = budget.isUntrusted;
     session.source.isShared = true;
     session.source.clusterBacklog = budget.clusterBacklog;
   }

@@ -33,6 +33,8 @@ export class LaneQueue {
   bytes = 0;
   /** The part of `bytes` that awaited messages have. */
   awaitedBytes = 0;
+  /** What sources that cannot be paused have added since the awaited messages are over the limit. */
+  unpausedBytes = 0;
   /** The backlog of the message that was added last; null if that was an event. */
   lastAwaited: Backlog | null = null;
   readonly losses = new Losses();
@@ -95,6 +97,11 @@ export class LaneQueue {
     return isAccountOver(this.#accounts.get(account)?.awaitedBytes ?? 0, this.awaitedBytes, limit);
   }
 
+  /** Whether the account's sources must wait. They need not if others keep the link over its limit. */
+  pauses(account: number, limit: number): boolean {
+    return this.isOverLimit(account, limit) && this.unpausedBytes <= limit * SURPLUS && !this.isStalled;
+  }
+
   /** The age of the oldest message that waits here, or in one lane. */
   ageMillis(lanes: readonly Lane[] = this.#lanes): Millis {
     const now = this.host.now();
@@ -115,7 +122,7 @@ export class LaneQueue {
     this.bytes = this.lineBytes;
     this.awaitedBytes = 0;
     for (const backlog of backlogs) this.#addAgain(backlog);
-    for (const account of held) this.#release(account);
+    for (const account of held) if (account > 0) this.host.accounts.release(account);
   }
 
   #addAgain(backlog: Backlog): void {
@@ -297,6 +304,7 @@ export class LaneQueue {
    *  least urgent lane. The account that uses most for its weight loses first. `pendingMax` is the link's
    *  `max_pending`, and `unsortedBytes` wait outside the lanes. */
   trim(pendingMax: number, unsortedBytes: number): void {
+    if (this.awaitedBytes <= pendingMax) this.unpausedBytes = 0;
     let eventBytes = 0;
     for (const lane of this.#lanes) {
       if (lane.options.pendingMax > 0) this.#shorten(lane, "all", lane.bytes - lane.options.pendingMax);
@@ -323,13 +331,9 @@ export class LaneQueue {
     return before - lane.bytes;
   }
 
-  /** The backlog's newest message is awaited and over the limit, and its source cannot be paused. Drops it if
-   *  the surplus is used up, and from then on all that follow, until the link is within the limit again. So
-   *  the receiver sees one gap, and a small message does not pass where the large ones before it did not. */
-  refuseNewest(backlog: Backlog, limit: number): void {
-    if (this.awaitedBytes > limit * (1 + SURPLUS)) backlog.refusesAbove = limit;
-    if (this.awaitedBytes > backlog.refusesAbove && backlog.awaited.count > 0)
-      this.#drop(backlog, backlog.awaited, "newest", "max_pending");
+  /** Drops the newest awaited message of the backlog. */
+  dropNewest(backlog: Backlog): void {
+    this.#drop(backlog, backlog.awaited, "newest", "max_pending");
   }
 
   #drop(backlog: Backlog, messages: WaitingMessages, which: "oldest" | "newest", cause: LossCause): void {
@@ -385,13 +389,9 @@ export class LaneQueue {
 
   /** Nothing waits: the accounts are no longer needed. */
   #forget(): void {
-    for (const account of this.#accounts.keys()) this.#release(account);
+    for (const account of this.#accounts.keys()) if (account > 0) this.host.accounts.release(account);
     this.#accounts.clear();
     this.#stalls.clear();
     this.lastAwaited = null;
-  }
-
-  #release(account: number): void {
-    if (account > 0) this.host.accounts.release(account);
   }
 }

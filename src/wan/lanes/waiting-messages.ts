@@ -35,6 +35,11 @@ export class WaitingMessages {
     return this.#sizes[this.#first]!;
   }
 
+  /** Size of the newest message in bytes. */
+  get newestBytes(): number {
+    return this.#sizes[this.#ringAt(this.count - 1)]!;
+  }
+
   /** Since when the oldest message waits. */
   get nextSince(): Millis {
     return this.#times[this.#first]!;
@@ -81,7 +86,7 @@ export class WaitingMessages {
   }
 
   dropNewest(): void {
-    const size = this.#sizes[this.#ringAt(this.count - 1)]!;
+    const size = this.newestBytes;
     const buffer = this.#buffers.at(-1)!;
     buffer.to -= size;
     this.#removed(size);
