@@ -270,8 +270,8 @@ export class Egress implements ArenaBlock {
     this.#isFirstFixed = true;
   }
 
-  /** Lets messages grow older in the lanes while nothing is written or flushed. Call it at each tick, with the
-   *  bytes that the peer has not acknowledged: a peer can read on while the socket takes nothing. */
+  /** Lets messages grow older while nothing is written or flushed. Call it at each tick, with the bytes that
+   *  the peer has not acknowledged: a peer can read on while the socket takes nothing. */
   age(now: Millis, unconfirmedBytes: number): void {
     if (this.lanes === null || this.pendingBytes === 0) return;
     if (unconfirmedBytes < this.#unconfirmedBytes) this.lanes.moves();
