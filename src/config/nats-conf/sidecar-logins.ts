@@ -51,17 +51,27 @@ folder=$(dirname "$0")
 mkdir -p "$folder/creds"
 add() {
   keys=$(nsc describe account --name "$account" --field nats.signing_keys)
-  case $keys in *'"user_scope"'*) add_scoped "$@"; return ;; esac
-  nsc add user --account "$account" --name "$name" "$@"
-  nsc edit user --account "$account" --name "$name" --conn-type LEAFNODE
+  case $keys in *'"user_scope"'*) ;; *) add_user "$@"; restrict; return ;; esac
+  # A user of a scoped signing key has the permissions of that key, so try each key without a scope.
+  for key in $(unscoped_keys); do
+    if add_user --private-key "$key" "$@" 2>/dev/null; then restrict --private-key "$key"; return; fi
+  done
+  add_scoped "$@"
 }
-# A user of a scoped signing key has the permissions of that key, so the sidecars get a key of their own.
+add_user() { nsc add user --account "$account" --name "$name" "$@"; }
+restrict() { nsc edit user --account "$account" --name "$name" --conn-type LEAFNODE "$@"; }
+unscoped_keys() {
+  echo "$keys" | grep -oE '[[,]"A[A-Z2-7]{55}"' | tr -d '[,"'
+  [ "$(nsc describe operator --field nats.strict_signing_key_usage)" = true ] ||
+    nsc describe account --name "$account" --field sub | tr -d '"'
+}
+# The last resort changes the account's JWT: the sidecars get a scoped key of their own.
 add_scoped() {
   case $keys in *"\\"role\\":\\"$name\\""*) ;; *)
     nsc edit signing-key --account "$account" --sk generate --role "$name" --conn-type LEAFNODE "$@"
     echo "users.sh: account $account has a new signing key; push it to the cluster with nsc push" >&2 ;;
   esac
-  nsc add user --account "$account" --name "$name" --private-key "$name"
+  add_user --private-key "$name"
 }
 create() {
   file=$folder/$1 account=$2 name=$3
