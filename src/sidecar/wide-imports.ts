@@ -2,11 +2,36 @@
 // imported copy, so a sidecar keeps the account's own messages on these subjects in the region too.
 
 import { intersection } from "../protocol/subject/match.ts";
+import type { ClusterImport } from "../sessions/leaf/account-details.ts";
+import { passesForOwnConsumers } from "../sessions/leaf/import-rule.ts";
 
-/** Reports whether an import with this local subject keeps the account's own responses from crossing. A
- *  pattern such as `*.orders` overlaps the inboxes only in theory: their tokens are random. */
-export function overlapsInboxes(pattern: string): boolean {
-  if (intersection(pattern, "_INBOX.>") === null) return false;
-  const tokens = pattern.split(".");
-  return tokens[0] === "_INBOX" || tokens.every((token) => token === "*" || token === ">");
+/** The subjects of an account's JetStream between regions, in the formats v1 and v2. `*` is a name or a
+ *  number. Source: jetstream_api.go, stream.go and jetstream_cluster.go of nats-server; ADR 20 of NATS. */
+const JETSTREAM_TRAFFIC = Object.entries({
+  acknowledgements: ["$JS.ACK.*.*.*.*.*.*.*", "$JS.ACK.*.*.*.*.*.*.*.*.*"],
+  "flow control messages": ["$JS.FC.*.*.*", "$JS.FC.*.*.*.*.*"],
+  "messages to mirrors and sources": ["$JS.M.*", "$JS.S.*", "$JSC.R.*", "$JSC.R.*.*.*.*.*"],
+  "writes to object stores": ["$O.*.C.*", "$O.*.M.*"],
+});
+
+/**
+ * Names the account's own messages that an import keeps from crossing; null if there are none. `subject` is
+ * that in the importing account. An import of one stream, consumer or bucket by its name does not count,
+ * because that name is the exporter's.
+ */
+export function trafficKeptBy(entry: Omit<ClusterImport, "exporter">, hasJetStream: boolean): string | null {
+  if (overlapsInboxes(entry.subject)) return "responses";
+  if (!hasJetStream || passesForOwnConsumers(entry)) return null;
+  const isCovered = (pattern: string): boolean => intersection(entry.subject, pattern) === pattern;
+  return JETSTREAM_TRAFFIC.find(([, patterns]) => patterns.some(isCovered))?.[0] ?? null;
+}
+
+/** By convention, custom inbox prefixes begin with `_INBOX` too. A pattern such as `*.orders` overlaps the
+ *  inboxes only in theory: their tokens are random. */
+function overlapsInboxes(pattern: string): boolean {
+  if (pattern === ">") return true;
+  const [first = "", ...rest] = pattern.split(".");
+  if (rest.length === 0) return false;
+  const isWildcard = (token: string): boolean => token === "*" || token === ">";
+  return first.startsWith("_INBOX") || [first, ...rest].every(isWildcard);
 }

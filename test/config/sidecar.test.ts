@@ -149,6 +149,10 @@ test.each([
   [account("exports: [{service: s, latency: l}]"), "accounts.A.exports[0].latency"],
   [account('imports: [{stream: {account: B, subject: ">"}}]'), "accounts.A.imports[0]"],
   [account('imports: [{stream: {account: B, subject: "_INBOX.>"}}]'), "accounts.A.imports[0]"],
+  [account('imports: [{stream: {account: B, subject: ">"}, prefix: _INBOX_a}]'), "accounts.A.imports[0]"],
+  [account('jetstream: on, imports: [{service: {account: B, subject: "$JS.>"}}]'), "accounts.A.imports[0]"],
+  [account('imports: [{stream: {account: "$SYS", subject: "$SYS.ACCOUNT.>"}}]'), "accounts.A.imports[0]"],
+  ['mappings { "a.*": "b.{{split(1,-)}}", "b.*.*": c }', 'mappings["a.*"]'],
 ])("a warning names the key: %s", (conf, key) => {
   expect(plan(conf).warnings).toMatch(/^nats.conf:1:\d+ /);
   expect(plan(conf).warnings).toContain(` ${key}: warning: `);
@@ -159,6 +163,10 @@ test.each([
   "jetstream: disabled, leafnodes { min_version: 2.9.0, isolate: false }",
   account('mappings { "a.*": "b.$1", c: [{dest: d, weight: 20}, {dest: e, weight: 80}] }'),
   account('imports: [{stream: {account: B, subject: ">"}, prefix: b}]'),
+  account('jetstream: on, imports: [{service: {account: B, subject: "$JS.FC.>"}}]'),
+  account('imports: [{service: {account: B, subject: "$O.>"}}]'),
+  account('imports: [{stream: {account: "$SYS", subject: "$SYS.ACCOUNT.>"}, prefix: all}]'),
+  'mappings { "a.*": "a.{{split(1,-)}}", same: same }',
 ])("no warning: %s", (conf) => {
   expect(plan(conf).warnings).toBe("");
 });

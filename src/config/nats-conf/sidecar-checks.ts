@@ -2,11 +2,14 @@
 // Source: nats-server 2.15 opts.go.
 
 import { NATS_VERSION } from "../../lib/version.ts";
-import { overlapsInboxes } from "../../sidecar/wide-imports.ts";
+import { mappedPatterns, patternOf } from "../../protocol/subject/destination.ts";
+import { trafficKeptBy } from "../../sidecar/wide-imports.ts";
 import { subjectsCollide } from "../blocks/traffic.ts";
 import type { ConfKey } from "./cluster-file.ts";
+import { systemAccountOf } from "./sidecar-logins.ts";
 
 const BRIDGE = "docs/guide/gateway-box.md#a-bridge";
+const IMPORTS = "docs/guide/sidecar-bridge-or-gateways.md#imports";
 
 const SUBSCRIPTIONS =
   "also limits the subjects that all other regions together can subscribe to in an account; allow three " +
@@ -17,7 +20,7 @@ export function checkCluster(root: ConfKey): void {
   checkJetStream(root);
   checkListener(root.get("leafnodes", "leaf"));
   checkMappings(root.get("mappings", "maps"));
-  for (const account of root.get("accounts").keys) checkAccount(account);
+  for (const account of root.get("accounts").keys) checkAccount(account, systemAccountOf(root));
   warnOfLimit(root.get("max_subscriptions", "max_subs"), SUBSCRIPTIONS);
   warnIfOn(
     root.get("no_system_account", "no_system", "no_sys_acc"),
@@ -71,7 +74,7 @@ function checkListener(leaf: ConfKey): void {
   );
 }
 
-function checkAccount(account: ConfKey): void {
+function checkAccount(account: ConfKey, system: string): void {
   const limits = account.get("limits");
   warnOfLimit(limits.get("max_subscriptions", "max_subs"), SUBSCRIPTIONS);
   warnOfLimit(limits.get("max_leafnodes", "max_leafs"), "each sidecar counts as one; leave room for them");
@@ -79,13 +82,25 @@ function checkAccount(account: ConfKey): void {
   checkMappings(account.get("mappings", "maps"));
   for (const entry of account.get("exports").items)
     warnIfOn(entry.get("latency"), "requests that another region answers give no samples");
-  for (const entry of account.get("imports").items) {
-    const subject = entry.get("to").text || entry.get("stream", "service").get("subject").text;
-    if (!overlapsInboxes(subject.replace(/(?<=^|\.)\$\d+/g, "*")) || entry.get("prefix").exists) continue;
-    entry.warn(
-      `overlaps _INBOX.>, so this account's own responses do not cross; add a prefix, or see ${BRIDGE}`,
-    );
+  const hasJetStream = account.get("jetstream").isOn;
+  for (const entry of account.get("imports").items) checkImport(entry, system, hasJetStream);
+}
+
+function checkImport(entry: ConfKey, system: string, hasJetStream: boolean): void {
+  const type = entry.get("stream").exists ? "stream" : "service";
+  const [from, prefix] = [entry.get(type), entry.get("prefix").text.replace(/\.$/, "")];
+  const exported = from.get("subject").text;
+  const subject = patternOf(entry.get("to").text || (prefix === "" ? exported : `${prefix}.${exported}`));
+  if (from.get("account").text === system) {
+    if (subjectsCollide(subject, "$SYS.>"))
+      entry.warn(
+        "covers only this region, because subjects below $SYS. do not cross; rename it with prefix or to",
+      );
+    return;
   }
+  const traffic = trafficKeptBy({ type, subject }, hasJetStream);
+  if (traffic !== null)
+    entry.warn(`keeps this account's own ${traffic} from crossing; import fewer subjects, see ${IMPORTS}`);
 }
 
 /** Both clusters map a message that crosses, so its new subject must not be mapped again. */
@@ -93,7 +108,7 @@ function checkMappings(mappings: ConfKey): void {
   const sources = mappings.keys.map(({ name }) => name);
   for (const mapping of mappings.keys) {
     const written = mapping.items.map((to) => (to.isMap ? to.get("destination", "dest") : to).text);
-    const patterns = written.map((to) => to.replace(/\{\{.*?\}\}|(?<=^|\.)\$\d+/g, "*"));
+    const patterns = written.flatMap((to) => mappedPatterns(mapping.name, to, written.length > 1));
     const weights = mapping.items.filter((to) => to.isMap).map((to) => parseFloat(to.get("weight").text));
     // What the weights leave keeps its subject.
     const leaves = weights.length > 0 && weights.reduce((sum, weight) => sum + weight) < 100;

@@ -38,6 +38,10 @@ export function hasOperator(root: ConfKey): boolean {
   return root.get(...names, "trusted", "trusted_keys").exists;
 }
 
+export function systemAccountOf(root: ConfKey): string {
+  return systemKeyOf(root).text || SYSTEM_ACCOUNT;
+}
+
 /** A shell script that creates the credentials of OPERATOR_LOGINS in its own folder. */
 export function usersScript(root: ConfKey, region: string): string {
   const system = systemKeyOf(root).text.replace(/\W/g, "");
@@ -107,7 +111,7 @@ export function addUsers(root: ConfKey, hasListener: boolean, makePassword: Make
   const isInAccounts = hasLists && !leafUsers.exists;
   const hasSystemUser = isInAccounts ? root.get("accounts").isMap : accounts.length > 1;
   const inspects = hasSystemUser && !root.get("no_system_account", "no_system", "no_sys_acc").isOn;
-  const system = systemKeyOf(root).text || SYSTEM_ACCOUNT;
+  const system = systemAccountOf(root);
   declareSystemAccount(root, isInAccounts && inspects);
   if (!hasLists && !leafUsers.exists && hasListener) return { remotes: [clientLogin(root)], leafKeys: [] };
   const entries: string[] = [];
@@ -177,7 +181,7 @@ function mayListConnections(permissions: ConfKey): boolean {
 
 /** The accounts of applications: $G too, if clients can be in it. */
 function crossingAccounts(root: ConfKey): string[] {
-  const system = systemKeyOf(root).text || SYSTEM_ACCOUNT;
+  const system = systemAccountOf(root);
   const own = root.get("accounts");
   const names = own.isMap ? own.keys.map(({ name }) => name) : own.items.map(({ text }) => text);
   const others = names.filter((name) => name !== system);

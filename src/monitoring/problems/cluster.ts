@@ -2,28 +2,15 @@
 // would with nats-server's gateways.
 
 import { bytesOf } from "../../lib/bytes.ts";
-import { intersection } from "../../protocol/subject/match.ts";
 import type { Core } from "../../server/core.ts";
-import { InterestKind } from "../../sessions/common/kind.ts";
 import type { ClusterImport } from "../../sessions/leaf/account-details.ts";
 import type { HubSession } from "../../sessions/leaf/hub-session.ts";
 import { forwardsAsSpoke } from "../../sidecar/cluster-account.ts";
-import { overlapsInboxes } from "../../sidecar/wide-imports.ts";
+import { trafficKeptBy } from "../../sidecar/wide-imports.ts";
 import type { Found } from "./kinds.ts";
 import { outageOf } from "./links.ts";
 
-/** The search for a queue group reads this many groups of an account's interest, with or without a queue. */
-const SEARCHED_GROUPS_MAX = 20_000;
-/** It compares this many queue groups with each other. */
-const COMPARED_GROUPS_MAX = 500;
-
-export const CLUSTER_CHECKS = [
-  importsNotRead,
-  importsUnknown,
-  accountSettings,
-  equalNames,
-  leafNodesNotPreferred,
-];
+export const CLUSTER_CHECKS = [importsNotRead, importsUnknown, accountSettings, equalNames];
 
 function* importsNotRead({ leafs, gateways, inspector }: Core): Iterable<Found> {
   if (leafs === null || gateways === null || leafs.options.clusterHasNoImports) return;
@@ -46,11 +33,15 @@ function* importsUnknown(core: Core): Iterable<Found> {
 function* accountSettings({ inspector }: Core): Iterable<Found> {
   for (const { name: account, details, session } of inspector.accounts) {
     if (details === null || session === null) continue;
-    const { repeatedMapping, trackedService } = details;
-    const wide = session.rule.imports.find(({ subject }) => overlapsInboxes(subject));
+    const { repeatedMapping, trackedService, systemImport, hasJetStream } = details;
+    const wide = session.rule.imports.find((each) => trafficKeptBy(each, hasJetStream) !== null);
     if (wide !== undefined) {
-      const reason = `it imports the ${wide.type} "${wide.subject}", so its own messages there, such as responses, do not cross`;
+      const reason = `it imports the ${wide.type} "${wide.subject}", so its own ${trafficKeptBy(wide, hasJetStream)} on these subjects do not cross`;
       yield { kind: "import too wide", account, reason };
+    }
+    if (systemImport !== null) {
+      const reason = `its import "${systemImport}" from the system account covers only this region, because subjects below $SYS. do not cross`;
+      yield { kind: "system import local", account, about: systemImport, reason };
     }
     const covered = details.imports.find((each) => isCoveredStream(each, session));
     if (covered !== undefined) {
@@ -77,34 +68,4 @@ function isCoveredStream({ type, exporter, subject }: ClusterImport, { rule }: H
 
 function* equalNames({ clashWatch }: Core): Iterable<Found> {
   for (const found of clashWatch.problems()) yield { kind: "equal JetStream names", ...found };
-}
-
-/** A nats-server prefers its own clients in a queue group, but treats all its leaf nodes alike. */
-function* leafNodesNotPreferred(core: Core): Iterable<Found> {
-  for (const session of core.failover.hubs.keys()) {
-    if (!session.ready || !session.hasOtherLeafs || core.switchoverGroups.size > 0) continue;
-    const about = groupInOtherRegion(core, session);
-    if (about === null) continue;
-    const reason = `members of the queue group "${about}" at leaf nodes of the cluster get no more messages than those in other regions`;
-    yield { kind: "leaf nodes not preferred", account: session.options.account, about, reason };
-  }
-}
-
-/** A queue group on overlapping subjects in the cluster and in a region; null if none is found. */
-function groupInOtherRegion({ store, queues, outbounds }: Core, { account }: HubSession): string | null {
-  if (!outbounds.some(({ accounts }) => (accounts.get(account)?.queueRows ?? 0) > 0)) return null;
-  const found: { queue: number; holder: number; subject: string }[] = [];
-  using cursor = store.cursor(account);
-  for (let left = SEARCHED_GROUPS_MAX; left > 0 && !cursor.isDone; ) {
-    const node = cursor.next();
-    for (let group = store.nodeFirstGroup(node); group !== 0 && left-- > 0; group = store.nextGroup(group)) {
-      const [queue, holder] = [store.groupQueue(group), store.groupClass(group)];
-      if (queue === 0 || (holder !== InterestKind.Hub && holder !== InterestKind.Gateway)) continue;
-      const subject = store.subjectText(node);
-      const others = found.filter((other) => other.queue === queue && other.holder !== holder);
-      if (others.some((other) => intersection(other.subject, subject) !== null)) return queues.text(queue);
-      if (found.push({ queue, holder, subject }) >= COMPARED_GROUPS_MAX) return null;
-    }
-  }
-  return null;
 }

@@ -20,6 +20,9 @@ export const REMEDIES = {
     "check that the nats-servers run and respond, and their certificate and this account's login",
   "account unmatched":
     "spell it as the other regions do, add it there, or keep it at home: leave it out of accounts in gateway.gateways",
+  "service not shared":
+    "add this account and the import in the other regions; if they need no responder of this region, " +
+    "remove this account's remote",
   "account differs":
     "replace the wrong login (nsc list accounts shows the keys); only if the region has another operator, " +
     "write other_operator: true in its entry",
@@ -55,7 +58,12 @@ export const REMEDIES = {
   "imports unknown":
     "give the remote with inspect a system account user that may publish to $SYS.REQ.SERVER.*.ACCOUNTZ and " +
     "subscribe to _ISTHMUS.>",
-  "import too wide": "give the import a prefix, or a subject that does not overlap _INBOX.>, or use a bridge",
+  "import too wide":
+    "import a stream or bucket by name, or a deliver or inbox prefix that nothing else uses, such as from-shop.>",
+  "system import local":
+    "give the import a local subject outside $SYS., with prefix or to; or remove this account's remote, " +
+    "and monitor each region separately",
+  "queue group too wide": "let the group subscribe to the imported subjects and to the others separately",
   "imports overlap": "let both exporting accounts cross, or give the imports different prefixes",
   "mapping applied twice": "map to subjects that no mapping has as its source, or use a bridge",
   "equal JetStream names":

@@ -46,18 +46,49 @@ function* accountsUnmatched(core: Core): Iterable<Found> {
     const isKnown = state === "up" && !authors.every(isStandby);
     return { authors, isKnown, lists: gateways.map((each) => configuredRules(rules, each)?.accounts) };
   });
+  type Region = (typeof regions)[number];
+  // A region may keep its own account of this name at home. That is a fault only if our rules name it.
+  const shouldHave = ({ authors, lists }: Region): boolean =>
+    lists.some(Boolean) || authors.every(({ report }) => !report.listsAccounts);
+  /** The accounts that reach no region, and whether that is a fault in itself. */
+  const isolated = new Map<string, boolean>();
   const remotes = core.leafs.remotes.ofAccounts.filter(({ state }) => state !== "disabled");
   for (const account of new Set(remotes.map(({ options }) => options.account))) {
     const id = core.accounts.idOf(account);
     const shared = regions.filter(({ lists }) => lists.some((list) => list?.has(account) ?? true));
-    const isMissing = ({ isKnown, authors, lists }: (typeof regions)[number]): boolean =>
-      isKnown &&
-      authors.every((author) => surelyLacks(core, author, id, account)) &&
-      // A region may keep its own account of this name at home. That is a fault only if our rules name it.
-      (lists.some(Boolean) || authors.every(({ report }) => !report.listsAccounts));
-    if (shared.length > 0 && !core.isSystem(id) && shared.every(isMissing))
+    const lacks = ({ isKnown, authors }: Region): boolean =>
+      isKnown && authors.every((author) => surelyLacks(core, author, id, account));
+    if (!core.isSystem(id) && shared.every(lacks))
+      isolated.set(account, shared.length > 0 && shared.every(shouldHave));
+  }
+  if (isolated.size === 0) return;
+  const services = importedServices(core, isolated);
+  for (const [account, isFault] of isolated) {
+    const service = services.get(account);
+    if (service !== undefined) {
+      const reason = `it reaches no other region, so clients of account ${service.importer} there cannot call its service "${service.subject}" in this region`;
+      yield { kind: "service not shared", account, about: service.subject, reason };
+    } else if (isFault)
       yield { kind: "account unmatched", account, reason: "no other region has and shares this account" };
   }
+}
+
+/** By the local name of the exporter: a service that is imported by an account which is not isolated. Its
+ *  requests cross only in the exporting account. */
+function importedServices({ inspector }: Core, isolated: ReadonlyMap<string, boolean>) {
+  const names = new Map(Array.from(inspector.accounts, ({ clusterName, name }) => [clusterName, name]));
+  const services = new Map<string, { readonly importer: string; readonly subject: string }>();
+  for (const { name: importer, details } of inspector.accounts) {
+    if (details === null || isolated.has(importer)) continue;
+    for (const { type, exporter, subject } of details.imports) {
+      const name = names.get(exporter);
+      if (type !== "service" || name === undefined) continue;
+      // The order of the accounts changes with each poll, and the result must not.
+      const known = services.get(name);
+      if (known === undefined || importer < known.importer) services.set(name, { importer, subject });
+    }
+  }
+  return services;
 }
 
 /** In optimistic mode the snapshots come later. A box with an operator loads an account at its first use. */

@@ -12,6 +12,7 @@ import { LIMIT_CHECKS } from "./limits.ts";
 import { LINK_CHECKS } from "./links.ts";
 import { MISMATCH_CHECKS } from "./mismatches.ts";
 import { processProblems } from "./process.ts";
+import { QUEUE_GROUP_CHECKS } from "./queue-groups.ts";
 import { THROUGHPUT_CHECKS } from "./throughput.ts";
 
 export type ProblemSource = Pick<MonitorSource, "core" | "running">;
@@ -25,6 +26,7 @@ const CHECKS: readonly ((core: Core) => Iterable<Found>)[] = [
   ...THROUGHPUT_CHECKS,
   ...LIMIT_CHECKS,
   ...CLUSTER_CHECKS,
+  ...QUEUE_GROUP_CHECKS,
 ];
 
 export function problemsOfServer(source: ProblemSource): Problem[] {

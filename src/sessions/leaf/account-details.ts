@@ -5,6 +5,8 @@ import { SubjectList } from "../../accounts/permissions/subject-list.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import { printable } from "../../lib/printable.ts";
 import { type Fields, flag, membersOf, number, readObject, text } from "../../protocol/documents.ts";
+import { mappedPatterns, patternOf } from "../../protocol/subject/destination.ts";
+import { intersection } from "../../protocol/subject/match.ts";
 import { isValidSubject } from "../../protocol/subject/subject.ts";
 
 /** A larger response is not read: parsing it would delay messages. Usual ones have a few kilobytes. */
@@ -14,6 +16,7 @@ const MAPPINGS_MAX = 1_000;
 /** The last member of the details lists each request that may still get a response, in 200 bytes. */
 const OPEN_REQUESTS = ',"responses":{';
 const END_OF_DETAILS = bytesOf("}}}");
+const REQUEST_ABOUT_ACCOUNT = /^\$SYS\.REQ\.[A-Z]+\.(.+)\.[A-Z]+$/;
 
 export interface ClusterImport {
   readonly type: "stream" | "service";
@@ -28,6 +31,11 @@ export interface AccountDetails {
   readonly jwtName: string;
   /** The valid ones, sorted. Those from the system account are left out: each server has its own. */
   readonly imports: readonly ClusterImport[];
+  /** The local subject of an import from the system account that overlaps `$SYS.>`; null if the account has
+   *  only those that nats-server gives to every account. */
+  readonly systemImport: string | null;
+  /** Whether the account may use the JetStream of this cluster. */
+  readonly hasJetStream: boolean;
   /** The source of a mapping whose destination matches a source again; null if there is none. */
   readonly repeatedMapping: string | null;
   /** A service that the account exports with latency tracking; null if there is none. */
@@ -55,9 +63,12 @@ export function readAccountDetails(
   const detail = membersOf(membersOf(response?.get("data"))?.get("account_detail"));
   if (detail === null || text(detail, "account_name") !== account)
     return "the response does not describe the account";
-  const imports = objectsIn(detail.get("imports"))
+  const listed = objectsIn(detail.get("imports"));
+  const imports = listed.flatMap(importOf).filter(({ exporter }) => exporter !== system);
+  const ofSystem = listed
+    .filter((each) => text(each, "account") === system && !isBuiltIn(each, account))
     .flatMap(importOf)
-    .filter(({ exporter }) => exporter !== system);
+    .filter(({ subject }) => intersection(subject, "$SYS.>") !== null);
   const tracked = objectsIn(detail.get("exports")).filter((each) => each.has("service_latency"));
   const jwt = membersOf(detail.get("decoded_jwt")) ?? new Map();
   const claims = membersOf(jwt.get("nats"));
@@ -65,6 +76,8 @@ export function readAccountDetails(
     jwtName: printable(text(jwt, "name").slice(0, ERROR_CHARACTERS_MAX)),
     payloadMax: number(membersOf(claims?.get("limits")) ?? new Map(), "payload"),
     imports: imports.sort((a, b) => (a.subject < b.subject ? -1 : Number(a.subject > b.subject))),
+    systemImport: firstOf(ofSystem.map(({ subject }) => subject)),
+    hasJetStream: flag(detail, "jetstream_enabled"),
     repeatedMapping: repeatedMapping(detail.get("mappings")),
     trackedService: firstOf(tracked.map((each) => text(each, "subject"))),
   };
@@ -78,6 +91,12 @@ function importOf(fields: Fields): ClusterImport[] {
   return isSubject(pattern) ? [{ type, exporter: text(fields, "account"), subject: pattern }] : [];
 }
 
+/** Every account imports a few requests about itself, such as `$SYS.REQ.ACCOUNT.<account>.CONNZ`. nats-server
+ *  2.8 has that subject in `to`. Source: registerSystemImports in server/events.go. */
+function isBuiltIn(fields: Fields, account: string): boolean {
+  return ["subject", "to"].some((key) => REQUEST_ABOUT_ACCOUNT.exec(text(fields, key))?.[1] === account);
+}
+
 function repeatedMapping(value: unknown): string | null {
   if (typeof value !== "object" || value === null || Array.isArray(value)) return null;
   // A cluster with a JetStream domain has mappings of its own for the API.
@@ -86,23 +105,17 @@ function repeatedMapping(value: unknown): string | null {
     .filter(([from]) => isSubject(from) && !from.startsWith("$JS."));
   if (mappings.length === 0) return null;
   const sources = new SubjectList(mappings.map(([from]) => from));
-  const isSource = (destination: Fields): boolean => {
-    const pattern = bytesOf(patternOf(text(destination, "subject")));
-    return sources.overlaps(pattern, 0, pattern.length);
+  const isSource = (pattern: string): boolean => {
+    const bytes = bytesOf(pattern);
+    return sources.overlaps(bytes, 0, bytes.length);
   };
   const repeated = mappings.filter(([from, value]) => {
-    const [first, ...others] = objectsIn(value);
-    if (first === undefined) return false;
-    const changesNothing =
-      others.length === 0 && text(first, "subject") === from && first.get("weight") === 100;
-    return !changesNothing && [first, ...others].some(isSource);
+    const destinations = objectsIn(value);
+    const subjects = destinations.map((each) => text(each, "subject"));
+    const isWeighted = destinations.length > 1 || destinations[0]?.get("weight") !== 100;
+    return subjects.some((to) => mappedPatterns(from, to, isWeighted).some(isSource));
   });
   return firstOf(repeated.map(([from]) => from));
-}
-
-/** Replaces placeholders, such as `$1` and `{{wildcard(1)}}`, by `*`. */
-function patternOf(destination: string): string {
-  return destination.replace(/(?<=^|\.)(?:\$\d+|\{\{[^{}]*\}\})(?=\.|$)/g, "*");
 }
 
 /** nats-server lists them in a new order each time. */

@@ -8,7 +8,7 @@ import { bytesOf } from "../../lib/bytes.ts";
 import { matches } from "../../protocol/subject/match.ts";
 import type { ClusterImport } from "./account-details.ts";
 
-/** Flow control and acknowledgements also go to the account's own streams in other regions. */
+/** See passesForOwnConsumers(). */
 const CROSSING_SERVICES = /^\$JS\.(?:FC|ACK)\./;
 
 export class ImportRule {
@@ -45,11 +45,16 @@ export class ImportRule {
   /** The imports that keep a literal subject from crossing. */
   matching(subject: Uint8Array): ClusterImport[] {
     return this.imports.filter((each) => {
-      if (each.type === "service" && CROSSING_SERVICES.test(each.subject)) return false;
+      if (passesForOwnConsumers(each)) return false;
       const pattern = bytesOf(each.subject);
       return matches(pattern, 0, pattern.length, subject, 0, subject.length);
     });
   }
+}
+
+/** Flow control and acknowledgements also go to the account's own streams in other regions. */
+export function passesForOwnConsumers({ type, subject }: Omit<ClusterImport, "exporter">): boolean {
+  return type === "service" && CROSSING_SERVICES.test(subject);
 }
 
 /** Selects the imports to which the rule applies. A stream whose exporter does not cross must cross as the

@@ -2,6 +2,7 @@
 // except in the shapes that docs/guide/sidecar-bridge-or-gateways.md lists.
 
 import { afterAll, beforeAll, expect, test } from "bun:test";
+import { problemsAt } from "../../lab/monitoring/endpoints.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { expectCounts, type Measured, measure } from "./imports/measure.ts";
 import { type Layout, Regions } from "./imports/regions.ts";
@@ -31,5 +32,14 @@ for (const [title, layout] of Object.entries(LAYOUTS)) {
     afterAll(() => regions?.close());
 
     for (const [id, { name }] of SHAPES.entries()) test(name, () => expectCounts(measured[id]!));
+
+    if (layout.sidecars === 0) return;
+    test("only the import of > is listed as too wide, and no built-in import is listed", async () => {
+      const wide = `B${SHAPES.findIndex(({ imports }) => imports[0]?.subject === ">")}`;
+      for (const sidecar of regions.sidecars("east")) {
+        const listed = (await problemsAt(sidecar)).filter(({ kind }) => /^(system )?import /.test(kind));
+        expect(listed).toMatchObject([{ kind: "import too wide", account: wide }]);
+      }
+    });
   });
 }

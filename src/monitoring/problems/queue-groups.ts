@@ -1,0 +1,98 @@
+// Queue groups that behave otherwise beside a sidecar than with nats-server's gateways.
+
+import { bytesOf } from "../../lib/bytes.ts";
+import { intersection } from "../../protocol/subject/match.ts";
+import type { Core } from "../../server/core.ts";
+import { InterestKind } from "../../sessions/common/kind.ts";
+import type { HubSession } from "../../sessions/leaf/hub-session.ts";
+import type { Found } from "./kinds.ts";
+
+/** A search reads this many groups of an account's interest, with or without a queue. */
+const SEARCHED_GROUPS_MAX = 20_000;
+/** It compares this many queue groups with each other. */
+const COMPARED_GROUPS_MAX = 500;
+/** It looks for plain subscribers on this many subjects that a queue group shares with an import. */
+const SHARED_SUBJECTS_MAX = 10;
+
+export const QUEUE_GROUP_CHECKS = [leafNodesNotPreferred, groupsWiderThanImports];
+
+interface Interest {
+  /** 0 for plain subscriptions. */
+  readonly queue: number;
+  /** Whether the subscribers are in another region; else they are in the cluster. */
+  readonly isRemote: boolean;
+  readonly subject: string;
+}
+
+/** A nats-server prefers its own clients in a queue group, but treats all its leaf nodes alike. */
+function* leafNodesNotPreferred(core: Core): Iterable<Found> {
+  for (const session of core.failover.hubs.keys()) {
+    if (!session.hasOtherLeafs) continue;
+    const groups = queueGroupsOf(core, session);
+    const group = groups.find((each) => each.isRemote && hasMembersHere(each, groups));
+    if (group === undefined) continue;
+    const about = core.queues.text(group.queue);
+    const reason = `members of the queue group "${about}" at leaf nodes of the cluster get no more messages than those in other regions`;
+    yield { kind: "leaf nodes not preferred", account: session.options.account, about, reason };
+  }
+}
+
+/** For such a group the hub may choose the importer's connection. That copy then reaches the plain
+ *  subscribers of other regions, which also get the original through the exporting account. */
+function* groupsWiderThanImports(core: Core): Iterable<Found> {
+  for (const session of core.failover.hubs.keys()) {
+    if (session.rule.streams.length === 0) continue;
+    const shared = sharedWithImports(queueGroupsOf(core, session), session)
+      .take(SHARED_SUBJECTS_MAX)
+      .toArray();
+    if (shared.length === 0) continue;
+    for (const { isRemote, subject } of interestOf(core, session, "plain")) {
+      const found = isRemote ? shared.find((each) => overlap(each.subject, subject)) : undefined;
+      if (found === undefined) continue;
+      const about = core.queues.text(found.group.queue);
+      const reason = `the queue group "${about}" on "${found.group.subject}" in another region is wider than an imported stream, so plain subscribers there get some messages on "${found.subject}" twice`;
+      yield { kind: "queue group too wide", account: session.options.account, about, reason };
+      break;
+    }
+  }
+}
+
+/** The imported subjects on which the hub can choose a queue group of another region. It does not know the
+ *  groups within an import, and it prefers members in the cluster. */
+function* sharedWithImports(groups: readonly Interest[], { rule }: HubSession) {
+  for (const group of groups) {
+    const bytes = bytesOf(group.subject);
+    if (!group.isRemote || !rule.streamList.overlaps(bytes, 0, bytes.length)) continue;
+    if (rule.streamList.covers(bytes, 0, bytes.length) || hasMembersHere(group, groups)) continue;
+    for (const subject of rule.streams.flatMap((stream) => intersection(stream, group.subject) ?? []))
+      yield { group, subject };
+  }
+}
+
+function hasMembersHere({ queue, subject }: Interest, groups: readonly Interest[]): boolean {
+  return groups.some((each) => each.queue === queue && !each.isRemote && overlap(each.subject, subject));
+}
+
+function overlap(a: string, b: string): boolean {
+  return intersection(a, b) !== null;
+}
+
+/** Empty if no other region has a queue group in the account, and during a switchover, which adds its own. */
+function queueGroupsOf(core: Core, session: HubSession): Interest[] {
+  if (!session.ready || core.switchoverGroups.size > 0) return [];
+  if (!core.outbounds.some(({ accounts }) => (accounts.get(session.account)?.queueRows ?? 0) > 0)) return [];
+  return interestOf(core, session, "queue").take(COMPARED_GROUPS_MAX).toArray();
+}
+
+function* interestOf({ store }: Core, { account }: HubSession, sort: "plain" | "queue"): Generator<Interest> {
+  using cursor = store.cursor(account);
+  for (let left = SEARCHED_GROUPS_MAX; left > 0 && !cursor.isDone; ) {
+    const node = cursor.next();
+    for (let group = store.nodeFirstGroup(node); group !== 0 && left-- > 0; group = store.nextGroup(group)) {
+      const [queue, holder] = [store.groupQueue(group), store.groupClass(group)];
+      const isRemote = holder === InterestKind.Gateway;
+      if ((queue === 0) !== (sort === "plain") || (!isRemote && holder !== InterestKind.Hub)) continue;
+      yield { queue, isRemote, subject: store.subjectText(node) };
+    }
+  }
+}

@@ -1,0 +1,60 @@
+// The subjects that the destination of a mapping or an import can produce, as patterns.
+
+import { type FunctionName, isBroken, type MappingFunction, readToken } from "./placeholder.ts";
+
+/** A destination is expanded by at most this many tokens, which bounds the work for a tenant's mappings. */
+const ADDED_TOKENS_MAX = 7;
+/** A longer token counts as a literal, because the time to parse one can grow with its square. */
+const FUNCTION_CHARACTERS_MAX = 256;
+
+/** How many tokens a function can add to the one that it is given. */
+const ADDED_TOKENS: Partial<Record<FunctionName, number>> = {
+  splitFromLeft: 1,
+  splitFromRight: 1,
+  sliceFromLeft: ADDED_TOKENS_MAX,
+  sliceFromRight: ADDED_TOKENS_MAX,
+  split: ADDED_TOKENS_MAX,
+};
+
+/** Replaces functions, such as `$1` and `{{wildcard(1)}}`, by `*`. */
+export function patternOf(destination: string): string {
+  const tokens = destination.split(".");
+  return tokens.map((token) => (functionOf(token) === null ? token : "*")).join(".");
+}
+
+/**
+ * Returns patterns for the subjects that a destination gives to messages. Subjects that it leaves unchanged
+ * are left out, unless it has a weight: a second mapping would then choose among the destinations again.
+ * Literal tokens between two functions that split count as `*`.
+ */
+export function mappedPatterns(source: string, destination: string, isWeighted: boolean): string[] {
+  return expanded(destination).slice(!isWeighted && keepsTokens(source, destination) ? 1 : 0);
+}
+
+/** One pattern for each number of tokens. In the first one, no function has split its token. */
+function expanded(destination: string): string[] {
+  const functions = destination.split(".").map(functionOf);
+  const added = functions.map((each) => (each && ADDED_TOKENS[each.name]) ?? 0);
+  const [first, last] = [added.findIndex(Boolean), added.findLastIndex(Boolean)];
+  const tokens = patternOf(destination).split(".");
+  const sum = added.reduce((total, count) => total + count);
+  const longer = Array.from({ length: Math.min(sum, ADDED_TOKENS_MAX) }, (_, at) => {
+    const stars = new Array<string>(last - first + 2 + at).fill("*");
+    return [...tokens.slice(0, first), ...stars, ...tokens.slice(last + 1)];
+  });
+  return [tokens, ...longer].map((each) => each.join("."));
+}
+
+/** Whether each token stays as it is and where it is, unless a function splits it. */
+function keepsTokens(source: string, destination: string): boolean {
+  if (patternOf(destination) !== source) return false;
+  const functions = destination.split(".").flatMap((token) => functionOf(token) ?? []);
+  return functions.every(
+    ({ name, tokens }, at) => (name === "wildcard" || name in ADDED_TOKENS) && tokens[0] === at + 1,
+  );
+}
+
+function functionOf(token: string): MappingFunction | null {
+  const read = token.length > FUNCTION_CHARACTERS_MAX ? null : readToken(token);
+  return read === null || isBroken(read) ? null : read;
+}
