@@ -218,10 +218,10 @@ export class ResumableLink {
     if (this.#put(acknowledgeFrame(this.#received))) this.#told = this.#received;
   }
 
-  /** Whether the peer waits for an acknowledgement. While a frame arrives slowly it gets the same one again,
-   *  which says that the connection works. */
+  /** Whether the peer waits for an acknowledgement. While a frame arrives slowly, or the receiver is paused,
+   *  it gets the same one again, which says that the connection works. */
   get owesAcknowledgement(): boolean {
-    return this.#told < this.#received || this.#partBytes > 0;
+    return this.#told < this.#received || this.#partBytes > 0 || this.isPaused;
   }
 
   /** The session is closed. The peer hears of it behind everything else. */

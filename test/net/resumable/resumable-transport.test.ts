@@ -160,6 +160,15 @@ test("a peer is not silent while we do not read", () => {
   expect(dialer.events).toEqual([]);
 });
 
+test("a peer that does not read, because it has no room, is not silent", () => {
+  const { dialer, acceptor, first, move } = connected();
+  acceptor.transport.pause();
+  dialer.write(Buffer.from("x"));
+  for (let i = 0; i < 60; i++) move(first);
+  acceptor.transport.resume();
+  expect([dialer.events, acceptor.received.toString()]).toEqual([[], "x"]);
+});
+
 test("a link that resumes again and again without progress ends like one that does not resume", () => {
   const { time, dialer, acceptor } = connected();
   dialer.write(Buffer.alloc(4_000));
