@@ -38,8 +38,8 @@ allow them. These changes reconnect a link, which loses messages for up to about
 In a [pair](../guide/high-availability.md), the active server switches over before it applies changed rules or
 a changed hub, which loses messages only in [a few cases](../guide/high-availability.md#switchover).
 This disconnects its own clients. If no standby is ready
-within 3 seconds, the reload proceeds with a warning. \`isthmus reload\` exits with 1 then, and if the
-switchover reports a loss; the changes are applied all the same. **Reload the standby first**, as
+within 3 seconds, the reload proceeds with a warning, and succeeds. If the switchover reports a loss,
+\`isthmus reload\` exits with 1; the changes are applied all the same. **Reload the standby first**, as
 [\`isthmus rollout\`](tools.md#rollout) does, or it becomes active with its old rules.
 `;
 

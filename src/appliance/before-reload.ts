@@ -30,9 +30,8 @@ export async function switchOverBeforeReload(
     if (refusal === null) return { switched_over_to: active, ...lost };
     if (role !== "active") return lost;
     if (loss !== null || performance.now() >= until || !servers.some(({ link }) => link === "up")) {
-      const line = `The reload interrupts messages: ${refusal}`;
-      server.log.warn(line);
-      return { message_loss: loss === null ? line : `${line}. ${lossLine(loss)}` };
+      server.log.warn(`The reload interrupts messages: ${refusal}`);
+      return { warning: `the reload interrupts messages: ${refusal}`, ...lost };
     }
   }
 }

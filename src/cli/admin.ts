@@ -15,10 +15,11 @@ interface Reloaded extends Partial<AppliedPlan> {
 
 export const reload = adminCommand<Reloaded>(
   () => ["POST", "/-/reload"],
-  ({ changes = [], diagnostics, switched_over_to: active }) =>
+  ({ changes = [], diagnostics, switched_over_to: active, warning }) =>
     diagnostics?.map(({ file, line, path, message }) => `${file}:${line}: ${path}: ${message}`) ?? [
       ...(changes.length === 0 ? ["nothing changed"] : changes.map(planLine)),
       ...(active === undefined ? [] : [switchoverLine(active)]),
+      ...(warning === undefined ? [] : [`warning: ${warning}`]),
     ],
 );
 
@@ -46,7 +47,7 @@ export const yieldToStandby = adminCommand<{ active: string }>(
 );
 
 /** A command that sends one request and prints the answer. It exits with 1 if the server refuses, or says
- *  that messages may be lost. */
+ *  that a switchover may have lost messages. */
 function adminCommand<Answer>(
   requestOf: (word: string | undefined) => [method: string, path: string],
   linesOf: (answer: Answer) => string[],

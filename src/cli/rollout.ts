@@ -104,9 +104,10 @@ class RolloutSteps {
 
   /** The server itself switches over first, if the reload would interrupt messages. */
   async reload({ client, before: { name } }: RolloutServer): Promise<void> {
-    const { changes, message_loss } = await post(client, "/-/reload");
+    const { changes, warning, message_loss } = await post(client, "/-/reload");
     for (const line of changes.length === 0 ? ["nothing changed"] : changes.map(planLine))
       this.out.line(`${name}: ${line}`);
+    if (warning !== undefined) this.out.lines([`warning: at ${name}, ${warning}`], false);
     this.#reportLoss(name, message_loss);
   }
 

@@ -23,8 +23,10 @@ export interface AppliedPlan {
   readonly changes: readonly Change[];
   /** The server of the region that took over before the reload; absent if none did. */
   readonly switched_over_to?: string;
-  /** Says why the switchover may have lost messages, or why there was none; absent if all went well. */
+  /** Says why the switchover may have lost messages; absent if no loss is known or suspected. */
   readonly message_loss?: string;
+  /** Says that the reload interrupts messages, and why no standby took over; absent if none had to. */
+  readonly warning?: string;
 }
 
 /** Keys that need a restart, and whose value may come from another key or a file. The value in use counts. */

@@ -97,11 +97,16 @@ export class Member {
     return this.#process?.running ?? false;
   }
 
+  /** Rewrites the configuration file. */
+  async edit(change: (config: JsonObject) => JsonObject): Promise<void> {
+    this.#config = `${JSON.stringify(change(this.config), undefined, 2)}\n`;
+    await Bun.write(this.#file, this.#config);
+  }
+
   /** Rewrites the configuration file and makes the running process reload it. Returns the resulting log
    *  lines. */
   async reload(change: (config: JsonObject) => JsonObject, withinMillis = 10_000): Promise<string> {
-    this.#config = `${JSON.stringify(change(this.config), undefined, 2)}\n`;
-    await Bun.write(this.#file, this.#config);
+    await this.edit(change);
     const from = this.log.length;
     this.process.signal("SIGHUP");
     await this.process.logged(/Reloaded|Reload failed/, withinMillis, from);
