@@ -70,14 +70,22 @@ export class Pair {
 
   /** Throws the status and the answer if the server refuses. A loss of messages is in the result. */
   async yield(server = this.active, query = ""): Promise<unknown> {
+    const { status, body } = await this.askToYield(server, query);
+    if (status !== 200) throw new Error(`${status} ${body.error}`);
+    return body;
+  }
+
+  /** Returns the answer of the admin API, also if it is a refusal. */
+  async askToYield(server: Member, query = "") {
     const answer = await fetch(`http://isthmus/-/yield${query}`, {
       unix: socketOf(server.name),
       method: "POST",
       keepalive: false,
     });
-    const body = (await answer.json()) as { error?: string };
-    if (!answer.ok) throw new Error(`${answer.status} ${body.error}`);
-    return body;
+    return {
+      status: answer.status,
+      body: (await answer.json()) as { error?: string; message_loss?: string },
+    };
   }
 
   /** Waits until the standby says that it is active. */

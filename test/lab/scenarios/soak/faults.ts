@@ -23,7 +23,7 @@ import { until } from "../../wait.ts";
 import { inTurn } from "../pair/steps.ts";
 import { withBulk } from "./bulk.ts";
 import { probe } from "./holdings.ts";
-import { type Effect, type Event, GONE_MILLIS, SILENT_MILLIS } from "./promises.ts";
+import { type Effect, type Event, GONE_MILLIS, REPORTED_LOSS, SILENT_MILLIS } from "./promises.ts";
 import { FULL_BYTES_PER_SECOND, type Part, type Place, type Topology } from "./topology.ts";
 import { visit } from "./traffic.ts";
 
@@ -35,13 +35,14 @@ export interface Scene {
   readonly millis: number;
 }
 
-export interface Fault extends Pick<Event, "parts" | "effect" | "holds" | "switchesOver"> {
+export interface Fault extends Pick<Event, "parts" | "effect" | "holds" | "switchesOver" | "reportsLoss"> {
   /** The same for the same fault at another place. */
   readonly name: string;
   /** The seed chooses one; absent: it takes the time that it needs. */
   readonly seconds?: readonly number[];
   readonly needsTls?: true;
-  /** Returns when the fault is over, and throws if a promise is broken. May return a BulkOutcome. */
+  /** Returns when the fault is over, and throws if a promise is broken. May return a BulkOutcome, or
+   *  REPORTED_LOSS. */
   act(scene: Scene): Promise<unknown>;
 }
 
@@ -261,7 +262,12 @@ const renewed: Act = (server, { topology }) => {
   return server.process.logged(/renewed from disk/, WITHIN_MILLIS, from);
 };
 
-const yielded: Act = (server, { topology }) => topology.east.yield(server);
+/** A fault of any link can make the server refuse. */
+const yielded: Act = async (server, { topology }) => {
+  const { status, body } = await topology.east.askToYield(server);
+  if (status !== 200 && status !== 409) throw new Error(`${status} ${body.error}`);
+  return body.message_loss === undefined ? undefined : REPORTED_LOSS;
+};
 
 /** The three steps of certificates-and-passwords.md. */
 async function changePassword({ topology }: Scene): Promise<void> {
@@ -316,7 +322,7 @@ const crowded: Act = async (server, { topology }) => {
 };
 
 const OPERATIONS: readonly Fault[] = [
-  ...at(ACTIVE, "yield", "lossless", yielded),
+  ...at(ACTIVE, "yield", "lossless", yielded, { reportsLoss: true }),
   ...at([...GATEWAY_ROLES, "edge"], "reload: a key that keeps connections", "nothing", limitRaised),
   ...PAIRS.map((region) =>
     inPair(region, "reload: a new rule in a pair", (one) => reload(one, withOtherRule)),

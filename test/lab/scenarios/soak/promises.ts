@@ -39,6 +39,9 @@ const SLOW_MILLIS = 1_000;
  */
 export type Effect = "nothing" | "lossless" | "delay" | "wait" | "loss" | number;
 
+/** The result of a fault whose server has said that messages may be lost. Its effect is then "loss". */
+export const REPORTED_LOSS = Symbol("reported loss");
+
 /** A fault that has happened. Times are those of `performance.now()`. */
 export interface Event {
   readonly parts: readonly Part[];
@@ -47,6 +50,8 @@ export interface Event {
   readonly holds: readonly string[];
   /** Its loss ends with a switchover, which waits for every gateway. */
   readonly switchesOver?: true;
+  /** The server says if it may have lost messages, so a fault of a link beside it is no further excuse. */
+  readonly reportsLoss?: true;
   readonly from: number;
   readonly to: number;
 }
@@ -166,7 +171,7 @@ function exceptionsOf(
     const all = disturbing(part, events).filter(({ effect }) => effect !== "delay");
     const [from, to] = [Math.min(...all.map(({ from }) => from)), Math.max(...all.map(({ to }) => to))];
     // Only the election of a region needs one fault at a time.
-    const isElecting = all.some(({ holds }) => holds.some((held) => ELECTORS.test(held)));
+    const isElecting = all.some((one) => !one.reportsLoss && one.holds.some((held) => ELECTORS.test(held)));
     if (all.length > 1 && isElecting) losses.push([from, recovered(to)]);
   }
   return { delays, losses };

@@ -65,6 +65,12 @@ test("of two faults in one pair, only the recovery is promised", () => {
   expect(broken(12, LOST, { events: [fault(3_000), fault("nothing")] })).not.toBe("");
 });
 
+test("a yield beside a fault of a link excuses a loss only if it has reported one", () => {
+  const yielded = (effect: Effect): Event => ({ ...fault(effect), reportsLoss: true });
+  expect(broken(4, LOST, { events: [fault("wait"), yielded("lossless")] })).toBe("were lost");
+  expect(broken(4, LOST, { events: [fault("wait"), yielded("loss")] })).toBe("");
+});
+
 test("two faults of the links of a pair excuse no more than each alone", () => {
   expect(broken(4, LOST, { events: [fault("wait"), fault("wait")] })).toBe("were lost");
   expect(broken(4, LOST, { events: [fault("delay"), fault("lossless")] })).toBe("were lost");
