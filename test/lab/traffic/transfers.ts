@@ -20,27 +20,10 @@ const TIMEOUT_MILLIS = 120_000;
 export type Transfer = (regions: WanWorld, bytes: number) => Promise<() => Promise<void>>;
 
 /** `nats object put` from the east replaces an object in the west. */
-export const objectPut: Transfer = async (regions, bytes) => {
-  const file = await bucketWith(regions, "WEST", 1_000);
-  writeFileSync(file, seededBytes(bytes));
-  return async () => {
-    await cli(
-      regions,
-      "EAST",
-      "--js-domain",
-      "west",
-      "object",
-      "put",
-      "IN_WEST",
-      file,
-      "--name",
-      "file",
-      "-f",
-    );
-    await cli(regions, "WEST", "object", "get", "IN_WEST", "file", "-O", `${file}.copy`, "-f");
-    compare(file, `${file}.copy`);
-  };
-};
+export const objectPut: Transfer = (regions, bytes) => put(regions, "EAST", "WEST", bytes);
+
+/** The same from the west to the east. */
+export const objectPutToEast: Transfer = (regions, bytes) => put(regions, "WEST", "EAST", bytes);
 
 /** `nats object get` in the west reads an object of the east. */
 export const objectGet: Transfer = async (regions, bytes) => {
@@ -148,6 +131,17 @@ export async function otherAccountRequests(regions: WanWorld): Promise<{ stop():
     return all.sort((one, other) => one - other);
   };
   return { stop };
+}
+
+async function put(regions: WanWorld, from: string, to: string, bytes: number) {
+  const file = await bucketWith(regions, to, 1_000);
+  writeFileSync(file, seededBytes(bytes));
+  return async () => {
+    const domain = ["--js-domain", to.toLowerCase()];
+    await cli(regions, from, ...domain, "object", "put", `IN_${to}`, file, "--name", "file", "-f");
+    await cli(regions, to, "object", "get", `IN_${to}`, "file", "-O", `${file}.copy`, "-f");
+    compare(file, `${file}.copy`);
+  };
 }
 
 async function copy(regions: WanWorld, origin: string, bytes: number, keysOf: (from: object) => object) {
