@@ -227,10 +227,13 @@ export class Switchover {
         this.#ask({ regions: this.#waitsUntilClear ? "clear" : "interest" });
         return this.#advertiseToHubs(Lines.Normal | Lines.Cover | Lines.Group);
       case "clears":
-        this.#phase.isExclusive = true;
         // The successor would take the regions' groups for those of the cluster, and send their messages to
         // no region.
         return this.#advertiseToHubs(Lines.Cover | Lines.Group);
+      case "opens":
+        // As late as possible: a server that learns of the group late sends messages that do not name it.
+        this.#phase.isExclusive = true;
+        return;
       case "leaves":
         return this.#advertiseToHubs(Lines.Cover | Lines.Replies);
       case "lingers":

@@ -12,6 +12,7 @@ import type { Frame } from "../../protocol/frame.ts";
 import type { ClientSession } from "../../sessions/client/session.ts";
 import { Kind } from "../../sessions/common/kind.ts";
 import type { WayBack } from "../../sessions/common/routed-replies.ts";
+import { isSwitchoverGroup } from "../../sessions/common/switchover-group.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
 import type { NameClashes } from "../receivers/name-clashes.ts";
@@ -223,8 +224,8 @@ export class Delivery {
     return count;
   }
 
-  /** @hot Copies those of the space-separated names that are in the frame's list too. Returns their length in
-   *  bytes. */
+  /** @hot Copies those of the space-separated names that are in the frame's list too, or are the group of a
+   *  switchover. Returns their length in bytes. */
   #list(frame: Frame, names: Uint8Array, long: ReadonlySet<string> | null): number {
     // Allocates only if no list was this long before.
     if (this.#listed.length < names.length) this.#listed = new Uint8Array(names.length);
@@ -233,7 +234,7 @@ export class Delivery {
     for (let from = 0; from < names.length; ) {
       let end = from;
       while (end < names.length && names[end]! > SP) end++;
-      if (isListed(frame, names, from, end, long)) {
+      if (isListed(frame, names, from, end, long) || isSwitchoverGroup(names, from, end)) {
         if (to > 0) listed[to++] = SP;
         to = copyBytes(names, from, end, listed, to);
       }

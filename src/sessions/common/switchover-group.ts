@@ -1,10 +1,18 @@
 // What forwarding and the gateways know of a switchover between two servers beside one cluster. It is
 // described in src/failover/switchover.ts.
 
+import { bytesOf, rangeEquals } from "../../lib/bytes.ts";
 import { hash6 } from "../../lib/digest.ts";
 
 /** The names of all such groups begin with it, in every region. */
 export const SWITCHOVER_PREFIX = "_ISTHMUS_";
+const PREFIX_BYTES = bytesOf(SWITCHOVER_PREFIX);
+
+/** @hot Whether names[from, to) is the group of a switchover. A message for a region names that group even if
+ *  its sender has not: the sender may not know of the group yet, and the region cannot wait until it does. */
+export function isSwitchoverGroup(names: Uint8Array, from: number, to: number): boolean {
+  return rangeEquals(names, from, Math.min(to, from + PREFIX_BYTES.length), PREFIX_BYTES);
+}
 
 /** The name of an account's group. `prefix` is that of one switchover, from the heartbeats. */
 export function switchoverGroupName(prefix: string, account: string): string {

@@ -35,12 +35,15 @@ describeWith("a yield with a fault", ["2.15"], () => {
     return { ...said, lost };
   }
 
-  test("waits for a WAN that is reset for 1.5 s, and loses nothing", async () => {
+  test.each([
+    ["a WAN that is reset for 1.5 s", () => during(resetWan(), 1_500)],
+    // It learns of the switchover's group late, and nobody can ask it.
+    ["a pause of the other region's nats-server", () => during(freeze(pair().world.member("WEST")), 800)],
+  ])("loses nothing if it begins during %s", async (_, fault) => {
     let answer: unknown;
     const successor = pair().standby.name;
     const act = async (): Promise<void> => {
-      const repair = resetWan();
-      [answer] = await Promise.all([pair().yield(), during(repair, 1_500)]);
+      [, answer] = await Promise.all([fault(), pair().yield()]);
     };
     const { lost } = await pair().run({ act });
     expect({ answer, lost }).toEqual({ answer: { active: successor }, lost: 0 });

@@ -16,6 +16,10 @@ const blackHole =
   (millis: Millis): Fault =>
   (world) =>
     void world.stall(world.west[0]!, world.east, millis);
+const pause =
+  (host: string, millis: Millis): Fault =>
+  (world) =>
+    void world.named(host).process.freeze(millis);
 
 /** Returns what the clients have noticed, and what the yield has reported. */
 function yieldWith(fault: Fault, at: Millis) {
@@ -34,7 +38,7 @@ function yieldWith(fault: Fault, at: Millis) {
   while (pair.isSwitchingOver) world.pass(100);
   const { refusal, loss } = pair.report!;
   world.settle();
-  return { strayed: probes.strayed(from, clock.now() - 200).length, refusal, loss };
+  return { strayed: probes.strayed(from, clock.now() - 200), refusal, loss };
 }
 
 /** After the command. A yield takes about 1.5 s. */
@@ -45,9 +49,17 @@ test.each<[string, Fault, Millis[]]>([
   ["the WAN is a black hole for 1.5 s", blackHole(1_500), [-400, ...MOMENTS]],
   ["the old server pauses for 1.8 s", (_, old) => old.process.freeze(1_800), MOMENTS.slice(1)],
   ["the successor pauses for 1.8 s", (_, __, successor) => successor.process.freeze(1_800), MOMENTS],
+  // It learns of the switchover's group late, and sends messages that do not name it.
+  ["the cluster of the other region pauses for 0.6 s", pause("hub1.west", 600), [-50, 100]],
 ])("nothing is lost if %s", (_, fault, moments) => {
   for (const at of moments)
-    expect({ at, ...yieldWith(fault, at) }).toEqual({ at, strayed: 0, refusal: null, loss: null });
+    expect({ at, ...yieldWith(fault, at) }).toEqual({ at, strayed: [], refusal: null, loss: null });
+});
+
+test("a server of the cluster may learn of the group as late as in the second step", () => {
+  const { strayed } = yieldWith(pause("hub2.east", 350), -10);
+  // The second step removes the regions' queue groups, so their messages still depend on the first one.
+  expect(strayed.filter((line) => !line.includes("the group of"))).toEqual([]);
 });
 
 test.each<[string, Fault]>([
@@ -55,7 +67,7 @@ test.each<[string, Fault]>([
   ["a black hole", blackHole(8_000)],
 ])("a yield is refused, and nothing is lost, while the WAN is %s", (_, fault) => {
   const refusal = expect.stringMatching(/^the link to "west.*" (is cut|does not respond)$/);
-  expect(yieldWith(fault, -400)).toEqual({ strayed: 0, refusal, loss: null });
+  expect(yieldWith(fault, -400)).toEqual({ strayed: [], refusal, loss: null });
 });
 
 test.each<[string, Fault]>([
@@ -67,7 +79,7 @@ test.each<[string, Fault]>([
   ["the successor is killed", (_, __, successor) => successor.restart(1_000)],
 ])("each loss is reported if %s", (_, fault) => {
   const results = MOMENTS.map((at) => ({ at, ...yieldWith(fault, at) }));
-  const lossy = results.filter(({ strayed }) => strayed > 0);
+  const lossy = results.filter(({ strayed }) => strayed.length > 0);
   expect(lossy.length).toBeGreaterThan(0);
   expect(lossy.filter(({ loss }) => loss === null)).toEqual([]);
 });
