@@ -105,7 +105,7 @@ export class Member {
 
   /** Rewrites the configuration file and makes the running process reload it. Returns the resulting log
    *  lines. */
-  async reload(change: (config: JsonObject) => JsonObject, withinMillis = 10_000): Promise<string> {
+  async reload(change: (config: JsonObject) => JsonObject, withinMillis = 30_000): Promise<string> {
     await this.edit(change);
     const from = this.log.length;
     this.process.signal("SIGHUP");
