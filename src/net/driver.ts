@@ -36,6 +36,9 @@ const TICK_MILLIS = 100;
 
 /** A timer that is later than this is run before any input: the process was stopped, or the machine slept. */
 const LATE_MILLIS = 250;
+/** So much of a tick's own time does not make the next one late. Otherwise a server with little CPU time
+ *  would run a tick before each read. Both together stay well below REPLACEABLE_MILLIS. */
+const SLOW_TICK_MILLIS = 750;
 
 /** If more connections than this have output in a turn, all of it is slow: each write takes 10 to 30 µs. */
 const QUICK_LINKS_MAX = 1_024;
@@ -68,6 +71,7 @@ export class Driver implements TurnHost {
   readonly #serverLinks: ServerLinks;
   #cancelTick = (): void => {};
   #tickedAt: Millis = Number.POSITIVE_INFINITY;
+  #lateAt: Millis = Number.POSITIVE_INFINITY;
   #turnPlanned = false;
 
   #core!: ServerCore;
@@ -246,15 +250,17 @@ export class Driver implements TurnHost {
 
   #tick(): void {
     this.#tickedAt = this.clock.now();
+    this.#lateAt = this.#tickedAt + SLOW_TICK_MILLIS + LATE_MILLIS;
     this.resumableLinks.tick(this.#tickedAt);
     this.#serverLinks.tick(this.#tickedAt);
     this.core.tick(this.#tickedAt);
+    this.#lateAt = Math.min(this.#lateAt, this.clock.now() + LATE_MILLIS);
   }
 
   /** Call it before bytes are read or flushed. If the process was stopped, another server may have taken over
    *  from this one, which must notice that before it passes on what has waited. */
   wake(): void {
-    if (this.clock.now() - this.#tickedAt > LATE_MILLIS) this.#tick();
+    if (this.clock.now() > this.#lateAt) this.#tick();
   }
 
   /** Closes all listeners. */

@@ -31,3 +31,26 @@ test.each([
   planned.pop()!();
   expect(socket.take()).toBe(sent);
 });
+
+test.each([
+  [400, 1],
+  [1_400, 2],
+])("a tick of %d ms and the read behind it make %d ticks", (millis, count) => {
+  let [now, ticks] = [0, 0];
+  const timers: (() => void)[] = [];
+  const after = (_: number, act: () => void) => {
+    timers.push(act);
+    return () => {};
+  };
+  const driver = new Driver({ now: () => now, after }, ALL_CLEAR);
+  const core = new FakeCore();
+  driver.core = core;
+  driver.start();
+  core.tick = () => {
+    now += millis;
+    ticks++;
+  };
+  timers.pop()!();
+  driver.wake();
+  expect(ticks).toBe(count);
+});
