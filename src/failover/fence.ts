@@ -125,9 +125,15 @@ export class Fencing {
       .slice(0, RIVALS_MAX);
   }
 
-  /** Whether both the peer and the cluster say that it no longer forwards the account. */
+  /** Whether the cluster has removed the peer's claim to the account, and the peer has either said that it
+   *  has left, or ended its gateway connections. With many accounts, a peer that has crashed can count as
+   *  silent before all the removals are read. */
   #isOut(hub: Hub, { gateway }: Target, now: Millis): boolean {
-    return this.#hasLeft(gateway, now) && hub.removed.has(gateway) && !hub.shows(gateway);
+    const { peer } = this.election;
+    if (peer?.name !== gateway || !hub.removed.has(gateway)) return false;
+    if (this.#hasLeft(gateway, now)) return !hub.shows(gateway);
+    // A claim with an unknown MAC may be from its next process.
+    return !peer.isLinked && hub.claims.every((claim) => claim.gateway !== gateway);
   }
 
   #hasLeft(gateway: string, now: Millis): boolean {

@@ -2,6 +2,7 @@
 
 import { expect, test } from "bun:test";
 import type { Millis } from "../../src/lib/clock.ts";
+import { LOGINS_MAX } from "../../src/sessions/leaf/login-queue.ts";
 import { presenceOf, presencesIn, Scene } from "./scene.ts";
 
 /** The hub sends, but no PONG. `confirms`: it reads, and passes probes on to the peer. */
@@ -76,4 +77,34 @@ test("a switchover goes on while the heartbeats of a busy successor arrive late"
   expect(scene.pass(3_000).role).toBe("leaving");
   scene.says = null;
   expect(scene.pass(2_600).role).toBe("active");
+});
+
+/** A standby with this many connections to the cluster, each of which shows the active server. */
+function standbyWith(count: number) {
+  const scene = new Scene("A/1", [presenceOf()], ["$G", ...Array.from({ length: count - 1 }, () => "$SYS")]);
+  const hubs = [scene.hub, ...Array.from({ length: count - 1 }, () => scene.accept([presenceOf()]))];
+  return { scene: scene.meet({ role: "active", term: 1, accountsUp: count }), hubs };
+}
+
+test("fences that wait for a login are given up when the silent peer turns out to be gone", () => {
+  const { scene, hubs } = standbyWith(50);
+  scene.says = null;
+  scene.link!.disconnect();
+  expect(scene.pass(2_100).pair.status.changes).toEqual({ silent: 1 });
+  for (const hub of hubs) hub.send(`LS- ${presenceOf()}`);
+  expect([scene.logins().length, scene.logins()]).toEqual([LOGINS_MAX, []]);
+  expect(scene.pass(200).role).toBe("active");
+  expect(hubs.filter(({ session }) => !session.ready)).toEqual([]);
+});
+
+test.each([
+  ["its gateway connection stays", false, []],
+  ["its next process may be there", true, [`LS+ ${presenceOf({ nonce: "next" }, "new key")}`]],
+])("they go on if %s", (_, disconnects, lines) => {
+  const { scene, hubs } = standbyWith(50);
+  scene.says = null;
+  if (disconnects) scene.link!.disconnect();
+  scene.pass(2_100);
+  for (const hub of hubs) hub.send(`LS- ${presenceOf()}`, ...lines);
+  expect([scene.logins().length, scene.logins().length]).toEqual([LOGINS_MAX, LOGINS_MAX]);
 });
