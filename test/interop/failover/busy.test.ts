@@ -3,6 +3,7 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { AckPolicy, jetstream, jetstreamManager } from "@nats-io/jetstream";
 import { whyNoCertificates } from "../../lab/certificates.ts";
+import { during } from "../../lab/faults/faults.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { BusyPair } from "../../lab/scenarios/busy/busy-pair.ts";
@@ -26,7 +27,7 @@ describeWith("a pair whose cluster answers PINGs late", ["2.15"], () => {
     except: { EAST: { jetstream: true, domain: "east" } },
   });
 
-  test("a pull of 500 messages of 24 KB at 12 Mbit/s changes no role", async () => {
+  test("a pull of 500 messages of 24 KB over a slow link changes no role", async () => {
     const { world, servers } = pair();
     const account = { account: "APP" };
     const [east, west] = [await world.client("EAST", account), await world.client("WEST", account)];
@@ -39,13 +40,19 @@ describeWith("a pair whose cluster answers PINGs late", ["2.15"], () => {
     const states = () => Promise.all(servers.map(async (server) => (await regionAt(server)).since));
     const before = await states();
     const taps = servers.flatMap(({ name }) => world.cables(name).hubs);
-    for (const tap of taps) tap.throttle("back", 12e6 / 8);
+    const throttle = (bytesPerSecond: number): void => {
+      for (const tap of taps) tap.throttle("back", bytesPerSecond);
+    };
+    // The hub queues all messages at once, before its next PONG. It compresses them in blocks of 1 MiB, so
+    // for 7 s bytes arrive that complete no line.
+    throttle(150_000);
+    const slow = during(() => throttle(Number.POSITIVE_INFINITY), 7_000);
     const sequences: number[] = [];
     for await (const message of await consumer.fetch({ max_messages: 500, expires: 30_000 })) {
       sequences.push(message.seq);
       message.ack();
     }
-    for (const tap of taps) tap.throttle("back", Number.POSITIVE_INFINITY);
+    await slow;
     expect(await states()).toEqual(before);
     expect(sequences).toEqual(Array.from({ length: 500 }, (_, i) => i + 1));
   });
@@ -62,7 +69,7 @@ describeUnless(
       await using busy = await BusyPair.start(accounts, 0.5);
       for (const step of [YIELD, YIELD, KILL]) {
         const outcome = await busy.run(step);
-        expect([outcome.changes, outcome.duplicated, outcome.loops]).toEqual([1, 0, []]);
+        expect(outcome).toMatchObject({ changes: 1, hasStoodDown: false, duplicated: 0, loops: [] });
         expect(outcome.connections).toBeLessThan(accounts / 4);
         if (step === YIELD) await until("the standby has no interest", () => hasNoInterest(busy.pair));
       }

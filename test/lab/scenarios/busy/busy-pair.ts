@@ -13,12 +13,17 @@ import type { Outcome } from "../pair/outcome.ts";
 import { Pair, type Step } from "../pair/pair.ts";
 import { RETURN } from "../pair/steps.ts";
 
-/** What a step has cost both sidecars together, until they were settled again. */
+/** A server that stands down without a switchover resets its connection to the other region. */
+const STOOD_DOWN = /Gateway connection closed: Standby - Remote: "WEST"/;
+
+/** What a step has cost both sidecars together, until they were settled and messages flowed again. */
 export interface BusyOutcome extends Outcome {
   readonly millis: number;
   readonly cpuMillis: number;
   /** Connections of any kind that they have opened or accepted. */
   readonly connections: number;
+  /** It counts as no change if the same server becomes active again. */
+  readonly hasStoodDown: boolean;
 }
 
 interface Usage {
@@ -56,18 +61,21 @@ export class BusyPair {
   }
 
   async run(step: Step): Promise<BusyOutcome> {
-    const cost = { millis: 0, cpuMillis: 0, connections: 0 };
+    let before = new Map<number, Usage>();
+    let logs: (() => string)[] = [];
+    let from = 0;
     const act = async (pair: Pair): Promise<void> => {
-      const before = await this.#usage();
-      const from = performance.now();
+      before = await this.#usage();
+      logs = pair.servers.map((server) => server.logFromNow());
+      from = performance.now();
       await step.act(pair);
-      await pair.settled();
-      cost.millis = Math.round(performance.now() - from);
-      for (const [pid, usage] of await this.#usage())
-        for (const key of ["cpuMillis", "connections"] as const)
-          cost[key] += Math.round(usage[key] - (before.get(pid)?.[key] ?? 0));
     };
-    return { ...(await this.pair.run({ ...step, act })), ...cost };
+    const outcome = await this.pair.run({ ...step, act });
+    const cost = { millis: Math.round(performance.now() - from), cpuMillis: 0, connections: 0 };
+    for (const [pid, usage] of await this.#usage())
+      for (const key of ["cpuMillis", "connections"] as const)
+        cost[key] += Math.round(usage[key] - (before.get(pid)?.[key] ?? 0));
+    return { ...outcome, ...cost, hasStoodDown: logs.some((read) => STOOD_DOWN.test(read())) };
   }
 
   /** By process id. */

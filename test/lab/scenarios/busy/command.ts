@@ -58,7 +58,7 @@ export async function busyCommand(args: string[]): Promise<boolean> {
     const cells = [step.name, ...cost, timeText(longestGapMillis), lost, duplicated, changes];
     console.log(`| ${cells.join(" | ")} |`);
     broken.push(...brokenPromises(step, outcome).map((text) => `${step.name}: ${text}`));
-    // That also shows a server that has stood down for a moment, which counts as no change.
+    if (outcome.hasStoodDown) broken.push(`${step.name}: a server has stood down without a switchover`);
     if (step !== busy.comesBack && connections > Math.max(20, numberOf("accounts") / 10))
       broken.push(`${step.name}: ${connections} new connections`);
   }
