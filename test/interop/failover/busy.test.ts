@@ -44,15 +44,16 @@ describeWith("a pair whose cluster answers PINGs late", ["2.15"], () => {
       for (const tap of taps) tap.throttle("back", bytesPerSecond);
     };
     // The hub queues all messages at once, before its next PONG. It compresses them in blocks of 1 MiB, so
-    // for 7 s bytes arrive that complete no line.
+    // at first seconds of bytes arrive that complete no line. The rest comes at 12 Mbit/s.
     throttle(150_000);
-    const slow = during(() => throttle(Number.POSITIVE_INFINITY), 7_000);
+    const slow = during(() => throttle(12e6 / 8), 7_000);
     const sequences: number[] = [];
     for await (const message of await consumer.fetch({ max_messages: 500, expires: 30_000 })) {
       sequences.push(message.seq);
       message.ack();
     }
     await slow;
+    throttle(Number.POSITIVE_INFINITY);
     expect(await states()).toEqual(before);
     expect(sequences).toEqual(Array.from({ length: 500 }, (_, i) => i + 1));
   });
