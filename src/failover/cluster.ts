@@ -43,8 +43,10 @@ interface Check {
 
 export class Cluster {
   readonly #checks = new Map<Hub, Check>();
-  /** The same as a list; null after a change. */
-  #list: readonly Check[] | null = null;
+  /** The same as lists; null after a change. */
+  #lists: { all: readonly Check[]; hubs: readonly Hub[]; byServer: readonly Check[][] } | null = null;
+  /** The checks whose PING has no PONG yet. All others respond. */
+  readonly #pending = new Set<Check>();
   /** The round of probes that the cluster has not confirmed yet. */
   #round = 1;
   #probedAt: Millis = Number.NEGATIVE_INFINITY;
@@ -66,13 +68,16 @@ export class Cluster {
     const times = { sentAt: now, waitedMillis: 0, quietMillis: 0, blockedSince: NEVER };
     const state = { round: 0, standsBy: false, isWithdrawing: false };
     this.#checks.set(hub, { hub, session: hub.session, ...times, ...state });
-    this.#list = null;
+    this.#lists = null;
     this.changed();
   }
 
   remove(hub: Hub): void {
-    if (!this.#checks.delete(hub)) return;
-    this.#list = null;
+    const check = this.#checks.get(hub);
+    if (check === undefined) return;
+    this.#checks.delete(hub);
+    this.#pending.delete(check);
+    this.#lists = null;
     this.changed();
   }
 
@@ -81,13 +86,24 @@ export class Cluster {
   }
 
   /** The connections that forward, or may begin to. */
-  get hubs(): Hub[] {
-    return this.#all.filter(({ isWithdrawing }) => !isWithdrawing).map(({ hub }) => hub);
+  get hubs(): readonly Hub[] {
+    const { all, hubs } = this.#current;
+    if (![...this.#pending].some(({ isWithdrawing }) => isWithdrawing)) return hubs;
+    return all.filter(({ isWithdrawing }) => !isWithdrawing).map(({ hub }) => hub);
   }
 
   /** The connections on which the cluster responds. */
   get responding(): Hub[] {
     return this.#all.filter(responds).map(({ hub }) => hub);
+  }
+
+  get respondingCount(): number {
+    return this.count - [...this.#pending].filter((check) => !responds(check)).length;
+  }
+
+  /** Whether a connection forwards, and the cluster responds on it. */
+  get isForwarding(): boolean {
+    return this.#all.some((check) => responds(check) && check.session.ready);
   }
 
   /** Whether any account has an authentic presence subscription of this server. */
@@ -134,7 +150,7 @@ export class Cluster {
     const heartbeat = this.election.peer?.recentHeartbeat(now, DOUBT_MILLIS) ?? null;
     const canConfirm = heartbeat?.probes !== undefined && heartbeat.accountsUp > 0;
     const late: Check[] = [];
-    for (const check of this.#all) {
+    for (const check of this.#pending) {
       const { session } = check;
       if (!session.isChecking) continue;
       // The PING may wait behind other output, of which the hub has just read a part.
@@ -153,35 +169,37 @@ export class Cluster {
     const confirmed = heartbeat?.probes?.slice(-CONFIRMED_MAX) ?? [];
     const fresh = confirmed.filter((nonce) => !this.#confirmedProbes.includes(nonce));
     this.#confirmedProbes = confirmed;
-    for (const checks of Map.groupBy(late, ({ session }) => session.remoteServerId).values())
-      probeLate(checks, fresh, now);
+    for (const checks of byServer(late)) probeLate(checks, fresh, now);
   }
 
   /** Sends the probes and PINGs that are due. One connection to each server of the cluster gets a PING with
    *  each heartbeat. The others share 100 PINGs a second, or 1,000 while any of them does not respond. */
   send(now: Millis): void {
-    const idle = this.#all.filter(({ session }) => !session.isChecking);
-    const witnesses = this.#witnesses(idle, now);
-    const othersMillis = Math.max(HEARTBEAT_MILLIS, this.count * (this.#all.every(responds) ? 10 : 1));
-    const watched = new Set<string>();
-    for (const check of idle) {
-      const { hub, session } = check;
-      const isWitness = witnesses.includes(check);
-      const millis = watched.has(session.remoteServerId) ? othersMillis : HEARTBEAT_MILLIS;
-      watched.add(session.remoteServerId);
-      if (!isWitness && now - check.sentAt < millis) continue;
-      if (isWitness) hub.probe(now);
-      check.round = isWitness ? this.#round : 0;
-      check.sentAt = now;
-      session.check();
+    const watched = this.#current.byServer.map((checks) => checks.find(isIdle));
+    for (const check of this.#witnesses(now)) {
+      check.hub.probe(now);
+      this.#ping(check, this.#round, now);
     }
+    const { count } = this;
+    const othersMillis = Math.max(HEARTBEAT_MILLIS, count * (this.respondingCount === count ? 10 : 1));
+    for (const check of watched)
+      if (check !== undefined && now - check.sentAt >= HEARTBEAT_MILLIS) this.#ping(check, 0, now);
+    for (const check of this.#all)
+      if (now - check.sentAt >= othersMillis && isIdle(check)) this.#ping(check, 0, now);
+  }
+
+  #ping(check: Check, round: number, now: Millis): void {
+    check.round = round;
+    check.sentAt = now;
+    this.#pending.add(check);
+    check.session.check();
   }
 
   /** The connections for the next round of probes. Prefers accounts that have a credible claim. */
-  #witnesses(idle: readonly Check[], now: Millis): readonly Check[] {
-    if (idle.length === 0 || now - this.#probedAt < HEARTBEAT_MILLIS) return [];
-    if (!this.election.needsProbes(now)) return [];
-    this.#probedAt = now;
+  #witnesses(now: Millis): readonly Check[] {
+    if (now - this.#probedAt < HEARTBEAT_MILLIS || !this.election.needsProbes(now)) return [];
+    const idle = this.#all.filter(isIdle);
+    if (idle.length > 0) this.#probedAt = now;
     const claimed = idle.filter(({ hub }) => hub.claims.some(isCredible));
     return [...new Set([...claimed, ...idle])].slice(0, WITNESSES);
   }
@@ -193,6 +211,7 @@ export class Cluster {
     if (!responds(check)) this.changed();
     check.waitedMillis = check.quietMillis = 0;
     check.isWithdrawing = false;
+    this.#pending.delete(check);
     if (check.round !== this.#round) return;
     this.#round++;
     this.election.onProbeRead();
@@ -213,8 +232,9 @@ export class Cluster {
       }
       // Last, because the peer needs no fence where it sees this.
       hub.hide();
-      Object.assign(check, { sentAt: now, round: 0, standsBy: false, isWithdrawing: true });
-      session.check();
+      check.standsBy = false;
+      check.isWithdrawing = true;
+      this.#ping(check, 0, now);
     }
   }
 
@@ -227,9 +247,24 @@ export class Cluster {
   }
 
   get #all(): readonly Check[] {
-    this.#list ??= [...this.#checks.values()];
-    return this.#list;
+    return this.#current.all;
   }
+
+  get #current() {
+    if (this.#lists !== null) return this.#lists;
+    const all = [...this.#checks.values()];
+    this.#lists = { all, hubs: [...this.#checks.keys()], byServer: byServer(all) };
+    return this.#lists;
+  }
+}
+
+function byServer(checks: readonly Check[]): Check[][] {
+  return [...Map.groupBy(checks, ({ session }) => session.remoteServerId).values()];
+}
+
+/** Whether its last PING has been answered. */
+function isIdle({ session }: Check): boolean {
+  return !session.isChecking;
 }
 
 /** Rule 13. `late`: the connections to one hub that have input, but no PONG. They probe in turn, and a probe

@@ -32,6 +32,7 @@ export class Fencing {
     const { role, term, replaced } = this.election;
     assert(role === "active" && hub.isAdmitted, "only an admitted connection of the active server fences");
     const { session, fence } = hub;
+    if (isSettled(hub, term)) return;
     const rivals = this.#rivalsAt(hub, now);
     fence.rivalSince = rivals.length === 0 ? NEVER : Math.min(fence.rivalSince, now);
     if (fence.term !== term) this.#fenceFirst(hub, rivals, now);
@@ -140,4 +141,10 @@ export class Fencing {
     const { peer } = this.election;
     return peer?.name === gateway && peer.idleHeartbeat(now) !== null;
   }
+}
+
+/** Whether the connection forwards in this term, no other claims its account, and nothing is withheld. */
+function isSettled({ session, fence, isClaimed, term: shown }: Hub, term: number): boolean {
+  const isAlone = !isClaimed && fence.rivalSince === NEVER;
+  return isAlone && fence.term === term && shown === term && session.ready && !session.isWithholding;
 }

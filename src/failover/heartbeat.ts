@@ -60,7 +60,7 @@ const isClash = (value: unknown): boolean =>
 const isDamped = (value: unknown): boolean =>
   Array.isArray(value) && isText(value[0]) && isCount(value[1]) && Number.isFinite(value[2]);
 
-const CHECKS: Record<keyof Heartbeat, (value: unknown) => boolean> = {
+const CHECKS = Object.entries({
   role: (value) => isText(value) && Object.hasOwn(ROLES, value),
   term: isCount,
   cause: (value) => isText(value) && Object.hasOwn(CHANGE_REASONS, value),
@@ -82,7 +82,7 @@ const CHECKS: Record<keyof Heartbeat, (value: unknown) => boolean> = {
   alsoDown: (value) => value === undefined || isTexts(value),
   time: Number.isFinite,
   echo: (value) => value === null || Number.isFinite(value),
-};
+} satisfies Record<keyof Heartbeat, (value: unknown) => boolean>);
 
 export function heartbeatLine(heartbeat: Heartbeat): string {
   return `INFO ${JSON.stringify({ [HEARTBEAT_FIELD]: heartbeat })}\r\n`;
@@ -91,6 +91,6 @@ export function heartbeatLine(heartbeat: Heartbeat): string {
 /** Returns the heartbeat in a value of HEARTBEAT_FIELD, or the name of its first invalid field. */
 export function readHeartbeat(value: unknown): Heartbeat | string {
   const fields: Record<string, unknown> = Object(value);
-  const invalid = Object.entries(CHECKS).find(([name, isValid]) => !isValid(fields[name]));
+  const invalid = CHECKS.find(([name, isValid]) => !isValid(fields[name]));
   return invalid?.[0] ?? (value as Heartbeat);
 }

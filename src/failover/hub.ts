@@ -88,6 +88,10 @@ export class Hub {
     return [...this.#claims.values()];
   }
 
+  get isClaimed(): boolean {
+    return this.#claims.size > 0;
+  }
+
   /** The term in our presence subscription; null while we show none. */
   get term(): number | null {
     return this.#shown?.term ?? null;
@@ -108,7 +112,7 @@ export class Hub {
     if (this.#shown !== null) this.session.writePresence(this.#shown.subject, false);
     this.#shown = null;
     this.removed.clear();
-    this.wasClaimed = this.#claims.size > 0;
+    this.wasClaimed = this.isClaimed;
   }
 
   /** Asks which server forwards the account. */

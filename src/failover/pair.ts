@@ -69,7 +69,7 @@ export class Pair {
     private readonly owner: MacKeys & { readonly hubs: ReadonlyMap<HubSession, Hub> },
   ) {
     this.cluster = new Cluster(election, () => this.stepSoon());
-    this.#ownReach = new OwnReach(host);
+    this.#ownReach = new OwnReach(host, this.cluster);
     this.#reporter = new Reporter(election, host.log);
     this.#supervisor = new SwitchoverSupervisor(host, election);
   }
@@ -111,7 +111,7 @@ export class Pair {
     const peer = this.election.peer?.recentHeartbeat(this.host.core.now()) ?? null;
     if (peer === null) return null;
     const reach = this.#reach;
-    const down = this.#downAccounts;
+    const down = this.#downAccounts(reach);
     const isFewer = accountsBehind({ ...reach, accountsDown: down.length }, peer) > 0;
     const accounts = down.filter((account, at) =>
       at < DOWN_NAMED_MAX ? countOf(account, down) > countOf(account, peer.alsoDown ?? []) : isFewer,
@@ -121,7 +121,7 @@ export class Pair {
 
   /** Requests a switchover, whose result is in `report`. Returns null, or why there can be none. */
   yield(cause: PlannedCause, now: Millis): string | null {
-    const refusal = this.election.whyNoSwitchover(cause, this.#situation(now));
+    const refusal = this.election.whyNoSwitchover(cause, this.#situation(this.#reach, now));
     if (refusal === null && this.election.role === "active") this.#supervisor.request(cause, now);
     this.tick(now);
     return refusal;
@@ -140,8 +140,8 @@ export class Pair {
     const heard = election.peer?.recentHeartbeat(now) ?? null;
     cluster.advanceTimers(election.awakeMillis(now), now);
     this.#switchover?.tick(before === "active" ? null : heard, now);
-    this.#ownReach.review(before === "standby" ? (heard?.missing ?? []) : [], now);
-    const seen = this.#situation(now);
+    const doubted = before === "standby" ? (heard?.missing ?? []) : [];
+    const seen = this.#situation(this.#ownReach.review(this.isForwarding, doubted, now), now);
     this.#supervisor.beforeStep(seen);
     const event = election.step(seen);
     if (event !== null) this.#roleChanged(before, event, now);
@@ -153,7 +153,7 @@ export class Pair {
     this.#supervisor.afterStep(this.#isSharing, now);
     this.#assertInvariants();
     cluster.send(now);
-    const reach = this.#reach;
+    const reach = event === null ? seen.reach : this.#reach;
     const showsLeader = leader !== null && cluster.shows(leader.name);
     const probes = showsLeader || leader === null ? { probes: cluster.peerProbes } : {};
     this.#links.send({ ...this.#state(reach, now), ...probes }, now);
@@ -175,11 +175,12 @@ export class Pair {
     const { role, replaced } = this.election;
     assert(replaced === null || role === "active", "only the active server has replaced its peer");
     assert(this.#isSharing || (role !== "leaving" && role !== "joining"), "a switchover is under way");
-    for (const [{ ready, closing }, { isAdmitted }] of this.owner.hubs) {
-      const mayForward = forwards(role) && isAdmitted;
-      assert(mayForward || !ready || closing !== null, "a standby forwards on no connection");
+    const { isForwarding } = this;
+    for (const { session, isAdmitted } of this.owner.hubs.values()) {
+      const isAllowed = (isForwarding && isAdmitted) || !session.ready || session.closing !== null;
+      assert(isAllowed, "a standby forwards on no connection");
     }
-    assert(forwards(role) || this.host.core.switchoverGroups.size === 0, "a standby is in no switchover");
+    assert(isForwarding || this.host.core.switchoverGroups.size === 0, "a standby is in no switchover");
   }
 
   /** Schedules a step. Several calls share it. */
@@ -258,29 +259,24 @@ export class Pair {
     return this.#switchover !== null && this.#switchover.step !== "ended";
   }
 
-  get #responding(): HubSession[] {
-    return this.cluster.responding.map(({ session }) => session);
-  }
-
   get #reach(): Reach {
-    return this.#ownReach.measure(this.#responding, this.isForwarding);
+    return this.#ownReach.measure(this.isForwarding);
   }
 
   /** For readiness. An account is listed once for each of its remotes that is down. */
-  get #downAccounts(): string[] {
-    const down = this.#ownReach.downAccounts(this.#responding, this.isForwarding);
+  #downAccounts({ accountsDown }: Reach): string[] {
+    const down = accountsDown === 0 ? [] : this.#ownReach.downAccounts(this.isForwarding);
     return [...this.host.accountsWithoutRemote(), ...down];
   }
 
-  #situation(now: Millis): Situation {
-    const up = this.#responding;
+  #situation(reach: Reach, now: Millis): Situation {
     return {
       now,
-      reach: this.#ownReach.measure(up, this.isForwarding),
-      isForwarding: up.some(({ ready }) => ready),
+      reach,
+      isForwarding: this.isForwarding && this.cluster.isForwarding,
       loginsAdvancedAt: this.host.hubRemotes()?.logins?.advancedAt ?? Number.NEGATIVE_INFINITY,
       switchover: this.#switchover?.progress(now) ?? "none",
-      downAccounts: () => this.#ownReach.downAccounts(up, this.isForwarding),
+      downAccounts: () => this.#ownReach.downAccounts(this.isForwarding),
       hasPresence: (isAuthor) => this.cluster.hasPresence(isAuthor),
       isPresenceGone: (gateway) => this.cluster.isPresenceGone(gateway),
     };
@@ -305,12 +301,12 @@ export class Pair {
   }
 
   /** A server without any account is not ready whatever its peer has, so it names none. */
-  #downFields({ accountsUp }: Reach): Pick<HeartbeatState, "down" | "alsoDown"> {
-    const own = this.#downAccounts;
-    const down = accountsUp > 0 && own.length > 0 ? { down: own.slice(0, DOWN_NAMED_MAX) } : {};
+  #downFields(reach: Reach): Pick<HeartbeatState, "down" | "alsoDown"> {
+    const own = this.#downAccounts(reach);
+    const down = reach.accountsUp > 0 && own.length > 0 ? { down: own.slice(0, DOWN_NAMED_MAX) } : {};
     const asked = this.election.peer?.heartbeat?.down?.slice(0, DOWN_NAMED_MAX);
     if (asked === undefined) return down;
-    const up = new Set(this.#responding.map(({ options }) => options.account));
+    const up = new Set(this.cluster.responding.map(({ session }) => session.options.account));
     const alsoDown = asked.filter(
       (account, at) => !up.has(account) || countOf(account, asked.slice(0, at)) < countOf(account, own),
     );
@@ -343,13 +339,13 @@ export class Pair {
       return session.refuse("Protocol Violation", why);
     }
     const before = election.peer?.name === gateway ? election.peer.heartbeat : null;
-    if (!this.#links.onHeartbeat(session, heartbeat) || !election.onHeartbeat(gateway, heartbeat, now))
-      return;
+    const kind = this.#links.onHeartbeat(session, heartbeat, Math.max(election.since, now - DOUBT_MILLIS));
+    if (kind === null || !election.onHeartbeat(gateway, heartbeat, now)) return;
     if (before?.key !== heartbeat.key) host.core.replyKeys.learn(replyKeyOf(heartbeat.key));
     if (election.role !== "active") host.clashes.heard(heartbeat.clashes ?? [], now);
     if (before?.key !== owner.keyOf(gateway)) for (const hub of owner.hubs.values()) hub.verifyAgain();
-    if (now >= this.#pausesUntil || before?.role !== heartbeat.role) this.tick(now);
-    else this.stepSoon();
+    if (before?.role !== heartbeat.role || (kind === "news" && now >= this.#pausesUntil)) this.tick(now);
+    else if (kind === "news") this.stepSoon();
   }
 
   onPresence(event: PresenceEvent, account: number, now: Millis): void {

@@ -15,8 +15,9 @@ const PENDING_BYTES_MAX = 4_096;
 const TIME_STEP: Millis = 0.001;
 
 interface PeerLink {
-  /** The last heartbeat that arrived. */
+  /** The last heartbeat that arrived, and its state as JSON. */
   received: Heartbeat | null;
+  receivedState: string;
   /** The state that we sent last, as JSON, and when. */
   sent: string;
   sentAt: Millis;
@@ -27,7 +28,7 @@ export class PeerLinks {
   #time: Millis = 0;
 
   add(session: PeerSession): void {
-    this.#links.set(session, { received: null, sent: "", sentAt: 0 });
+    this.#links.set(session, { received: null, receivedState: "", sent: "", sentAt: 0 });
   }
 
   /** Returns false if the connection leads to another region. */
@@ -40,14 +41,19 @@ export class PeerLinks {
     return [...this.#links.values()].some(({ received }) => received !== null && received.key === key);
   }
 
-  /** Returns false if the connection leads to another region. */
-  onHeartbeat(session: PeerSession, heartbeat: Heartbeat): boolean {
+  /** Returns null if the connection leads to another region. "repeat": the last heartbeat of the connection
+   *  had the same state, and echoed `since` or a later time. The next regular step is early enough then. */
+  onHeartbeat(session: PeerSession, heartbeat: Heartbeat, since: Millis): "news" | "repeat" | null {
     const link = this.#links.get(session);
-    if (link === undefined) return false;
+    if (link === undefined) return null;
+    const state = JSON.stringify({ ...heartbeat, time: 0, echo: 0 });
+    const echo = link.received?.echo ?? Number.NEGATIVE_INFINITY;
+    const isRepeat = state === link.receivedState && echo >= since;
     // After a change of its role, the peer waits for a fresh echo.
     if (link.received?.role !== heartbeat.role) link.sent = "";
     link.received = heartbeat;
-    return true;
+    link.receivedState = state;
+    return isRepeat ? "repeat" : "news";
   }
 
   /** Sends a heartbeat on each connection where one is due, or where the state has changed. */

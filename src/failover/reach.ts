@@ -5,8 +5,8 @@ import { type Millis, NEVER } from "../lib/clock.ts";
 import { regionOf } from "../lib/region-name.ts";
 import { UNREACHABLE_MILLIS } from "../sessions/common/resumable.ts";
 import type { GatewayOutbound } from "../sessions/gateway/outbound.ts";
-import type { HubSession } from "../sessions/leaf/hub-session.ts";
 import type { LeafRemote } from "../sessions/leaf/remotes.ts";
+import type { Cluster } from "./cluster.ts";
 import type { FailoverHost } from "./host.ts";
 import { RETURN_MILLIS } from "./times.ts";
 
@@ -50,29 +50,36 @@ export class OwnReach {
   /** The regions that this server was missing within RETURN_MILLIS, and when. */
   readonly #missedAt = new Map<string, Millis>();
 
-  constructor(private readonly host: FailoverHost) {}
+  constructor(
+    private readonly host: FailoverHost,
+    private readonly cluster: Cluster,
+  ) {}
 
-  /** `up`: the connections on which the cluster responds. */
-  measure(up: readonly HubSession[], isForwarding: boolean): Reach {
-    const accountsDown = Math.max(0, this.#remotes(isForwarding).length - up.length);
-    return { ...this.#regions(), accountsUp: up.length, accountsDown };
+  measure(isForwarding: boolean): Reach {
+    const accountsUp = this.cluster.respondingCount;
+    const isComplete = accountsUp === this.host.hubRemotes()?.ofAccounts.length;
+    const accountsDown = isComplete ? 0 : Math.max(0, this.#remotes(isForwarding).length - accountsUp);
+    const { reaches, missing } = this.#regions();
+    return { reaches, missing, accountsUp, accountsDown };
   }
 
   /** The names of the accounts that measure() counts as down. */
-  downAccounts(up: readonly HubSession[], isForwarding: boolean): string[] {
-    const connected = new Set(up.map(({ entry }) => entry));
+  downAccounts(isForwarding: boolean): string[] {
+    const connected = new Set(this.cluster.responding.map(({ session }) => session.entry));
     const down = this.#remotes(isForwarding).filter((remote) => !connected.has(remote));
     return down.map(({ options }) => options.account);
   }
 
-  /** Call it at each step. `doubted`: on a standby, the regions that the active server is missing. The links
-   *  of a standby have no traffic and look healthy long after a failure, so these regions get a PING. */
-  review(doubted: readonly string[], now: Millis): void {
+  /** Measures the reach for a step. `doubted`: on a standby, the regions that the active server is missing.
+   *  The links of a standby have no traffic and look healthy long after a failure, so these get a PING. */
+  review(isForwarding: boolean, doubted: readonly string[], now: Millis): Reach {
     for (const [region, at] of this.#missedAt) if (now - at >= RETURN_MILLIS) this.#missedAt.delete(region);
-    for (const region of this.#regions().missing) this.#missedAt.set(region, now);
     const isNew = (region: string): boolean => doubted.includes(region) && !this.#doubted.includes(region);
     for (const one of this.host.outbounds()) if (isNew(regionOf(one.gateway))) one.sync();
     this.#doubted = doubted;
+    const reach = this.measure(isForwarding);
+    for (const region of reach.missing) this.#missedAt.set(region, now);
+    return reach;
   }
 
   /** A connected region that is doubted is in neither list until it has answered the PING, and has been back

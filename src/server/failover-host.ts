@@ -41,6 +41,7 @@ export function failoverHostOf(core: Parts & FailoverHost["core"]): FailoverHost
     hubRemotes: () => core.leafs?.remotes ?? null,
     accountsWithoutRemote: () => {
       const faulty = (core.options.credentialsFiles ?? []).filter(({ fault }) => fault !== null);
+      if (faulty.length === 0) return [];
       const accounts = new Set(faulty.flatMap(({ account }) => account ?? []));
       for (const { options } of core.leafs?.remotes.ofAccounts ?? []) accounts.delete(options.account);
       return [...accounts];

@@ -21,7 +21,7 @@ export const RULE_MUTATIONS: readonly (Mutation & { readonly rule: number })[] =
     rule: 2,
     what: "no probes at the cluster",
     file: "src/failover/cluster.ts",
-    from: "if (isWitness) hub.probe(now);",
+    from: "check.hub.probe(now);",
     to: "",
   },
   {

@@ -153,6 +153,10 @@ export abstract class HubSession extends LeafSession {
     this.#storeWithheld();
   }
 
+  get isWithholding(): boolean {
+    return this.#echoes !== 0;
+  }
+
   /** Applies another rule. If that is not possible now, `rule` stays, and the caller tries again later. */
   abstract follow(rule: ImportRule): void;
 

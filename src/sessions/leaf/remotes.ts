@@ -71,6 +71,8 @@ export class LeafRemote extends ResumableRemote<LeafSolicited, "disabled"> {
 export class LeafRemotes extends ResumableRemotes<LeafSolicited, LeafRemote> {
   /** In the order of the configuration. */
   all: readonly LeafRemote[];
+  /** Those that connect an account: all but the one with `inspect`. */
+  ofAccounts: readonly LeafRemote[];
   protected readonly noun = "leafnode remote";
   /** null: all remotes dial at once, because each login at a distant hub takes long. */
   readonly logins: LoginQueue | null;
@@ -83,11 +85,7 @@ export class LeafRemotes extends ResumableRemotes<LeafSolicited, LeafRemote> {
     super(world);
     this.logins = areHubsNear ? new LoginQueue((request) => world.dialLeaf(request)) : null;
     this.all = options.map((each) => new LeafRemote(each, this.random));
-  }
-
-  /** Those that connect an account: all but the one with `inspect`. */
-  get ofAccounts(): readonly LeafRemote[] {
-    return this.all.filter(({ options }) => options.inspect !== true);
+    this.ofAccounts = this.all.filter(connectsAccount);
   }
 
   /** Applies new remotes; `isSame` decides which of the current ones stay. Returns the removed ones. */
@@ -105,6 +103,7 @@ export class LeafRemotes extends ResumableRemotes<LeafSolicited, LeafRemote> {
       remote.options = each;
       return remote;
     });
+    this.ofAccounts = this.all.filter(connectsAccount);
     return [...byAccount.values()].flat();
   }
 
@@ -229,6 +228,10 @@ export class LeafRemotes extends ResumableRemotes<LeafSolicited, LeafRemote> {
   protected wordsFor({ remoteName }: LeafSolicited) {
     return { connection: `Leafnode connection to "${remoteName}"`, peer: remoteName };
   }
+}
+
+function connectsAccount({ options }: LeafRemote): boolean {
+  return options.inspect !== true;
 }
 
 function requestFor(remote: LeafRemote, url: LeafUrl): LeafDialRequest {
