@@ -15,7 +15,7 @@ const CHECK_MILLIS: Millis = 1_000;
 export class ServerLinks {
   /** Opened for the first link; null: the system has none. */
   #options: TcpOptions | null | undefined;
-  /** When each link is checked next. */
+  /** When each link is checked next. The earliest is first, because all have the same interval. */
   readonly #dueTimes = new Map<Link, Millis>();
   #hasLoggedAlgorithm = false;
 
@@ -50,11 +50,11 @@ export class ServerLinks {
 
   tick(now: Millis): void {
     for (const [link, dueAt] of this.#dueTimes) {
-      if (link.isClosed || link.session === null) this.#dueTimes.delete(link);
-      else if (now >= dueAt) {
-        this.#dueTimes.set(link, now + CHECK_MILLIS);
-        if (link.session.disconnectedAt === NEVER) check(link, link.session, now);
-      }
+      if (now < dueAt) return;
+      this.#dueTimes.delete(link);
+      if (link.isClosed || link.session === null) continue;
+      this.#dueTimes.set(link, now + CHECK_MILLIS);
+      if (link.session.disconnectedAt === NEVER) check(link, link.session, now);
     }
   }
 }

@@ -1,6 +1,6 @@
 // What the driver makes of the kernel's counts for a link, with a kernel whose answers the test chooses.
 
-import { expect, test } from "bun:test";
+import { expect, mock, test } from "bun:test";
 import { requireRatesPossible } from "../../src/appliance/core-options.ts";
 import { readConfiguration } from "../../src/config/read/read.ts";
 import type { Clock } from "../../src/lib/clock.ts";
@@ -24,20 +24,21 @@ function linksWith(algorithm: string, isLongDistance = true) {
     limitRate: (_fd: number, rate: number) => rates.push(rate) > 0,
     setCongestionControl() {},
     congestionControl: () => algorithm,
-    tcpInfo: () => ({ ...counts, ...state }),
+    tcpInfo: mock(() => ({ ...counts, ...state })),
   };
   let now = 0;
   const clock = { now: () => now } as Clock;
   const links = new ServerLinks({ ...SYSTEM_SOCKETS, openOptions: () => options }, clock);
   const logged: string[] = [];
   const lanes = { bytes: 0, rateMax: 0 };
+  const egress = { lanes, sentBytes: 0, pendingBytes: 0 };
   const keepalive = { pongs: 1 };
   const [progress] = [new LinkProgress(), new LinkProgress()].map((progress) => {
     const socket = { fd: 9, write: () => 0, end() {}, terminate() {} };
     const link = new Link(clock, socket);
     const log = { info: (line: string) => logged.push(line) };
     const session = { kind: Kind.GatewayOutbound, isLongDistance, disconnectedAt: Infinity };
-    link.session = { ...session, progress, keepalive, log, egress: { lanes } } as unknown as Session;
+    link.session = { ...session, progress, keepalive, log, egress } as unknown as Session;
     links.add(link, link.session);
     return progress;
   });
@@ -50,7 +51,7 @@ function linksWith(algorithm: string, isLongDistance = true) {
       links.tick(now);
     }
   };
-  return { progress: progress!, state, keepalive, logged, lanes, rates, pass };
+  return { progress: progress!, state, keepalive, logged, lanes, egress, rates, pass, options };
 }
 
 const SOUND = { acknowledgedBytes: 200_000, sentBytes: 200_000 };
@@ -142,6 +143,22 @@ test("max_rate is refused for a sidecar that has no other leaf node connections 
   expect(read("", '{ url: "nats://n:7422" }')).toThrow("own cluster; use gateway.link.max_rate");
   expect(read("port: 7422,", '{ url: "ws://n:80" }')).not.toThrow();
   expect(read("", '{ url: "nats://edge:7422", hub: true }')).not.toThrow();
+});
+
+test("the kernel is asked about a connection to the cluster only while bytes are written or under way", () => {
+  const { state, egress, options, pass } = linksWith("cubic", false);
+  const callsIn = (seconds: number): number => {
+    options.tcpInfo.mockClear();
+    pass(seconds, {}, false);
+    return options.tcpInfo.mock.calls.length / 2;
+  };
+  expect(callsIn(3)).toBe(3);
+  state.unacknowledgedSegments = 0;
+  expect(callsIn(10)).toBe(1);
+  egress.sentBytes += 6;
+  expect(callsIn(10)).toBe(1);
+  egress.pendingBytes = 6;
+  expect(callsIn(3)).toBe(3);
 });
 
 test("max_rate is refused where it cannot work", () => {

@@ -16,6 +16,8 @@ export class TcpConnection {
   readonly congestionControl: string;
   readonly #finder: BottleneckFinder;
   #last: TcpInfo;
+  /** The session's `sentBytes` at that time. */
+  #sentBytes = -1;
   #rateMax = 0;
 
   constructor(
@@ -36,8 +38,13 @@ export class TcpConnection {
    *  is no such case: it closes its window. */
   check(session: Session, now: Millis): boolean {
     this.#limitRate(session);
-    const [before, info] = [this.#last, this.options.tcpInfo(this.fd)];
+    const before = this.#last;
+    const { sentBytes, pendingBytes } = session.egress;
+    // A sidecar has a connection for each account, and the counts of an idle one stay as they are.
+    const isIdle = sentBytes === this.#sentBytes && pendingBytes === 0 && before.unacknowledgedSegments === 0;
+    const info = isIdle && !session.isLongDistance ? before : this.options.tcpInfo(this.fd);
     this.#last = info;
+    this.#sentBytes = sentBytes;
     session.progress.bottleneck = this.#finder.sample(info, (session.egress.lanes?.bytes ?? 0) > 0, now);
     return before.unacknowledgedSegments > 0 && info.acknowledgedBytes === before.acknowledgedBytes;
   }
