@@ -16,7 +16,7 @@ import type { RemoteRuleOptions } from "../../sessions/gateway/rules.ts";
 import { ownReport, rulesOfReader } from "./own-report.ts";
 import { reportedRules } from "./reported-rules.ts";
 
-/** The time between two calls of send(), and so between two reports on one connection. */
+/** The shortest time between two calls of send(), and so between two reports on one connection. */
 export const REPORT_MILLIS: Millis = 1_000;
 
 /** A reason may contain a count that always grows. A report in which nothing else is new waits this long. */

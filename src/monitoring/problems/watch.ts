@@ -5,6 +5,9 @@ import { PROBLEM_CHECK_MILLIS, ProblemLog } from "./log.ts";
 import { type ProblemSource, problemsOfServer } from "./problems.ts";
 import { REPORT_MILLIS, ReportSender } from "./report-sender.ts";
 
+/** The list looks at each remote many times. With more remotes, reports go out only when the log checks. */
+const QUICK_REMOTES_MAX = 200;
+
 /** `flush` must send what was written to connections. `record` gets the list whenever the log does. The
  *  caller clears the timer. */
 export function watchProblems(
@@ -17,6 +20,7 @@ export function watchProblems(
   let ticks = 0;
   return setInterval(() => {
     const isChecked = ++ticks % (PROBLEM_CHECK_MILLIS / REPORT_MILLIS) === 0;
+    if (!isChecked && (source.core.leafs?.remotes.all.length ?? 0) > QUICK_REMOTES_MAX) return;
     const problems = isChecked ? problemsOfServer(source) : null;
     sender.send(() => problems ?? problemsOfServer(source));
     flush();
