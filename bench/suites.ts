@@ -11,6 +11,7 @@ import { isthmus, natsServer } from "./lib/systems.ts";
 import { run as link } from "./link/link.ts";
 import { run as network } from "./network/network.ts";
 import { run as reload } from "./reload/reload.ts";
+import { run as rest } from "./rest/rest.ts";
 import { run as sidecar } from "./sidecar/sidecar.ts";
 import { run as transition } from "./transition/transition.ts";
 
@@ -24,6 +25,7 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   bulk: [bulk, "objects, mirrors and other transfers of JetStream over a full link; needs root"],
   network: [network, "loss, a large buffer and outages of a packet network; needs root"],
   capacity: [capacity, "a million subscriptions, 10,000 leaf nodes, 1,000 accounts, 50 regions"],
+  rest: [rest, "CPU time of idle pairs of sidecars with 3 and with 1,000 accounts"],
   polling: [polling, "CPU time that a sidecar needs to poll the imports of 1,000 accounts"],
   reload: [reload, "how long messages wait for `plan` and `reload` with 200 accounts"],
 };

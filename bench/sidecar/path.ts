@@ -36,7 +36,7 @@ export interface Path {
 }
 
 // biome-ignore lint/suspicious/noExplicitAny: a parsed configuration file, of which a few keys are changed.
-type Config = Record<string, any>;
+export type Config = Record<string, any>;
 
 const LOOPBACK = "127.0.0.1";
 
@@ -79,22 +79,14 @@ system_account: SYS
 /** Steps 1 and 2 of the guide. */
 function importedFiles(plan: Plan, region: Region, ports: Ports, gateways: ByRegion<Address>) {
   const [{ dir }, certificates] = [plan.worlds[region], join(plan.worlds.east.dir, "certificates")];
-  run(
-    [
-      join(REPO_ROOT, "packaging/certificates.sh"),
-      "--region",
-      region,
-      certificates,
-      `${region},${gateways[region].host}`,
-    ],
-    dir,
-  );
+  const script = join(REPO_ROOT, "packaging/certificates.sh");
+  runIn(dir, [script, "--region", region, certificates, `${region},${gateways[region].host}`]);
   cpSync(join(certificates, region), join(dir, "tls"), { recursive: true });
   cpSync(join(certificates, "password"), join(dir, "tls/password"));
   writeFileSync(join(dir, "nats.conf"), clusterConfig(region, ports));
   const options = ["-o", "sidecar", "--region", region, "--servers", LOOPBACK];
   const hosts = REGIONS.map((name) => `${name}=gw-1.${name}.example.com`);
-  run([...plan.middle.importer, "import", "--sidecar", "nats.conf", ...options, ...hosts], dir);
+  runIn(dir, [...plan.middle.importer, "import", "--sidecar", "nats.conf", ...options, ...hosts]);
   const cluster = readFileSync(join(dir, "nats.conf.new"), "utf8")
     .replace("0.0.0.0:7422", `${LOOPBACK}:${ports.leaf}`)
     .replaceAll("/etc/nats/leaf-tls/", "tls/");
@@ -192,7 +184,8 @@ function merged(base: Config, keys: Config): Config {
   return { ...base, ...Object.fromEntries(entries) };
 }
 
-function run(command: readonly string[], cwd: string): void {
+/** Runs a command in a folder. Throws its output if it fails. */
+export function runIn(cwd: string, command: readonly string[]): void {
   const ran = Bun.spawnSync([...command], { cwd, stderr: "pipe" });
   if (!ran.success) throw new Error(`${command.join(" ")}: ${ran.stdout}${ran.stderr}`);
 }

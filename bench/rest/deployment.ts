@@ -1,0 +1,184 @@
+// Starts two regions as docs/guide/sidecar.md deploys them: in each a cluster of three nats-servers and a
+// pair of sidecars, with TLS and the files of `isthmus import --sidecar`. For the comparison, the same
+// clusters are joined by gateways or by leaf nodes.
+
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { parse } from "yaml";
+import type { Problem } from "../../src/monitoring-api/shapes/servers.ts";
+import type { Member } from "../../test/lab/member.ts";
+import { monitor, problemsAt } from "../../test/lab/monitoring/endpoints.ts";
+import { freePorts, loopback, type Ports } from "../../test/lab/ports.ts";
+import { REPO_ROOT } from "../../test/lab/tools/nats-server.ts";
+import type { World } from "../../test/lab/topology/world.ts";
+import { until } from "../../test/lab/wait.ts";
+import { natsServer, type System, start } from "../lib/systems.ts";
+import { type Config, runIn } from "../sidecar/path.ts";
+import { type ByRegion, byRegion, otherOf, PASSWORD, REGIONS, type Region } from "../sidecar/regions.ts";
+
+const LOOPBACK = "127.0.0.1";
+const CLUSTER_SIZE = 3;
+const CONNECT_MILLIS = 600_000;
+/** A list of a thousand problems takes a sidecar some time. */
+const POLL_MILLIS = 1_000;
+
+export class Deployment {
+  readonly #accounts: readonly string[];
+  readonly #ports: ByRegion<readonly Ports[]> = byRegion(() =>
+    Array.from({ length: CLUSTER_SIZE }, freePorts),
+  );
+
+  /** The world gets the files and the servers. */
+  constructor(
+    private readonly world: World,
+    accounts: number,
+  ) {
+    this.#accounts = Array.from({ length: accounts }, (_, at) => `A${at}`);
+    const folder = join(world.dir, "certificates");
+    for (const region of REGIONS) {
+      const script = join(REPO_ROOT, "packaging/certificates.sh");
+      runIn(world.dir, [script, "--region", region, folder, `${region},${LOOPBACK}`]);
+      mkdirSync(this.#dirOf(region));
+      cpSync(join(folder, region), this.#tlsOf(region), { recursive: true });
+      cpSync(join(folder, "password"), join(this.#tlsOf(region), "password"));
+    }
+  }
+
+  /** Returns the four sidecars and the six nats-servers, when no sidecar lists a problem. */
+  async withSidecars(isthmus: System): Promise<{ sidecars: Member[]; servers: Member[] }> {
+    const ports = byRegion(() => [freePorts(), freePorts()]);
+    const gateways = REGIONS.map((name) => ({ name, urls: urlsOf(ports[name], "gateway") }));
+    const sidecars: Member[] = [];
+    const servers: Member[] = [];
+    for (const region of REGIONS) {
+      const { cluster, sidecar } = this.#imported(region, isthmus);
+      const textOf = (own: Ports): string => cluster.replace("0.0.0.0:7422", loopback(own.leaf));
+      servers.push(...(await this.#startCluster(region, textOf)));
+      const urls = urlsOf(this.#ports[region], "leaf", "nats-leaf");
+      for (const [at, own] of ports[region].entries()) {
+        const [name, listen] = [`${region}/${at + 1}`, loopback(own.gateway)];
+        const config = {
+          ...sidecar,
+          http: loopback(own.monitor),
+          admin: join(this.#dirOf(region), `${at + 1}.sock`),
+          gateway: { ...sidecar["gateway"], name, listen, gateways: [...gateways, { name: "*" }] },
+          leafnodes: { remotes: sidecar["leafnodes"].remotes.map((one: Config) => ({ ...one, urls })) },
+        };
+        const started = await start(this.world, name, isthmus, JSON.stringify(config), own);
+        // One at a time, because the logins of all would overload a small machine.
+        await solved([started], ({ kind }) => kind === "account down");
+        sidecars.push(started);
+      }
+    }
+    await solved(sidecars, () => true);
+    return { sidecars, servers };
+  }
+
+  /** Returns the six nats-servers, when each has its gateway connection. */
+  async withGateways(): Promise<Member[]> {
+    const servers = await this.#startClusters((region, own) => {
+      const gateways = [{ name: otherOf(region), urls: urlsOf(this.#ports[otherOf(region)], "gateway") }];
+      return { gateway: { name: region, listen: loopback(own.gateway), tls: this.#tls(region), gateways } };
+    });
+    await reaches(servers, servers.length, "gatewayz", (z) => Object.keys(z["outbound_gateways"]).length);
+    return servers;
+  }
+
+  /** Returns the six nats-servers, when each one of east has a leaf node connection for each account. */
+  async withLeafNodes(): Promise<Member[]> {
+    const servers = await this.#startClusters((region, own) => {
+      const tls = this.#tls(region);
+      if (region === "west") return { leafnodes: { listen: loopback(own.leaf), tls } };
+      const remotes = this.#accounts.map((account) => {
+        const urls = urlsOf(this.#ports.west, "leaf").map((url) =>
+          url.replace("//", `//${account}:${PASSWORD}@`),
+        );
+        return { account, urls, tls };
+      });
+      return { leafnodes: { remotes } };
+    });
+    await reaches(servers, servers.length * this.#accounts.length, "varz", (varz) => varz["leafnodes"]);
+    return servers;
+  }
+
+  /** Steps 1 and 2 of the guide. */
+  #imported(region: Region, { command }: System): { cluster: string; sidecar: Config } {
+    const [dir, tls] = [this.#dirOf(region), this.#tlsOf(region)];
+    writeFileSync(join(dir, "nats.conf"), `${this.#accountsText}cluster { name: ${region} }\n`);
+    const hosts = REGIONS.map((name) => `${name}=gw-1.${name}.example.com,gw-2.${name}.example.com`);
+    const options = ["-o", "sidecar", "--region", region, "--servers", LOOPBACK];
+    runIn(dir, [...command, "import", "--sidecar", "nats.conf", ...options, ...hosts]);
+    const read = (file: string): string => readFileSync(join(dir, file), "utf8");
+    return {
+      cluster: read("nats.conf.new")
+        .replace(/^cluster .*$/m, "")
+        .replaceAll("/etc/nats/leaf-tls", tls),
+      sidecar: parse(read("sidecar/appliance.yaml").replaceAll(" tls/", ` ${tls}/`)),
+    };
+  }
+
+  async #startClusters(keysOf: (region: Region, own: Ports) => object): Promise<Member[]> {
+    const textOf = (keys: object): string => this.#accountsText + JSON.stringify(keys).slice(1, -1);
+    const west = await this.#startCluster("west", (own) => textOf(keysOf("west", own)));
+    return [...(await this.#startCluster("east", (own) => textOf(keysOf("east", own)))), ...west];
+  }
+
+  #startCluster(region: Region, textOf: (own: Ports) => string): Promise<Member[]> {
+    const routes = JSON.stringify(urlsOf(this.#ports[region], "route"));
+    const starts = this.#ports[region].map((own, at) => {
+      const name = `nats-${at + 1}.${region}`;
+      const text = `server_name: ${name}
+listen: ${loopback(own.client)}
+http: ${loopback(own.monitor)}
+cluster { name: ${region}, listen: ${loopback(own.route)}, routes: ${routes} }
+${textOf(own)}
+`;
+      return start(this.world, name, natsServer(), text, own);
+    });
+    return Promise.all(starts);
+  }
+
+  get #accountsText(): string {
+    const lineOf = (name: string): string =>
+      `  ${name} { users: [ { user: ${name}, password: ${PASSWORD} } ] }`;
+    return `accounts {\n${[...this.#accounts, "SYS"].map(lineOf).join("\n")}\n}\nsystem_account: SYS\n`;
+  }
+
+  #tls(region: Region): object {
+    const file = (name: string): string => join(this.#tlsOf(region), name);
+    return { cert_file: file("tls.crt"), key_file: file("tls.key"), ca_file: file("ca.crt") };
+  }
+
+  #dirOf(region: Region): string {
+    return join(this.world.dir, region);
+  }
+
+  #tlsOf(region: Region): string {
+    return join(this.#dirOf(region), "tls");
+  }
+}
+
+function urlsOf(servers: readonly Ports[], listener: keyof Ports, scheme = "nats"): string[] {
+  return servers.map((ports) => `${scheme}://${loopback(ports[listener])}`);
+}
+
+/** Waits until no sidecar lists such a problem. */
+function solved(sidecars: readonly Member[], counts: (problem: Problem) => boolean): Promise<boolean> {
+  const isSolved = async (): Promise<boolean> => {
+    await Bun.sleep(POLL_MILLIS);
+    const problem = (await Promise.all(sidecars.map(problemsAt))).flat().find(counts);
+    if (problem !== undefined) throw new Error(problem.reason);
+    return true;
+  };
+  return until("the sidecars are connected", isSolved, CONNECT_MILLIS);
+}
+
+/** Waits until the servers together count this many connections in a monitoring response. */
+function reaches(servers: readonly Member[], wanted: number, path: string, countIn: (z: Config) => number) {
+  const isReached = async (): Promise<boolean> => {
+    await Bun.sleep(POLL_MILLIS);
+    const responses = await Promise.all(servers.map((server) => monitor<Config>(server, path)));
+    return responses.reduce((sum, response) => sum + countIn(response), 0) === wanted;
+  };
+  return until(`/${path} counts ${wanted} connections`, isReached, CONNECT_MILLIS);
+}
