@@ -2,8 +2,8 @@
 // connections are not read. A gateway of a busy nats-server is not read either, and the backlog then waits in
 // the sender's lanes.
 
-/** The output buffer of a connection to the cluster. Sizes are in bytes. */
-interface Output {
+/** The output buffer of a connection. Sizes are in bytes. */
+export interface Output {
   readonly pendingBytes: number;
   readonly pendingMax: number;
 }

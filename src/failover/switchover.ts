@@ -315,7 +315,7 @@ export class Switchover {
   /** Whether the last change is known. It is written, then read by hubs and regions, and then spreads in
    *  their clusters. */
   #isKnown(now: Millis): boolean {
-    // Until the successor is invited, a link that has been cut meanwhile can wait without being overtaken.
+    // The step waits again if a link is cut. The successor forwards nothing yet, so no message can overtake.
     const mayWait = (this.step === "shares" || this.step === "clears") && this.#waitsUntilClear;
     if (mayWait && this.#knownAt !== NEVER && this.#links.hasNewCut) {
       this.#knownAt = NEVER;

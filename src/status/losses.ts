@@ -6,7 +6,7 @@ import { printable } from "../lib/printable.ts";
 import { regionOf } from "../lib/region-name.ts";
 import type { LinkLosses } from "../monitoring-api/shapes/statusz.ts";
 import type { Core } from "../server/core.ts";
-import { gatewayKey, leafKey } from "../server/statistics/totals.ts";
+import { leafKey } from "../server/statistics/totals.ts";
 import { Losses } from "../wan/lanes/losses.ts";
 
 /** Maximum number of accounts that an entry names. */
@@ -17,7 +17,7 @@ const ACCOUNTS_MAX = 5;
 export function lossesOf(core: Core, timeText: (at: Millis) => string): LinkLosses[] {
   const { past, outbounds, leafs, routes } = core;
   const byPeer = new Map<string, Losses>();
-  // The last part of a key is the name of the peer.
+  // A key is the name of the peer, or ends with it.
   const add = (key: string, losses: Losses | undefined): void => {
     if (losses === undefined || losses.messages === 0) return;
     const peer = regionOf(key.split("\n").at(-1)!);
@@ -26,7 +26,7 @@ export function lossesOf(core: Core, timeText: (at: Millis) => string): LinkLoss
   };
   for (const closed of [past.gateways, past.leafs, past.routes])
     for (const [key, { losses }] of closed) add(key, losses);
-  for (const { gateway, egress } of outbounds) add(gatewayKey(gateway, "outbound"), egress.lanes?.losses);
+  for (const { gateway, egress } of outbounds) add(gateway, egress.lanes?.losses);
   for (const leaf of leafs?.all ?? []) add(leafKey(leaf), leaf.egress.lanes?.losses);
   for (const { serverName, egress } of routes.ready) add(serverName, egress.lanes?.losses);
   const latestFirst = [...byPeer].sort(([, one], [, other]) => other.lastAt - one.lastAt);

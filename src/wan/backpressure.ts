@@ -36,7 +36,7 @@ export class Backpressure {
     const backlog = egress.sortAwaitedOver(pendingMax);
     if (backlog === null || backlog.awaited.count === 0) return;
     if (!lanes.isOverLimit(backlog.account.id, pendingMax)) return;
-    // Its surplus would keep the link over the limit, and with that the other sources paused.
+    // An untrusted region could otherwise keep the link over its limit, and so keep other sources paused.
     if (this.source?.isUntrustedRegion === true && isLongDistance) return lanes.dropNewest(backlog);
     const pausable = this.source?.isPausable === true ? this.source : null;
     const isTight = isUntrusted || (pausable !== null && lanes.isStalled);

@@ -1,18 +1,15 @@
 // A connection as the source of messages: the full links for which it is not read at the moment.
 
-import type { ClusterBacklog } from "../border/cluster-backlog.ts";
+import type { ClusterBacklog, Output } from "../border/cluster-backlog.ts";
 import type { LaneQueue } from "./lanes/lane-queue.ts";
 
-/** The output buffer of a link. Sizes are in bytes. */
-interface Output {
-  readonly pendingBytes: number;
-  readonly pendingMax: number;
+interface LinkOutput extends Output {
   readonly lanes: LaneQueue | null;
 }
 
 /** A connection that gets messages. */
 export interface Receiver {
-  readonly egress: Output;
+  readonly egress: LinkOutput;
   /** False for a client, and for a server of our own cluster. */
   readonly isLongDistance: boolean;
 }
@@ -27,7 +24,7 @@ export class MessageSource {
   /** For a gateway: what its region has sent, and our cluster has not read yet. */
   clusterBacklog: ClusterBacklog | null = null;
   /** The outputs in which an account is over the limit since a message of this source. */
-  readonly #pauses: { readonly output: Output; readonly account: number }[] = [];
+  readonly #pauses: { readonly output: LinkOutput; readonly account: number }[] = [];
 
   get isPausable(): boolean {
     return !this.isShared && this.canPause();
@@ -50,7 +47,7 @@ export class MessageSource {
   }
 
   /** The pause lasts as long as the lanes of this output ask for it. */
-  pauseFor(output: Output, account: number): void {
+  pauseFor(output: LinkOutput, account: number): void {
     if (!this.#pauses.some((pause) => pause.output === output && pause.account === account))
       this.#pauses.push({ output, account });
   }
