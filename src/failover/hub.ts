@@ -8,6 +8,9 @@ import { gatewayOf } from "../lib/region-name.ts";
 import type { HubSession } from "../sessions/leaf/hub-session.ts";
 import { hasValidMac, type Presence, presenceSubject, readPresence } from "./presence.ts";
 
+/** So many connections begin to forward in a step. A thousand can stall a server until it stands down. */
+export const BEGUN_MAX = 100;
+
 const NONCE_CHARACTERS = 12;
 /** A reply counts if it is for one of this many latest probes. */
 const OPEN_PROBES = 16;

@@ -15,7 +15,7 @@ import type { Election, Situation } from "./election.ts";
 import type { Fencing } from "./fence.ts";
 import { type HeartbeatState, readHeartbeat } from "./heartbeat.ts";
 import type { FailoverHost } from "./host.ts";
-import type { Hub, MacKeys, PresenceEvent } from "./hub.ts";
+import { BEGUN_MAX, type Hub, type MacKeys, type PresenceEvent } from "./hub.ts";
 import { PeerLinks, type PeerSession } from "./peer-links.ts";
 import { accountsBehind, OwnReach, type Reach, regionsBehind } from "./reach.ts";
 import { Reporter } from "./reporter.ts";
@@ -32,9 +32,6 @@ const SWITCHOVER_STEP_MILLIS: Millis = 10;
 
 /** A step looks at each connection to the cluster, so steps are at least this far apart for each one. */
 const PAUSE_MILLIS_PER_HUB: Millis = 0.05;
-
-/** So many connections begin to forward in a step. A thousand can stall a server until it stands down. */
-const BEGUN_MAX = 100;
 
 const GROUP_CHARACTERS = 22;
 

@@ -34,7 +34,7 @@ import { Echo, type HubSession } from "../sessions/leaf/hub-session.ts";
 import type { Situation } from "./election.ts";
 import type { Heartbeat } from "./heartbeat.ts";
 import type { FailoverHost } from "./host.ts";
-import type { Hub } from "./hub.ts";
+import { BEGUN_MAX, type Hub } from "./hub.ts";
 import { regionLinks } from "./link-sync.ts";
 import type { ChangeCause } from "./status.ts";
 import { type Question, SwitchoverLinks } from "./switchover-links.ts";
@@ -73,8 +73,10 @@ export class Switchover {
   /** By account. */
   readonly #groups = new Map<number, SwitchoverGroup>();
   readonly #phase: SwitchoverPhase;
-  #hubs: readonly HubSession[];
-  readonly #plan: Pick<SwitchoverPlan, "side" | "cause" | "report">;
+  #hubs: HubSession[] = [];
+  /** The connections that take no part yet. If the successor becomes active first, they never do. */
+  readonly #waiting: Hub[];
+  readonly #plan: Omit<SwitchoverPlan, "group" | "hubs">;
   readonly #links: SwitchoverLinks;
   /** What the cluster has of our interest. */
   #lines: number;
@@ -100,21 +102,35 @@ export class Switchover {
     const joins = side === "joining";
     this.group = group;
     this.#phase = { prefix: bytesOf(group), isExclusive: joins, isSilent: joins };
-    this.#hubs = hubs.map(({ session }) => session);
-    this.#plan = { side, cause, report };
+    this.#waiting = [...hubs];
+    this.#plan = { side, term, cause, report };
     this.#links = new SwitchoverLinks(host, report, linkWaitMillis(cause), now);
     this.#lines = joins ? 0 : Lines.Normal;
-    for (const hub of hubs) {
-      const { account, interestSender } = hub.session;
-      const shared = this.#groupOf(account);
-      interestSender.share(shared.id, joins ? WEIGHT : 1, this.#lines);
-      host.core.switchoverGroups.set(account, shared);
-      host.core.stale(account);
-      report.watch(hub.session, "the cluster");
-      if (joins) hub.show(term);
-    }
+    this.#addHubs(now);
     this.step = joins ? "learns" : "shares";
     this.#enter(now);
+  }
+
+  /** Lets the waiting connections take part: on the successor, only as many as may begin in a step. */
+  #addHubs(now: Millis): void {
+    const { side, term, report } = this.#plan;
+    const joins = side === "joining";
+    for (const hub of this.#waiting.splice(0, joins ? BEGUN_MAX : Infinity)) {
+      const { session } = hub;
+      if (session.closing !== null) continue;
+      const shared = this.#groupOf(session.account);
+      this.#hubs.push(session);
+      session.interestSender.share(shared.id, joins ? WEIGHT : 1, this.#lines);
+      this.host.core.switchoverGroups.set(session.account, shared);
+      this.host.core.stale(session.account);
+      report.watch(session, "the cluster");
+      if (!joins) continue;
+      hub.show(term);
+      // Rule 11, for a region that connects meanwhile and gets a snapshot.
+      session.withhold(Echo.Api | Echo.Names);
+      // It does not subscribe yet: a message for an unknown queue group would also be forwarded.
+      session.startForwarding(now);
+    }
   }
 
   #groupOf(account: number): SwitchoverGroup {
@@ -145,7 +161,8 @@ export class Switchover {
     if (isSuccessorBusy || this.#hubs.some(getsSnapshot) || this.host.inbounds().values().some(getsSnapshot))
       this.#movedAt = Math.min(now, this.#enteredAt + SNAPSHOTS_MILLIS_MAX);
     if (STEPS[this.step].known !== undefined && this.#isKnown(now)) this.#on("known", now);
-    if (this.#hubs.every((hub) => hub.closing !== null || hub.isSnapshotSent)) this.#on("stored", now);
+    if (this.step === "learns" && this.#waiting.length > 0) this.#addHubs(now);
+    else if (this.#hubs.every((hub) => hub.closing !== null || hub.isSnapshotSent)) this.#on("stored", now);
     if (this.step === "lingers" && this.#mayOffer(successor, now)) this.#on("answered", now);
     this.#haveBothForwarded ||= step !== "";
     if (successor !== null) this.#dropOvertaken(now);
@@ -253,14 +270,6 @@ export class Switchover {
       case "left":
         for (const link of [...this.#hubs, ...regionLinks(this.host)])
           if (link.closing === null && this.#links.hasAnswered(link)) this.#plan.report.release(link);
-        return;
-      case "learns":
-        // Do not subscribe yet: a message for an unknown queue group would also be forwarded.
-        for (const hub of this.#hubs) {
-          // Rule 11, for a region that connects meanwhile and gets a snapshot.
-          hub.withhold(Echo.Api | Echo.Names);
-          hub.startForwarding(now);
-        }
         return;
       case "joins":
         return this.#advertiseToHubs(Lines.Group);

@@ -1,6 +1,7 @@
 // Rule 13: a cluster whose PONG waits behind messages is busy, and not dead.
 
 import { expect, test } from "bun:test";
+import { BEGUN_MAX } from "../../src/failover/hub.ts";
 import type { Millis } from "../../src/lib/clock.ts";
 import { LOGINS_MAX } from "../../src/sessions/leaf/login-queue.ts";
 import { presenceOf, presencesIn, Scene } from "./scene.ts";
@@ -107,4 +108,29 @@ test.each([
   scene.pass(2_100);
   for (const hub of hubs) hub.send(`LS- ${presenceOf()}`, ...lines);
   expect([scene.logins().length, scene.logins().length]).toEqual([LOGINS_MAX, LOGINS_MAX]);
+});
+
+/** Invites a standby with 250 connections. Returns how many of them forward after its first step. */
+function invite({ scene, hubs }: ReturnType<typeof standbyWith>): number {
+  scene.says = { ...scene.says, role: "leaving", cause: "yield", peer: "A/1", step: "opens", group: "G" };
+  expect(scene.pass(50).role).toBe("joining");
+  return hubs.filter(({ session }) => session.ready).length;
+}
+
+test("a successor begins with a hundred connections, and joins when all have begun", () => {
+  const { scene, hubs } = standbyWith(250);
+  expect(invite({ scene, hubs })).toBe(BEGUN_MAX);
+  expect(scene.pass(1_000).heartbeat?.step).toBe("waits");
+  expect(hubs.filter(({ session }) => !session.ready)).toEqual([]);
+});
+
+test("if the other server fails meanwhile, each connection still gets our interest once", () => {
+  const { scene, hubs } = standbyWith(250);
+  invite({ scene, hubs });
+  scene.says = null;
+  scene.link!.disconnect();
+  for (const hub of hubs) hub.send(`LS- ${presenceOf()}`);
+  expect([scene.pass(2_000).role, scene.logins()]).toEqual(["active", []]);
+  const counts = hubs.map((hub) => hub.received().filter((line) => line === "LS+ _GR_.>").length);
+  expect(new Set(counts)).toEqual(new Set([1]));
 });
