@@ -7,11 +7,11 @@
 
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { CLAIMS_MAX } from "../lib/limits.ts";
-import { aliveAt } from "../sessions/common/keepalive.ts";
+import { aliveAt, awaitsFlush } from "../sessions/common/keepalive.ts";
 import type { HubSession } from "../sessions/leaf/hub-session.ts";
 import type { Election } from "./election.ts";
 import { type Hub, isCredible, type PresenceEvent } from "./hub.ts";
-import { DOUBT_MILLIS, HEARTBEAT_MILLIS } from "./times.ts";
+import { DOUBT_MILLIS, HEARTBEAT_MILLIS, SCAN_MILLIS_PER_HUB } from "./times.ts";
 
 /** Probes go out in this many accounts. */
 const WITNESSES = 4;
@@ -21,12 +21,16 @@ const UNREAD_MILLIS: Millis = 3_000;
 const ABANDON_MILLIS: Millis = 5_000;
 /** A heartbeat confirms this many of the peer's latest probes. */
 const CONFIRMED_MAX = 8;
+/** The interval between two PINGs on a connection, for each connection that there is: 25 PINGs a second. */
+const PING_MILLIS_PER_HUB: Millis = 40;
 
 interface Check {
   readonly hub: Hub;
   readonly session: HubSession;
   /** When the last PING was sent. */
   sentAt: Millis;
+  /** Where that PING ends in the output. */
+  pingEnd: number;
   /** How long this process has been awake since then: without a sign that the hub reads, and without any
    *  input. */
   waitedMillis: Millis;
@@ -39,6 +43,8 @@ interface Check {
   standsBy: boolean;
   /** It has stopped forwarding, and the PING follows its last line. Input before the PONG may be old. */
   isWithdrawing: boolean;
+  /** It stopped without a switchover, so messages may still be in the kernel. */
+  mayHoldMessages: boolean;
 }
 
 export class Cluster {
@@ -50,6 +56,7 @@ export class Cluster {
   /** The round of probes that the cluster has not confirmed yet. */
   #round = 1;
   #probedAt: Millis = Number.NEGATIVE_INFINITY;
+  #othersPingedAt: Millis = Number.NEGATIVE_INFINITY;
   /** For each server: the account of its latest probe, and of its latest reply without a valid MAC. */
   readonly #lastAccounts = new Map<string, number>();
   /** Rule 13: the nonces of the peer's latest probes, for our heartbeats. */
@@ -65,8 +72,8 @@ export class Cluster {
 
   /** Adds a connection that no conflicting server keeps out. */
   add(hub: Hub, now: Millis): void {
-    const times = { sentAt: now, waitedMillis: 0, quietMillis: 0, blockedSince: NEVER };
-    const state = { round: 0, standsBy: false, isWithdrawing: false };
+    const times = { sentAt: now, pingEnd: 0, waitedMillis: 0, quietMillis: 0, blockedSince: NEVER };
+    const state = { round: 0, standsBy: false, isWithdrawing: false, mayHoldMessages: false };
     this.#checks.set(hub, { hub, session: hub.session, ...times, ...state });
     this.#lists = null;
     this.changed();
@@ -156,12 +163,12 @@ export class Cluster {
       // The PING may wait behind other output, of which the hub has just read a part.
       const isRead = session.blockedSince > check.blockedSince && session.blockedSince !== NEVER;
       check.blockedSince = session.blockedSince;
-      if (isRead) check.waitedMillis = check.quietMillis = 0;
+      if (isRead || awaitsFlush(session, check.pingEnd)) check.waitedMillis = check.quietMillis = 0;
       check.quietMillis = Math.min(check.quietMillis + awakeMillis, now - aliveAt(session, now));
       // The PONG may wait behind input for which we have no room or time. Another server would be no faster.
       if (session.awaitsRoom || !canConfirm) check.waitedMillis = check.quietMillis;
       else if (session.deferredAt < now - awakeMillis) check.waitedMillis += awakeMillis;
-      const isStuck = check.isWithdrawing && !isAlive(check);
+      const isStuck = check.isWithdrawing && check.mayHoldMessages && !isAlive(check);
       if (isStuck || (!session.ready && check.waitedMillis >= ABANDON_MILLIS))
         session.close("Stale Connection", null, true);
       else if (check.waitedMillis >= DOUBT_MILLIS && check.quietMillis < DOUBT_MILLIS) late.push(check);
@@ -173,19 +180,30 @@ export class Cluster {
   }
 
   /** Sends the probes and PINGs that are due. One connection to each server of the cluster gets a PING with
-   *  each heartbeat. The others share 100 PINGs a second, or 1,000 while any of them does not respond. */
+   *  each heartbeat, and the others take turns. */
   send(now: Millis): void {
-    const watched = this.#current.byServer.map((checks) => checks.find(isIdle));
+    const { byServer } = this.#current;
+    const watched = byServer.map((checks) => checks.find(isIdle));
     for (const check of this.#witnesses(now)) {
       check.hub.probe(now);
       this.#ping(check, this.#round, now);
     }
-    const { count } = this;
-    const othersMillis = Math.max(HEARTBEAT_MILLIS, count * (this.respondingCount === count ? 10 : 1));
     for (const check of watched)
       if (check !== undefined && now - check.sentAt >= HEARTBEAT_MILLIS) this.#ping(check, 0, now);
-    for (const check of this.#all)
-      if (now - check.sentAt >= othersMillis && isIdle(check)) this.#ping(check, 0, now);
+    const isRound = now - this.#othersPingedAt >= this.count * SCAN_MILLIS_PER_HUB;
+    if (isRound) this.#othersPingedAt = now;
+    // If a server's first connection does not respond, the election soon needs to know of all. Any other
+    // connection does not have that effect, or more PINGs would add to an overload.
+    for (const checks of byServer) {
+      if (!responds(checks[0]!)) this.#pingAll(checks, SCAN_MILLIS_PER_HUB, now);
+      else if (isRound) this.#pingAll(checks, PING_MILLIS_PER_HUB, now);
+    }
+  }
+
+  #pingAll(checks: readonly Check[], millisPerHub: Millis, now: Millis): void {
+    const intervalMillis = Math.max(HEARTBEAT_MILLIS, this.count * millisPerHub);
+    for (const check of checks)
+      if (now - check.sentAt >= intervalMillis && isIdle(check)) this.#ping(check, 0, now);
   }
 
   #ping(check: Check, round: number, now: Millis): void {
@@ -193,6 +211,7 @@ export class Cluster {
     check.sentAt = now;
     this.#pending.add(check);
     check.session.check();
+    check.pingEnd = check.session.egress.sentBytes + check.session.egress.bytesBeforeLines;
   }
 
   /** The connections for the next round of probes. Prefers accounts that have a credible claim. */
@@ -234,6 +253,7 @@ export class Cluster {
       hub.hide();
       check.standsBy = false;
       check.isWithdrawing = true;
+      check.mayHoldMessages = !isOrderly;
       this.#ping(check, 0, now);
     }
   }

@@ -105,7 +105,11 @@ export class Failover implements HubEvents, MacKeys {
     const hub = this.hubs.get(session);
     const now = session.lastActivity;
     if (hub === undefined) return;
-    if (!isThere) return hub.onRemoved(subject) ? this.pair?.stepSoon() : undefined;
+    if (!isThere) {
+      if (!hub.onRemoved(subject)) return;
+      this.#fencing.onClaimEnded(now);
+      return this.pair?.stepSoon();
+    }
     const event = hub.onAdded(subject, now);
     this.#fencing.onPresence(hub, now);
     if (event === null) return;

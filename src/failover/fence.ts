@@ -7,7 +7,7 @@ import { type Millis, NEVER } from "../lib/clock.ts";
 import { Echo } from "../sessions/leaf/hub-session.ts";
 import type { Election } from "./election.ts";
 import type { FailoverHost } from "./host.ts";
-import { type Claim, type Hub, isCredible } from "./hub.ts";
+import { BEGUN_MAX, type Claim, type Hub, isCredible } from "./hub.ts";
 import { forwards } from "./roles.ts";
 import { DOUBT_MILLIS, FAILOVER_TIMEOUT_MILLIS, FORGET_MILLIS, HEARTBEAT_MILLIS } from "./times.ts";
 
@@ -20,12 +20,27 @@ interface Target extends Pick<Claim, "gateway" | "isFenced"> {
 }
 
 export class Fencing {
+  #claimEndedAt: Millis = Number.NEGATIVE_INFINITY;
+
   /** `done` is called when the fence of a connection has ended. */
   constructor(
     private readonly host: FailoverHost,
     private readonly election: Election,
     private readonly done: () => void,
   ) {}
+
+  /** Activates the connections, of which BEGUN_MAX may begin to forward. Returns what is left to do. ready:
+   *  more may begin at once. waiting: some wait for a fence or a timer. */
+  activateAll(hubs: readonly Hub[], now: Millis): "none" | "waiting" | "ready" {
+    const unsettled = hubs.filter((hub) => !isSettled(hub, this.election.term));
+    let begun = 0;
+    for (const hub of unsettled) {
+      const { ready } = hub.session;
+      if (ready || begun < BEGUN_MAX) this.activate(hub, now);
+      if (!ready && hub.session.ready) begun++;
+    }
+    return begun === BEGUN_MAX ? "ready" : unsettled.length > 0 ? "waiting" : "none";
+  }
 
   /** Fences the rivals, and then lets the connection forward. Call it at each step of the active server. */
   activate(hub: Hub, now: Millis): void {
@@ -55,6 +70,11 @@ export class Fencing {
     if (this.#rivalsAt(hub, now).some(isCredible)) this.#withhold(hub, now + FORGET_MILLIS, now);
   }
 
+  /** The cluster has removed an authentic claim of the peer, in any account. */
+  onClaimEnded(now: Millis): void {
+    this.#claimEndedAt = now;
+  }
+
   /** Rule 11: does not send the regions their own interest, which a rival has left in the cluster. */
   #withhold(hub: Hub, until: Millis, now: Millis): void {
     const { session, fence } = hub;
@@ -73,6 +93,9 @@ export class Fencing {
     const haveLeft = rivals.length > 0 && rivals.every(({ gateway }) => this.#hasLeft(gateway, now));
     const graceMillis = hub.session.ready ? FAILOVER_TIMEOUT_MILLIS : HEARTBEAT_MILLIS;
     if (haveLeft && now - hub.fence.rivalSince < graceMillis) return;
+    // With many accounts, it may still be ending its claims one after the other.
+    const isEnding = replaced === null && now - this.#claimEndedAt < FAILOVER_TIMEOUT_MILLIS;
+    if (isEnding && hub.session.ready && rivals.some(({ isAuthentic }) => isAuthentic)) return;
     hub.fence.term = term;
     const targets: Target[] = [...rivals];
     if (replaced !== null && !rivals.some((claim) => claim.gateway === replaced.name && isCredible(claim))) {

@@ -3,7 +3,7 @@
 
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { arePeers } from "../lib/region-name.ts";
-import { aliveAt } from "../sessions/common/keepalive.ts";
+import { aliveAt, awaitsFlush } from "../sessions/common/keepalive.ts";
 import { OutputBarrier } from "../sessions/common/output-barrier.ts";
 import type { Session } from "../sessions/common/session.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
@@ -34,6 +34,8 @@ export class LinkSync<Link extends Session = Session> {
   /** The current attempt: when it began, what its PING waits for, and when that was written. */
   #attempt: { readonly at: Millis; readonly barrier: OutputBarrier | null; askedAt: Millis } | null = null;
   #confirmedMessages: number | undefined;
+  /** Where the last PING ends in the output. */
+  #pingEnd = 0;
 
   constructor(
     readonly link: Link,
@@ -65,6 +67,7 @@ export class LinkSync<Link extends Session = Session> {
     if (attempt.askedAt === NEVER) {
       if (attempt.barrier?.isPassed(now) === false) return;
       link.sync();
+      this.#pingEnd = link.egress.sentBytes + link.egress.bytesBeforeLines;
       attempt.askedAt = now;
       this.askedAt = Math.min(this.askedAt, now);
     } else if (link.isSynced) {
@@ -75,13 +78,14 @@ export class LinkSync<Link extends Session = Session> {
   }
 
   /** Progress is input, a pause of the input for backpressure, a blocked socket that takes bytes, an
-   *  acknowledgement, or our own work on a snapshot. A socket that is not blocked takes bytes even if they
+   *  acknowledgement, or our own work on its output. A socket that is not blocked takes bytes even if they
    *  arrive nowhere. */
   #noteProgress(now: Millis): void {
     const { disconnectedAt, blockedSince, resumable } = this.link;
     if (disconnectedAt !== NEVER) return;
     const confirmed = resumable?.sent?.confirmedMessages;
-    const isWriting = !this.link.isSnapshotSent && blockedSince === NEVER;
+    const isWriting =
+      awaitsFlush(this.link, this.#pingEnd) || (!this.link.isSnapshotSent && blockedSince === NEVER);
     if (isWriting || confirmed !== this.#confirmedMessages) this.heardAt = now;
     this.#confirmedMessages = confirmed;
     const tookBytesAt = blockedSince === NEVER ? this.heardAt : blockedSince;

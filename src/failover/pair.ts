@@ -15,7 +15,7 @@ import type { Election, Situation } from "./election.ts";
 import type { Fencing } from "./fence.ts";
 import { type HeartbeatState, readHeartbeat } from "./heartbeat.ts";
 import type { FailoverHost } from "./host.ts";
-import { BEGUN_MAX, type Hub, type MacKeys, type PresenceEvent } from "./hub.ts";
+import type { Hub, MacKeys, PresenceEvent } from "./hub.ts";
 import { PeerLinks, type PeerSession } from "./peer-links.ts";
 import { accountsBehind, OwnReach, type Reach, regionsBehind } from "./reach.ts";
 import { Reporter } from "./reporter.ts";
@@ -24,14 +24,14 @@ import type { PairStatus, PlannedCause, RegionRole } from "./status.ts";
 import { Switchover } from "./switchover.ts";
 import type { SwitchoverReport } from "./switchover-report.ts";
 import { SwitchoverSupervisor } from "./switchover-supervisor.ts";
-import { DOUBT_MILLIS } from "./times.ts";
+import { DOUBT_MILLIS, SCAN_MILLIS_PER_HUB } from "./times.ts";
 
 /** Longest time between two steps: normally, and during a switchover. */
 const STEP_MILLIS: Millis = 100;
 const SWITCHOVER_STEP_MILLIS: Millis = 10;
 
 /** A step looks at each connection to the cluster, so steps are at least this far apart for each one. */
-const PAUSE_MILLIS_PER_HUB: Millis = 0.05;
+const PAUSE_MILLIS_PER_HUB: Millis = 0.1;
 
 const GROUP_CHARACTERS = 22;
 
@@ -57,6 +57,7 @@ export class Pair {
   #switchover: Switchover | null = null;
   #wakesAt: Millis = NEVER;
   #pausesUntil: Millis = 0;
+  #scansAt: Millis = 0;
   #stoodDownAt: Millis = NEVER;
 
   constructor(
@@ -143,12 +144,12 @@ export class Pair {
     const event = election.step(seen);
     if (event !== null) this.#roleChanged(before, event, now);
     const { role, leader } = election;
-    if (role === "active") this.#activate(now);
-    if (role === "standby") cluster.standBy(now);
+    const isScan = now >= this.#scansAt;
+    if (isScan) this.#scan(now);
     // A switchover to this server ends before one from it begins.
     if (role === "leaving" && !this.#isSharing) this.#beginSwitchover("leaving", this.#newGroup(), now);
     this.#supervisor.afterStep(this.#isSharing, now);
-    this.#assertInvariants();
+    if (isScan) this.#assertInvariants();
     cluster.send(now);
     const reach = event === null ? seen.reach : this.#reach;
     const showsLeader = leader !== null && cluster.shows(leader.name);
@@ -158,13 +159,13 @@ export class Pair {
     if (this.#isSharing || this.#supervisor.isLeaving) this.stepSoon(SWITCHOVER_STEP_MILLIS);
   }
 
-  #activate(now: Millis): void {
-    let begun = 0;
-    for (const hub of this.cluster.hubs) {
-      const { ready } = hub.session;
-      if (ready || begun < BEGUN_MAX) this.fencing.activate(hub, now);
-      if (!ready && hub.session.ready && ++begun === BEGUN_MAX) this.stepSoon();
-    }
+  /** Acts on each connection to the cluster. While none has anything to do, the next scan can wait. */
+  #scan(now: Millis): void {
+    const { cluster, election } = this;
+    if (election.role === "standby") cluster.standBy(now);
+    const left = election.role === "active" ? this.fencing.activateAll(cluster.hubs, now) : "none";
+    this.#scansAt = left === "none" ? now + cluster.count * SCAN_MILLIS_PER_HUB : now;
+    if (left === "ready") this.stepSoon();
   }
 
   /** The invariants of one server. test/simulation/region checks those of the pair. */
@@ -184,6 +185,7 @@ export class Pair {
   stepSoon(millis: Millis = 0): void {
     const now = this.host.core.now();
     const at = Math.max(now + millis, this.#pausesUntil);
+    this.#scansAt = now;
     if (this.deadline === NEVER) return;
     this.deadline = Math.min(this.deadline, at);
     if (at >= this.#wakesAt) return;

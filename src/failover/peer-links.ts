@@ -28,6 +28,7 @@ export class PeerLinks {
   #time: Millis = 0;
 
   add(session: PeerSession): void {
+    session.isUrgent = true;
     this.#links.set(session, { received: null, receivedState: "", sent: "", sentAt: 0 });
   }
 

@@ -162,7 +162,7 @@ export class Switchover {
       this.#movedAt = Math.min(now, this.#enteredAt + SNAPSHOTS_MILLIS_MAX);
     if (STEPS[this.step].known !== undefined && this.#isKnown(now)) this.#on("known", now);
     if (this.step === "learns" && this.#waiting.length > 0) this.#addHubs(now);
-    else if (this.#hubs.every((hub) => hub.closing !== null || hub.isSnapshotSent)) this.#on("stored", now);
+    else if (this.step === "learns" && this.#hubs.every(isSnapshotOver)) this.#on("stored", now);
     if (this.step === "lingers" && this.#mayOffer(successor, now)) this.#on("answered", now);
     this.#haveBothForwarded ||= step !== "";
     if (successor !== null) this.#dropOvertaken(now);
@@ -390,4 +390,8 @@ export class Switchover {
     this.#members?.add(region);
     for (const { account } of this.#hubs) region.advertiseAs(account, this.#groups.get(account)!.id, what);
   }
+}
+
+function isSnapshotOver({ closing, isSnapshotSent }: HubSession): boolean {
+  return closing !== null || isSnapshotSent;
 }

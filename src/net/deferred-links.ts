@@ -61,7 +61,7 @@ export class DeferredLinks {
       const now = clock.now();
       // A few lines of a peer that has logged in do not queue behind the floods of others.
       const isShort = link.unreadBytes <= FIRST_CHUNK_BYTES && !link.isUnauthenticated;
-      const hasTime = now < until || (isShort && !link.mustWait);
+      const hasTime = now < until || (isShort && !link.mustWait) || link.session?.isUrgent === true;
       // A link that awaits room keeps its place, so that the sources of a full link take turns.
       const mayRead = hasTime && !link.awaitsRoom && !this.#isStalled(link, now);
       // A closed link only frees its input, which no budget counts any more.

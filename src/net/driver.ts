@@ -11,6 +11,7 @@ import type { DialRequest } from "../sessions/gateway/remotes.ts";
 import type { RouteRemote } from "../sessions/route/remotes.ts";
 import { DeferredLinks } from "./deferred-links.ts";
 import { Descriptors } from "./descriptors.ts";
+import { DueSessions } from "./due-sessions.ts";
 import { dialGateway } from "./gateway-dialer.ts";
 import { LeafDialer } from "./leaf-dialer.ts";
 import { DirectSocketReader, type TurnHost } from "./link/direct-socket-reader.ts";
@@ -42,6 +43,8 @@ const SLOW_TICK_MILLIS = 750;
 
 /** If more connections than this have output in a turn, all of it is slow: each write takes 10 to 30 µs. */
 const QUICK_LINKS_MAX = 1_024;
+/** So is the rest of it after this time, as under a CPU limit. Heartbeats must not wait for all of it. */
+const QUICK_MILLIS: Millis = 30;
 
 /** A connection with this many pending bytes is flushed before the end of the turn: enough for one full
  *  write. */
@@ -60,6 +63,7 @@ export class Driver implements TurnHost {
   #webSocket: WebSocketListener | null = null;
   readonly #systemTls = new TlsContext(SYSTEM_TLS);
   readonly #deferred = new DeferredLinks(this);
+  readonly #dueSessions = new DueSessions();
   /** The connections to hubs that wait for a turn. */
   readonly #leafDials: LeafDialTarget[] = [];
   readonly inputBudget: InputBudget;
@@ -253,7 +257,7 @@ export class Driver implements TurnHost {
     this.#lateAt = this.#tickedAt + SLOW_TICK_MILLIS + LATE_MILLIS;
     this.resumableLinks.tick(this.#tickedAt);
     this.#serverLinks.tick(this.#tickedAt);
-    this.core.tick(this.#tickedAt);
+    this.core.tick(this.#tickedAt, this.#dueSessions.take(this.core.sessions.values(), this.#tickedAt));
     this.#lateAt = Math.min(this.#lateAt, this.clock.now() + LATE_MILLIS);
   }
 
@@ -288,18 +292,21 @@ export class Driver implements TurnHost {
     // Output that the flush itself produces (the next slice of a list) waits for the next turn, so that
     // messages can come in between.
     const count = list.length;
-    const begun = this.#deferred.isIdle ? null : this.clock.now();
+    const begun = this.clock.now();
     for (let i = 0; i < count; i++) {
       const egress = list[i]!;
       egress.dirty = false;
-      this.#links.get(egress)?.flush(count > QUICK_LINKS_MAX);
+      const isSlow = count > QUICK_LINKS_MAX || (i > 0 && this.clock.now() - begun > QUICK_MILLIS);
+      const link = this.#links.get(egress);
+      link?.flush(isSlow);
+      if (link?.session) this.#dueSessions.add(link.session);
     }
     if (list.length === count) list.length = 0;
     else list.splice(0, count);
     this.outputBudget.turn();
     this.inputBudget.renew();
     // Runs after the flush, so that no message waits for it.
-    if (begun !== null) this.#deferred.read(this.clock.now() - begun);
+    if (!this.#deferred.isIdle) this.#deferred.read(this.clock.now() - begun);
     this.inputBudget.renew();
     const isCleaning = this.core.cleanup.step();
     const hasMore = isCleaning || list.length > 0 || !this.#deferred.isIdle || !this.outputBudget.isIdle;
@@ -310,6 +317,7 @@ export class Driver implements TurnHost {
   /** Called after bytes came in over the link. */
   received(link: Link, bytes: number): void {
     this.directReader.received(link, bytes);
+    if (link.session !== null) this.#dueSessions.add(link.session);
     if (link.hasDeferredInput) this.deferRead(link);
     this.planTurn();
   }
@@ -369,6 +377,7 @@ export class Driver implements TurnHost {
     session.linkBytes = () => link.heldBytes;
     this.#serverLinks.add(link, session);
     this.#links.set(session.egress, link);
+    this.#dueSessions.add(session);
     this.planTurn();
   }
 

@@ -214,10 +214,10 @@ export class Core implements PeerContext, RoutingHost {
   }
 
   /** Call it at or after `deadline`, and at least every few hundred milliseconds while bytes are pending. */
-  tick(now: Millis): void {
+  tick(now: Millis, sessions: Iterable<Session> = this.sessions.values()): void {
     const { log } = this.world;
     attempt(log, () => this.#dialAll(now));
-    tickSessions(this.sessions.values(), this.options, now);
+    tickSessions(sessions, this.options, now);
     for (const part of this.#timedParts) attempt(log, () => part?.tick(now));
     attempt(log, () => this.readiness.tick(now));
     attempt(log, () => this.#closedReceivers.tick(now));

@@ -124,6 +124,18 @@ test("a successor begins with a hundred connections, and joins when all have beg
   expect(hubs.filter(({ session }) => !session.ready)).toEqual([]);
 });
 
+test("a successor fences no claim while the other server is still ending them one by one", () => {
+  const { scene, hubs } = standbyWith(4);
+  invite({ scene, hubs });
+  scene.pass(400).says = { ...scene.says, step: "offers" };
+  scene.pass(400).says = { role: "standby", term: 1, cause: "yield" };
+  for (const hub of hubs.slice(0, 3)) {
+    hub.send(`LS- ${presenceOf()}`);
+    expect([scene.pass(1_500).role, scene.logins()]).toEqual(["active", []]);
+  }
+  expect(scene.pass(1_000).logins()).toHaveLength(1);
+});
+
 test("if the other server fails meanwhile, each connection still gets our interest once", () => {
   const { scene, hubs } = standbyWith(250);
   invite({ scene, hubs });

@@ -10,9 +10,10 @@ test("few PINGs are sent while all are answered, and a lost hub is noticed in al
   election.role = "active";
   const cluster = new Cluster(election, () => {});
   let [now, pings, lost] = [0, 0, ""];
+  const egress = { sentBytes: 0, bytesBeforeLines: 0, pendingBytes: 0 };
   for (let i = 0; i < 1_000; i++) {
     const remoteServerId = i < 500 ? "one" : "two";
-    const session = { remoteServerId, ready: true, lastActivity: 0, isChecking: false, check };
+    const session = { remoteServerId, ready: true, lastActivity: 0, isChecking: false, egress, check };
     function check(): void {
       pings++;
       session.isChecking = remoteServerId === lost;
@@ -25,8 +26,8 @@ test("few PINGs are sent while all are answered, and a lost hub is noticed in al
       cluster.send(now);
     }
   };
-  pass(21_000);
-  expect(pings).toBeWithin(2_000, 2_500);
+  pass(81_000);
+  expect(pings / 81).toBeWithin(30, 40);
   lost = "two";
   pass(2_400);
   expect(cluster.responding).toHaveLength(500);

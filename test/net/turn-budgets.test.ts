@@ -72,6 +72,20 @@ test("so does a short message to more than a thousand connections", () => {
   expect(new Set(sockets.map((socket) => socket.take()))).toEqual(new Set(["MSG news 1 2\r\nhi\r\n"]));
 });
 
+test("so does the rest of any output that takes long, but not the heartbeats of the election", () => {
+  const hub = new SlowServer();
+  const sockets = Array.from({ length: 200 }, () => hub.slowWrites(hub.client("SUB news 1\r\n")));
+  const [publisher, urgent] = [hub.client(), hub.client()];
+  urgent.session.isUrgent = true;
+  publisher.send("PUB news 2\r\nhi\r\n");
+  urgent.send("PING\r\n");
+  const before = hub.server.now;
+  hub.driver.turn();
+  expect([hub.server.now - before < 40, urgent.take()]).toEqual([true, "PONG\r\n"]);
+  hub.settle();
+  expect(new Set(sockets.map((socket) => socket.take()))).toEqual(new Set(["MSG news 1 2\r\nhi\r\n"]));
+});
+
 test("so do resumable links", () => {
   const hub = new SlowServer();
   const [publisher, leaf] = [hub.client(), hub.slowWrites(hub.resumable("LS+ big\r\n"))];

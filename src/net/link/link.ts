@@ -74,7 +74,8 @@ export class Link extends LinkInput {
     if (session === null || outputBudget === null || !(isSlow || this.#isSlow(session)))
       return this.#flushNow();
     // A flush also ends connections, and finds slow consumers.
-    outputBudget.run(this.#flushNow, session.abort || session.egress.refuses, session.region);
+    const isUrgent = session.abort || session.egress.refuses || session.isUrgent;
+    outputBudget.run(this.#flushNow, isUrgent, session.region);
   }
 
   /** Whether the output waits for this thread, rather than for the peer. */

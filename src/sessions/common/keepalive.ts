@@ -19,6 +19,17 @@ export function aliveAt({ lastActivity, deferredAt, awaitsRoom }: Input, now: Mi
   return awaitsRoom ? now : Math.min(now, Math.max(lastActivity, deferredAt));
 }
 
+interface Output {
+  readonly egress: { readonly sentBytes: number; readonly pendingBytes: number };
+  readonly blockedSince: Millis;
+}
+
+/** Whether the output before this position waits for our own process, and not for the peer. That time is no
+ *  silence of the peer either. */
+export function awaitsFlush({ egress, blockedSince }: Output, position: number): boolean {
+  return blockedSince === NEVER && egress.sentBytes < position && egress.pendingBytes > 0;
+}
+
 export class Keepalive {
   /** When the next PING is due. */
   #pingAt: Millis = NEVER;

@@ -90,6 +90,8 @@ export abstract class Session {
   readonly source = new MessageSource();
   /** Input has low priority: it is read in chunks, and other connections get their turn in between. */
   readonly isLowPriority: boolean = false;
+  /** The connection has the heartbeats of the election, which never wait behind other connections. */
+  isUrgent = false;
   /** The entry of `gateway.gateways` whose connections share their time in a turn; "*" for all regions that
    *  are not listed. null: the peer is no other region, or has not logged in. */
   region: string | null = null;

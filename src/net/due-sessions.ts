@@ -1,0 +1,32 @@
+// The sessions that a tick of the timer looks at. A sidecar has a connection for each account, and nearly all
+// of them are idle: ten looks a second at each would be most of its work.
+
+import type { Millis } from "../lib/clock.ts";
+import type { Session } from "../sessions/common/session.ts";
+
+/** Interval at which every session is looked at, for timers that were set without input or output. */
+const SWEEP_MILLIS: Millis = 1_000;
+
+export class DueSessions {
+  readonly #sessions = new Set<Session>();
+  #sweepsAt: Millis = 0;
+
+  /** The session has input or output. */
+  add(session: Session): void {
+    this.#sessions.add(session);
+  }
+
+  /** Yields the sessions for this tick. One stays due for the next tick if its output waits, it may
+   *  cross the WAN, or its deadline comes before the next sweep. `all`: the open sessions. */
+  *take(all: Iterable<Session>, now: Millis): Generator<Session, void> {
+    if (now >= this.#sweepsAt) {
+      this.#sweepsAt = now + SWEEP_MILLIS;
+      for (const session of all) this.#sessions.add(session);
+    }
+    for (const session of this.#sessions) {
+      if (!session.ended) yield session;
+      const isBusy = session.egress.pendingBytes > 0 || session.isLongDistance || session.resumable !== null;
+      if (session.ended || (!isBusy && session.deadline > this.#sweepsAt)) this.#sessions.delete(session);
+    }
+  }
+}
