@@ -47,7 +47,8 @@ export interface ServerCore extends LeafCore {
   dialFailed(request: DialRequest, why: string, now: Millis): void;
   readonly routes: RouteCore;
   start(now: Millis): void;
-  readonly sessions: ReadonlyMap<number, Session>;
+  /** All open connections. */
+  readonly sessions: { values(): Iterable<Session> };
   /** `sessions`: those that may have something to do. */
   tick(now: Millis, sessions: Iterable<Session>): void;
   stop(): void;
