@@ -7,7 +7,7 @@
 
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { CLAIMS_MAX } from "../lib/limits.ts";
-import { aliveAt, awaitsFlush } from "../sessions/common/keepalive.ts";
+import { aliveAt, awaitsFlush, endOfLines } from "../sessions/common/keepalive.ts";
 import type { HubSession } from "../sessions/leaf/hub-session.ts";
 import type { Election } from "./election.ts";
 import { type Hub, isCredible, type PresenceEvent } from "./hub.ts";
@@ -21,7 +21,8 @@ const UNREAD_MILLIS: Millis = 3_000;
 const ABANDON_MILLIS: Millis = 5_000;
 /** A heartbeat confirms this many of the peer's latest probes. */
 const CONFIRMED_MAX = 8;
-/** The interval between two PINGs on a connection, for each connection that there is: 25 PINGs a second. */
+/** Multiplied by the number of connections, this is the interval between two PINGs on one of them. So all
+ *  together get 25 PINGs a second. */
 const PING_MILLIS_PER_HUB: Millis = 40;
 
 interface Check {
@@ -211,7 +212,7 @@ export class Cluster {
     check.sentAt = now;
     this.#pending.add(check);
     check.session.check();
-    check.pingEnd = check.session.egress.sentBytes + check.session.egress.bytesBeforeLines;
+    check.pingEnd = endOfLines(check.session);
   }
 
   /** The connections for the next round of probes. Prefers accounts that have a credible claim. */

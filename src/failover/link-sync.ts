@@ -3,7 +3,7 @@
 
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { arePeers } from "../lib/region-name.ts";
-import { aliveAt, awaitsFlush } from "../sessions/common/keepalive.ts";
+import { aliveAt, awaitsFlush, endOfLines } from "../sessions/common/keepalive.ts";
 import { OutputBarrier } from "../sessions/common/output-barrier.ts";
 import type { Session } from "../sessions/common/session.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
@@ -67,7 +67,7 @@ export class LinkSync<Link extends Session = Session> {
     if (attempt.askedAt === NEVER) {
       if (attempt.barrier?.isPassed(now) === false) return;
       link.sync();
-      this.#pingEnd = link.egress.sentBytes + link.egress.bytesBeforeLines;
+      this.#pingEnd = endOfLines(link);
       attempt.askedAt = now;
       this.askedAt = Math.min(this.askedAt, now);
     } else if (link.isSynced) {

@@ -161,8 +161,10 @@ export class Switchover {
     if (isSuccessorBusy || this.#hubs.some(getsSnapshot) || this.host.inbounds().values().some(getsSnapshot))
       this.#movedAt = Math.min(now, this.#enteredAt + SNAPSHOTS_MILLIS_MAX);
     if (STEPS[this.step].known !== undefined && this.#isKnown(now)) this.#on("known", now);
-    if (this.step === "learns" && this.#waiting.length > 0) this.#addHubs(now);
-    else if (this.step === "learns" && this.#hubs.every(isSnapshotOver)) this.#on("stored", now);
+    if (this.step === "learns") {
+      if (this.#waiting.length > 0) this.#addHubs(now);
+      else if (this.#hubs.every(isSnapshotOver)) this.#on("stored", now);
+    }
     if (this.step === "lingers" && this.#mayOffer(successor, now)) this.#on("answered", now);
     this.#haveBothForwarded ||= step !== "";
     if (successor !== null) this.#dropOvertaken(now);

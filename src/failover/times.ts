@@ -7,8 +7,8 @@ import type { ChangeCause } from "./status.ts";
 /** Shortest interval of heartbeats, of probes and of PINGs to the cluster. The timer rounds it up to 200. */
 export const HEARTBEAT_MILLIS: Millis = 150;
 
-/** While nothing changes, all connections to the cluster are looked at this often for each one: at each step
- *  with 100 accounts, and each second with 1,000. */
+/** Multiplied by the number of connections to the cluster, this is the interval at which all of them are
+ *  looked at while nothing changes: each step with 100 accounts, and each second with 1,000. */
 export const SCAN_MILLIS_PER_HUB: Millis = 1;
 
 /** After this silence of the leader, a standby begins to probe. After this silence of the cluster, a

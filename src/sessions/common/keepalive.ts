@@ -20,8 +20,13 @@ export function aliveAt({ lastActivity, deferredAt, awaitsRoom }: Input, now: Mi
 }
 
 interface Output {
-  readonly egress: { readonly sentBytes: number; readonly pendingBytes: number };
+  readonly egress: Readonly<Record<"sentBytes" | "pendingBytes" | "bytesBeforeLines", number>>;
   readonly blockedSince: Millis;
+}
+
+/** The position in the output at which the protocol lines end that are written so far. */
+export function endOfLines({ egress }: Output): number {
+  return egress.sentBytes + egress.bytesBeforeLines;
 }
 
 /** Whether the output before this position waits for our own process, and not for the peer. That time is no
