@@ -124,8 +124,7 @@ function routeOptions(configuration: Configuration, self: ServerIdentity): Route
         clients: cluster.noAdvertise || !client.hasListener ? [] : [urlOf(client)],
         webSocket: cluster.noAdvertise || webSocket === null ? [] : [urlOf(webSocket)],
         leafs: leafs === null || leafs.noAdvertise ? [] : [urlOf(leafs)],
-        // The other servers have no part in the gateway of a bridge.
-        gateway: gateway === null || cluster.bridge !== null ? "" : urlOf(gateway),
+        gateway: gateway === null ? "" : urlOf(gateway),
       },
     },
   };

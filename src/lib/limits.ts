@@ -125,8 +125,8 @@ export const REPLY_MAPPING_MAX = 65_536;
 /** Maximum interval in milliseconds between PINGs on a gateway connection. Source: gateway.md §5.7. */
 export const GATEWAY_PING_MILLIS_MAX = 15_000;
 
-/** The same for a sidecar or bridge and its cluster. With two unanswered PINGs, a frozen cluster is found
- *  within 45 s. */
+/** The same for a sidecar and its cluster. With two unanswered PINGs, a frozen cluster is found within
+ *  45 s. */
 export const CLUSTER_PING_MILLIS_MAX = 15_000;
 
 /** Delay in milliseconds before the first PING to an accepted server. Up to a fifth is added at random. */

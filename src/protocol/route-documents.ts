@@ -49,9 +49,6 @@ export interface RouteInfo {
   readonly headers: boolean;
   /** Of two routes between such servers, the one stays that the server with the lesser id opened. */
   readonly isIsthmus: boolean;
-  /** When a bridge began to wait, in milliseconds since 1970; 0 if it does not say. The bridge with the
-   *  earliest time is active. null: the server is not a bridge. */
-  readonly bridgeSince: number | null;
   readonly authRequired: boolean;
   /** A mode of compression; "" if the server has none. */
   readonly compression: string;
@@ -88,7 +85,6 @@ export function routeInfo(fields: Fields): RouteInfo {
     url: text(fields, "ip"),
     headers: flag(fields, "headers"),
     isIsthmus: flag(fields, "isthmus"),
-    bridgeSince: text(fields, "isthmus_bridge") === "" ? null : whole(fields, "isthmus_bridge_since"),
     authRequired: flag(fields, "auth_required"),
     compression: text(fields, "compression"),
     cluster: text(fields, "cluster"),
@@ -111,12 +107,12 @@ export function routeInfo(fields: Fields): RouteInfo {
   };
 }
 
-/** Returns one field of each route in an answer to `$SYS.REQ.SERVER.<id>.ROUTEZ`; null if it is no such
- *  answer. A route has no `remote_id` during its handshake, and an `account` only if it carries no other. */
-export function listedRoutes(payload: Uint8Array, field: "remote_id" | "account"): readonly string[] | null {
+/** Returns the accounts that have a route of their own in an answer to `$SYS.REQ.SERVER.<id>.ROUTEZ`; none
+ *  if it is no such answer. */
+export function dedicatedAccounts(payload: Uint8Array): readonly string[] {
   const routes = membersOf(readObject(payload, 0, payload.length)?.get("data"))?.get("routes");
-  if (!Array.isArray(routes)) return null;
-  const values = routes.map((route) => membersOf(route)?.get(field));
+  if (!Array.isArray(routes)) return [];
+  const values = routes.map((route) => membersOf(route)?.get("account"));
   return values.filter((value): value is string => typeof value === "string" && value !== "");
 }
 

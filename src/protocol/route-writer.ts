@@ -42,9 +42,6 @@ export function routeUrl(host: string, port: number): string {
 interface RouteInfoDetails {
   /** The configured mode of compression, or the one to use; only before the route is ready. */
   readonly compression?: string;
-  /** The gateway name of a bridge, and its time as in RouteInfo. */
-  readonly bridge?: string | null;
-  readonly bridgeSince?: number | undefined;
   readonly gossipMode?: GossipMode | undefined;
   readonly isLameDuck?: boolean;
   /** 0: one connection carries all accounts. */
@@ -55,15 +52,7 @@ interface RouteInfoDetails {
 /** Returns the INFO about this server. */
 export function routeInfoLine(
   self: RouteIdentity,
-  {
-    compression,
-    bridge,
-    bridgeSince,
-    gossipMode = 0,
-    isLameDuck = false,
-    poolSize = 0,
-    slot = 0,
-  }: RouteInfoDetails,
+  { compression, gossipMode = 0, isLameDuck = false, poolSize = 0, slot = 0 }: RouteInfoDetails,
 ): string {
   const { clients, webSocket, leafs, gateway } = self.addresses;
   return line("INFO", {
@@ -88,9 +77,7 @@ export function routeInfoLine(
     lnoc: true,
     lnocu: true,
     ln: true,
-    isthmus: true, // nats-server ignores it, and the next two.
-    isthmus_bridge: bridge ?? undefined,
-    isthmus_bridge_since: bridgeSince,
+    isthmus: true, // nats-server ignores it.
     compression,
     gossip_mode: gossipMode || undefined,
     route_pool_size: poolSize || undefined,

@@ -199,7 +199,7 @@ export class Forwarder {
     if (gateways.length > 0) {
       // During a switchover the hub names only the switchover's group, which stands for all groups of
       // regions.
-      const isForAllGroups = isLeaf && this.#namesSwitchoverGroup(frame);
+      const isForAllGroups = this.#namesSwitchoverGroup(frame);
       const prefixes = this.replyRouter.prefixesFor(frame, now);
       this.delivery.toGateways(frame, views.forServers, gateways, prefixes, listed && !isForAllGroups);
     }
@@ -271,8 +271,8 @@ export class Forwarder {
     view.subjectBuf = reply.prefixed;
     view.subjectTo = reply.prefixed.length;
     this.#sendTo(frame, view, destination, null, now);
-    // A hub or route has delivered it in its own cluster already, and the region may send it back here.
-    if (from.kind !== Kind.Client && destination.to === "region") {
+    // A hub has delivered it in its own cluster already, and the region may send it back here.
+    if (from.kind === Kind.Leaf && destination.to === "region") {
       reply.echoesDue++;
       reply.echoesFrom = isExclusive ? null : destination.target.session.gateway;
     }
@@ -301,7 +301,7 @@ export class Forwarder {
         delivery.toGateways(frame, view, [destination.target], replyRouter.prefixesFor(frame, now), false);
         break;
       case "route":
-        delivery.toRoutes(frame, view, [destination.target], null, now);
+        delivery.toRoutes(frame, view, [destination.target], null);
         break;
       case "leaf":
         delivery.toLeafs(frame, view, [destination.target], null, now);

@@ -6,18 +6,11 @@ import { MatchBudget, Payer } from "../border/match-budget.ts";
 import { hashBytes, hashStart } from "../lib/hash.ts";
 import { isLoopSubject, isPrefixedSpace } from "../protocol/subject/reserved.ts";
 import type { Interest, SharedInterest } from "../sessions/common/core.ts";
-import { InterestKind, Source } from "../sessions/common/kind.ts";
-import {
-  type Holders,
-  hasHolder,
-  interestForLeaf,
-  RECEIVERS,
-  receiversOf,
-} from "../sessions/common/receivers.ts";
+import { InterestKind } from "../sessions/common/kind.ts";
+import { type Holders, hasHolder, interestForLeaf, RECEIVERS } from "../sessions/common/receivers.ts";
 import type { LeafSession } from "../sessions/leaf/session.ts";
 import type { RouteSession } from "../sessions/route/session.ts";
 import { IMPORTERS, SHADOWED } from "./imports/shadows.ts";
-import { bridgingOf } from "./receivers/bridge.ts";
 import type { RoutingHost } from "./receivers/host.ts";
 import { affectsAccount } from "./receivers/shared-sets.ts";
 import { holderOf, SubscriberCount } from "./subscriber-count.ts";
@@ -87,9 +80,9 @@ export class Propagator implements SharedInterest {
       : batchReader.receiveInterest(InterestKind.Gateway, owner, room);
   }
 
-  /** Whether any peer gets the interest of regions in this account. If none does, it only needs storing. */
+  /** Only leaf nodes get the interest of regions. Without any in this account, it only needs storing. */
   #isRegionsInterestSent(account: number): boolean {
-    return this.host.leafsOf(account).size > 0 || this.host.routes.isActiveBridge;
+    return this.host.leafsOf(account).size > 0;
   }
 
   #added(row: number, group: number, interest: Interest): void {
@@ -194,10 +187,9 @@ export class Propagator implements SharedInterest {
   ): void {
     this.#copy(node);
     if (this.#isRoutedReply()) return;
-    const holders = this.#holdersForRoutes();
     this.#subscribers.count(node, queue, this.#isLoopSubject);
-    for (const cluster of this.#subscribers.clustersFor(holders, session)) {
-      const weight = this.#subscribers.sumForRoute(holders, session, cluster);
+    for (const cluster of this.#subscribers.clustersFor(session)) {
+      const weight = this.#subscribers.sumForRoute(session, cluster);
       if (weight > 0) advertise(cluster, weight);
     }
   }
@@ -208,7 +200,7 @@ export class Propagator implements SharedInterest {
     const { store } = this.host;
     const subscribers = this.#subscribers;
     const isForRegions = hasHolder(RECEIVERS.region.interest, kind);
-    const isForRoutes = hasHolder(this.#holdersForRoutes(), kind);
+    const isForRoutes = hasHolder(RECEIVERS.route.interest, kind);
     if (!isForRegions && !isForRoutes && this.host.leafsOf(this.#account).size === 0) return;
     const queue = store.groupQueue(group);
     subscribers.count(store.groupNode(group), queue, this.#isLoopSubject);
@@ -235,12 +227,10 @@ export class Propagator implements SharedInterest {
   }
 
   #sendToRoutes(queue: number, kind: InterestKind, origin: string, change: number): void {
-    const holders = this.#holdersForRoutes();
     const isLeaf = kind === InterestKind.Spoke || kind === InterestKind.Hub;
     for (const session of this.host.routes.ready) {
-      let cluster = isLeaf ? session.originFor(origin) : null;
-      if (kind === InterestKind.Gateway) cluster = session.originOfRegions(queue);
-      const weight = this.#subscribers.sumForRoute(holders, session, cluster);
+      const cluster = isLeaf ? session.originFor(origin) : null;
+      const weight = this.#subscribers.sumForRoute(session, cluster);
       if (queue !== 0 || beginsOrEnds(weight, change))
         session.interestChanged(this.#account, this.#pattern, this.#length, queue, cluster, weight);
     }
@@ -254,11 +244,6 @@ export class Propagator implements SharedInterest {
       if (queue !== 0 || beginsOrEnds(weight, change))
         session.interestChanged(this.#pattern, 0, this.#length, queue, weight);
     }
-  }
-
-  #holdersForRoutes(): Holders {
-    const bridging = bridgingOf(this.host, this.#account, this.#pattern, 0, this.#length);
-    return receiversOf(Source.Route, bridging).interest;
   }
 
   #holdersForLeaf({ isHub, isolated }: LeafSession): Holders {

@@ -3,7 +3,7 @@
 
 import { NEVER } from "../lib/clock.ts";
 import { InterestKind } from "../sessions/common/kind.ts";
-import { COLUMNS, type Holders, hasHolder, ROUTED_LEAF } from "../sessions/common/receivers.ts";
+import { COLUMNS, type Holders, hasHolder, RECEIVERS, ROUTED_LEAF } from "../sessions/common/receivers.ts";
 import type { RouteSession } from "../sessions/route/session.ts";
 import type { RoutingHost } from "./receivers/host.ts";
 
@@ -119,9 +119,9 @@ export class SubscriberCount {
 
   /** A route gets one line for each cluster of leaf nodes, and one without a cluster (null) for all others.
    *  Returns the weight on one of these lines. */
-  sumForRoute(holders: Holders, route: RouteSession, cluster: string | null): number {
-    let sum = cluster === null ? this.sum(holders & ~(WITH_ORIGIN | COLUMNS.region)) : 0;
-    if (route.originOfRegions(this.#queue) === cluster) sum += this.sum(holders & COLUMNS.region);
+  sumForRoute(route: RouteSession, cluster: string | null): number {
+    const holders = RECEIVERS.route.interest;
+    let sum = cluster === null ? this.sum(holders & ~WITH_ORIGIN) : 0;
     for (const holder of LEAFS) {
       if (!hasHolder(holders & this.#present, holder)) continue;
       for (const [origin, weight] of this.#originsOf(holder))
@@ -131,13 +131,14 @@ export class SubscriberCount {
   }
 
   /** Returns the clusters of all lines that the route may get. */
-  clustersFor(holders: Holders, route: RouteSession): ReadonlySet<string | null> {
+  clustersFor(route: RouteSession): ReadonlySet<string | null> {
+    const holders = RECEIVERS.route.interest;
     const clusters = new Set<string | null>();
     for (const holder of LEAFS) {
       if (!hasHolder(holders & this.#present, holder)) continue;
       for (const origin of this.#originsOf(holder).keys()) clusters.add(route.originFor(origin));
     }
-    return clusters.add(null).add(route.originOfRegions(this.#queue));
+    return clusters.add(null);
   }
 
   /** A leaf node may have moved here from an unreachable region. That region still lists its loop detection

@@ -199,8 +199,7 @@ export class Core implements PeerContext, RoutingHost {
 
   /** Starts to connect to remotes. The listeners must accept connections already. */
   start(now: Millis): void {
-    // A bridge dials regions when it becomes active.
-    (this.routes.bridge ?? this.remotes)?.start(now);
+    this.remotes?.start(now);
     this.leafs?.remotes.start(now);
     this.routes.remotes.start(now);
     this.pair?.start(now);

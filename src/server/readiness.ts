@@ -50,7 +50,7 @@ export class Readiness {
     this.#completeSince = missing === null ? Math.min(this.#completeSince, now) : NEVER;
     if (missing !== null) return missing;
     const { pair, gateways, routes } = this.core;
-    const isBoxOfCluster = gateways !== null && routes.bridge === null && routes.remotes.all.size > 0;
+    const isBoxOfCluster = gateways !== null && routes.remotes.all.size > 0;
     const mustSettle = pair?.isForwarding === false || isBoxOfCluster;
     this.#isReady = !mustSettle || now - this.#completeSince >= SETTLE_MILLIS;
     return this.#isReady ? null : "connected; waiting a moment for all servers of the other regions";
@@ -58,11 +58,7 @@ export class Readiness {
 
   /** Returns what a new server would wait for in the present state; null for nothing. */
   missing(): string | null {
-    const { pair, routes } = this.core;
-    if (routes.bridge !== null)
-      return routes.ready.some(({ bridgeSince }) => bridgeSince === null)
-        ? null
-        : `no route to the cluster${detail(routes.remotes.all.values().next().value)}`;
+    const { pair } = this.core;
     return this.#whyNoCluster() ?? (pair === null ? this.#behindBoxes() : this.#behindPeer(pair));
   }
 

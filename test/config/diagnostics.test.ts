@@ -272,19 +272,8 @@ describe("the gateway", () => {
     [
       `cluster: {name: b, host: h, port: 6222}\n${inGateway("")}`,
       [
-        "isthmus.yaml:1:17 cluster.name: differs from gateway.name, which is a; write the same name, or bridge: true if no other server of the cluster has gateways",
+        "isthmus.yaml:1:17 cluster.name: differs from gateway.name, which is a; write the same name. If the nats-servers of this cluster have no gateways, remove the cluster block and use sidecars: docs/guide/sidecar.md",
       ],
-    ],
-    [`cluster: {bridge: true, name: b, host: h, port: 6222}\n${inGateway("")}`, []],
-    [
-      `cluster: {bridge: true, name: a, host: h, port: 6222}\n${inGateway("")}`,
-      [
-        "isthmus.yaml:1:19 cluster.bridge: a bridge needs two names; write cluster.name and another gateway.name",
-      ],
-    ],
-    [
-      `cluster: {bridge: true, name: b}\n${inGateway("")}`,
-      ["isthmus.yaml:1:19 cluster.bridge: a bridge needs routes; write port: 6222"],
     ],
     [`cluster: {name: a}\n${inGateway("")}`, []],
     [

@@ -355,17 +355,10 @@ const INSTEAD: Record<string, readonly string[]> = {
   "leafnodes.remotes.*.credentials": ["nkey"],
 };
 
-/** A bridge needs another gateway name too. */
-const BRIDGED = {
-  before: { ...BARE, cluster: CLUSTER, gateway: { name: "A", listen: "127.0.0.1:-1" } },
-  after: { ...BARE, cluster: { ...CLUSTER, bridge: true }, gateway: { name: "B", listen: "127.0.0.1:-1" } },
-};
-
 /** A change of every key that contains no other keys. */
 export async function changes(): Promise<KeyChange[]> {
   const operators = await operated();
   return [...leafKeys()].map(([name, key]) => {
-    if (name === "cluster.bridge") return { key: name, ...BRIDGED };
     const trusted = operators.get(name);
     if (trusted !== undefined) return { key: name, ...trusted };
     const before = BEGINNINGS.find(([start]) => name.startsWith(start))?.[1] ?? BEGINNING;

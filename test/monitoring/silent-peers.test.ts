@@ -1,7 +1,6 @@
 // Peers that fall silent without closing their connections, in virtual time.
 
 import { expect, test } from "bun:test";
-import { readConfiguration } from "../../src/config/read/read.ts";
 import { STOPPING_KINDS } from "../../src/monitoring/problems/kinds.ts";
 import { problemsOf } from "../../src/monitoring/problems/problems.ts";
 import { TestServer } from "../support/test-server.ts";
@@ -27,20 +26,6 @@ test.each([
     pass(server, 46);
     expect(kindsAt(server)).toEqual(kinds);
   }
-});
-
-test("a bridge has a problem when its cluster is frozen", () => {
-  const text = `cluster: { name: C, port: 6222, bridge: true }\ngateway: { name: A, port: 7222 }`;
-  const { pingMillis } = readConfiguration(text, { file: "a.yaml", environment: {} }).configuration.cluster!;
-  const server = new TestServer({ route: { bridge: "A", pingMillis } });
-  const route = server.route("n1");
-  pass(server, 20);
-  expect(kindsAt(server)).toEqual([]);
-  route.answersPings = false;
-  pass(server, 47);
-  expect(problemsOf(server.core)).toMatchObject([
-    { kind: "no active server", reason: "this bridge waits: it has no route to the cluster" },
-  ]);
 });
 
 test("an accepted leaf node without progress is a problem only if it is heard from, and never critical", () => {

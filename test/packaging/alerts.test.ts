@@ -101,13 +101,6 @@ describeUnless(whyNo("promtool", PROMTOOL), "the alerts, until all is well again
     const well = scrapes({ servers: failure.servers ?? SERVERS });
     expect(await firedAlerts(well, scrapes(failure), well)).toEqual(alerts);
   });
-
-  test("of a bridge that waits: none, unless no other one is active", async () => {
-    const bridge = (value: number) => `isthmus_region_active{gateway="east",region="east"} ${value}`;
-    const well = { first: bridge(1), second: bridge(0) };
-    expect(await firedAlerts(well)).toEqual([]);
-    expect(await firedAlerts(well, { ...well, first: "" })).toEqual(["critical IsthmusNoActiveServer east"]);
-  });
 });
 
 test("alerts.md has each alert under its severity", () => {

@@ -50,12 +50,6 @@ function sectionOf(page: string, title: string): string {
   return page.split(/^## /m).find((section) => section.startsWith(`${title}\n`))!;
 }
 
-/** A cluster for the bridge of gateway-box.md. */
-const BRIDGED = `listen: 0.0.0.0:4222
-cluster { name: east, listen: 0.0.0.0:6222, authorization { user: route, password: route-secret } }
-accounts { SHOP { users: [ { user: shop, password: shop-secret } ] }, SYS {} }
-system_account: SYS`;
-
 /** What makes two nats-servers of gateway-box.md a cluster with JetStream. */
 const JETSTREAM_OF_WEST = `server_name: $HOSTNAME
 system_account: SYS
@@ -107,16 +101,6 @@ describeUnless(why, "every command does what the page says:", () => {
     await stage.stop("gw-1.east");
     await stage.follow(keys + block("sh start at=gw-1.east", "systemctl start isthmus") + commands);
     await stage.follow(block("sh run at=gw-1.east", "isthmus status"));
-  });
-
-  test("a gateway box as a bridge", async () => {
-    const page = readPage("docs/guide/gateway-box.md");
-    await stage.follow(block("conf file=nats.conf at=nats-1.east", BRIDGED));
-    await stage.follow(block("sh run at=nats-1.east", "systemctl start nats-server"));
-    await stage.follow(sectionOf(page, "A bridge").replace(" with=cluster", ""));
-    await stage.follow(block("sh start at=gw-1.east", "systemctl start isthmus"));
-    await stage.follow(sectionOf(page, "2. Connect the other region"));
-    await stage.follow(sectionOf(page, "3. Send a request").replace("@gw-1.east", "@nats-1.east"));
   });
 
   test.each([

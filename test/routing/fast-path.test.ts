@@ -334,14 +334,11 @@ describe("messages between servers take the fast path", () => {
       },
     ],
     [
-      "from a region to the cluster beside a bridge",
-      { route: { bridge: "A-1" } },
+      "from a region to a route",
+      { route: {} },
       (server) => {
         const to = server.route("B");
         to.send("RS+ ACC a");
-        server.core.start(server.now);
-        // Until then, the bridge waits.
-        server.wait(3_000);
         const from = server.inbound("R");
         return { from, to, line: "RMSG ACC a 2\r\nhi", heard: "RMSG ACC a 2\r\nhi" };
       },

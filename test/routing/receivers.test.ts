@@ -12,7 +12,6 @@ const SENDERS: Record<keyof typeof RECEIVERS, string> = {
   hub: "hub",
   isolatedHub: "isolated hub",
   route: "route",
-  routeOfBridge: "route of a bridge",
   region: "region",
 };
 

@@ -6,29 +6,49 @@ import type { Session } from "../../src/sessions/common/session.ts";
 import type { Peer } from "../support/peer.ts";
 import { complete, leafInfoOf, routeInfoOf, start, TestServer, url } from "../support/test-server.ts";
 
-const REQUEST = `RMSG ACC svc _GR_.${hash6("B")}.dddddd._INBOX.1 0\r\n`;
-
+const REPLY = `_GR_.${hash6("B")}.dddddd._INBOX.1`;
 const GATEWAY = { remotes: [{ name: "B", urls: [url("b", 7222)] }] };
-const OPTIONS = { hub: { leaf: { remotes: [{ account: "ACC" }] } }, route: { route: { bridge: "A-1" } } };
+const LOGIN = { user: "a", pass: "a" };
 
-/** A sidecar or a bridge between the region B and a cluster. `connect` returns a server of that cluster. */
+/** A server with a peer that gets requests without their prefix: a hub those of the region B, and a route
+ *  those of a leaf node. `connect` returns that peer. `tell` sends lines such as "+a" as interest of the
+ *  requester, and `ask` sends its request. */
 function world(by: "hub" | "route") {
-  const server = new TestServer({ ...OPTIONS[by], gateway: GATEWAY });
-  if (by === "route") server.route("M");
+  const options = by === "hub" ? { leaf: { remotes: [{ account: "ACC" }] } } : { leaf: {}, route: {} };
+  const server = new TestServer({ ...options, gateway: GATEWAY });
   server.core.start(server.now);
-  // Until then, a bridge waits.
-  server.wait(5_000);
-  const outbound = server.outbound("B");
-  outbound.send(start("B", "ACC"), complete("B", "ACC"));
+  const requester = by === "hub" ? regionOf(server) : leafOf(server);
   const connect = (readableBytes = Number.POSITIVE_INFINITY): Peer<Session> => {
     const peer = by === "hub" ? server.rawHub() : server.rawRoute();
     if (by === "hub") peer.send(leafInfoOf("h"));
     peer.readableBytes = readableBytes;
     if (by === "hub") peer.send(leafInfoOf("h", { connect_info: true, remote_account: "ACC" }));
-    else peer.send('CONNECT {"name":"NX","cluster":"A"}', routeInfoOf("X"));
+    // A route that knows no clusters of leaf nodes gets their interest on the same lines as a reply.
+    else
+      peer.send(
+        'CONNECT {"name":"NX","cluster":"A"}',
+        routeInfoOf("X", { lnoc: false, lnocu: false, ln: false }),
+      );
     return peer;
   };
-  return { server, outbound, inbound: server.inbound("B"), connect };
+  return { server, connect, ...requester };
+}
+
+function regionOf(server: TestServer) {
+  const [outbound, inbound] = [server.outbound("B"), server.inbound("B")];
+  outbound.send(start("B", "ACC"), complete("B", "ACC"));
+  return {
+    tell: (...lines: string[]) => outbound.send(...lines.map((line) => `RS${line[0]} ACC ${line.slice(1)}`)),
+    ask: () => inbound.send(`RMSG ACC svc ${REPLY} 0\r\n`),
+  };
+}
+
+function leafOf(server: TestServer) {
+  const spoke = server.spoke("edge", LOGIN);
+  return {
+    tell: (...lines: string[]) => spoke.send(...lines.map((line) => `LS${line[0]} ${line.slice(1)}`)),
+    ask: () => spoke.send(`LMSG svc ${REPLY} 0\r\n`),
+  };
 }
 
 /** The signs of the plain lines about a subject, such as "+-". */
@@ -39,39 +59,39 @@ function signs(peer: Peer<Session>, subject: string): string {
 
 for (const by of ["hub", "route"] as const) {
   test.each(["before", "behind"])(`a ${by} gets a reply once whose interest comes %s its request`, (when) => {
-    const { server, outbound, inbound, connect } = world(by);
+    const { server, tell, ask, connect } = world(by);
     const peer = connect();
     peer.send(by === "hub" ? "LS+ svc" : "RS+ ACC svc");
-    if (when === "behind") inbound.send(REQUEST);
-    outbound.send("RS+ ACC _INBOX.1");
-    inbound.send(REQUEST);
+    if (when === "behind") ask();
+    tell("+_INBOX.1");
+    ask();
     server.wait(5_000);
     expect(signs(peer, "_INBOX.1")).toBe("+");
-    outbound.send("RS- ACC _INBOX.1");
+    tell("-_INBOX.1");
     expect(signs(peer, "_INBOX.1")).toBe("-");
   });
 
   test(`a ${by} gets a reply again whose interest ends and begins`, () => {
-    const { outbound, inbound, connect } = world(by);
+    const { tell, ask, connect } = world(by);
     const peer = connect();
     peer.send(by === "hub" ? "LS+ svc" : "RS+ ACC svc");
-    inbound.send(REQUEST);
-    outbound.send("RS+ ACC _INBOX.1", "RS- ACC _INBOX.1", "RS+ ACC _INBOX.1");
+    ask();
+    tell("+_INBOX.1", "-_INBOX.1", "+_INBOX.1");
     expect(signs(peer, "_INBOX.1")).toBe("+-+");
   });
 
   test(`a ${by} gets a subject once that has several holders`, () => {
-    const { server, outbound, connect } = world(by);
-    outbound.send("RS+ ACC a");
-    server.client({ user: "a", pass: "a" }).send("SUB a 1", "SUB a q 2");
+    const { server, tell, connect } = world(by);
+    tell("+a");
+    server.client(LOGIN).send("SUB a 1", "SUB a q 2");
     expect(signs(connect(), "a")).toBe("+");
   });
 
   test(`a ${by} gets a subject once that is new while its list is under way`, () => {
-    const { outbound, connect } = world(by);
-    outbound.send(...Array.from({ length: 20_000 }, (_, i) => `RS+ ACC subject.${i}`));
+    const { tell, connect } = world(by);
+    tell(...Array.from({ length: 20_000 }, (_, i) => `+subject.${i}`));
     const peer = connect(10_000);
-    outbound.send("RS+ ACC new", "RS+ ACC back", "RS- ACC back", "RS+ ACC back");
+    tell("+new", "+back", "-back", "+back");
     expect(peer.session.isSnapshotSent).toBe(false);
     peer.resumeReading();
     expect(peer.session.isSnapshotSent).toBe(true);
@@ -86,19 +106,19 @@ for (const by of ["hub", "route"] as const) {
 }
 
 test("a hub that gives new permissions gets only the subjects that are new to it", () => {
-  const { outbound, connect } = world("hub");
+  const { tell, connect } = world("hub");
   const peer = connect();
   const allow = (...subjects: string[]) => peer.send(leafInfoOf("h", { import: { allow: subjects } }));
   allow("old", "gone");
-  outbound.send("RS+ ACC old", "RS+ ACC new", "RS+ ACC gone");
+  tell("+old", "+new", "+gone");
   peer.received();
   allow("old", "new");
   expect(peer.received().filter((line) => /^LS. [a-z]+$/.test(line))).toEqual(["LS+ new", "LS- gone"]);
 });
 
 test("a hub gets no subject again with the loop detection subjects of a region that is back", () => {
-  const { server, outbound, connect } = world("hub");
-  outbound.send("RS+ ACC a");
+  const { server, tell, connect } = world("hub");
+  tell("+a");
   const peer = connect();
   for (const leaf of server.core.leafs!.all) leaf.sendLoopSubjectsAgain();
   expect(signs(peer, "a")).toBe("+");

@@ -3,17 +3,11 @@
 
 import { describe, expect, test } from "bun:test";
 import { type DeployedServer, Deployment } from "./deployment.ts";
-import type { ServerPlan } from "./server-plan.ts";
 
 const SEEDS = Number(process.env["SIM_SEEDS"] ?? 2);
 const HOME = { region: "home", cluster: "home", hasClients: true };
 const AWAY = { host: "away", region: "away", gateway: "away", hasClients: true, isPlain: true };
 const WORLD = [...["home-1", "home-2", "home-3"].map((host) => ({ ...HOME, host, gateway: "home" })), AWAY];
-const BRIDGED = [
-  ...["home-1", "home-2"].map((host) => ({ ...HOME, host })),
-  ...["bridge-1", "bridge-2"].map((host) => ({ ...HOME, host, gateway: "bridge" })),
-  AWAY,
-];
 const OUTAGE_MILLIS = 2_000;
 const PERIOD_MILLIS = 50;
 const FLAWLESS = { twiceMillis: 0, strayed: [] };
@@ -29,22 +23,12 @@ const FAULTS: Record<string, (world: Deployment, one: DeployedServer, other: Dep
     world.stall(one, [other], OUTAGE_MILLIS),
 };
 
-function settled(seed: number, plans: readonly ServerPlan[] = WORLD): Deployment {
-  const world = new Deployment(seed, plans, PERIOD_MILLIS);
-  world.onStart = answerBridges;
+function settled(seed: number): Deployment {
+  const world = new Deployment(seed, WORLD, PERIOD_MILLIS);
   world.start();
   world.pass(5_000);
   expect(outcomeOf(world)).toEqual(FLAWLESS);
   return world;
-}
-
-/** A server without gateways answers what bridges ask nats-servers. */
-function answerBridges({ core: { system, routes, options } }: DeployedServer): void {
-  if (options.gateway !== null) return;
-  system.subscribe(`$SYS.REQ.SERVER.${options.client.serverId}.ROUTEZ`, ({ reply }) => {
-    const data = { routes: routes.ready.map(({ serverId }) => ({ remote_id: serverId })) };
-    system.publish(reply, JSON.stringify({ data }));
-  });
 }
 
 /** Whether any message arrived twice, and which of the last ones are missing. */
@@ -71,41 +55,9 @@ describe("three servers of a cluster and a region", () => {
       }
     },
   );
-});
 
-describe("two bridges beside a cluster", () => {
-  test("carry each message twice without a route between them and answers of the cluster, and the check notices", () => {
-    const world = new Deployment(1, BRIDGED, PERIOD_MILLIS);
-    world.sever(world.named("bridge-1"), [world.named("bridge-2")], 8_000);
-    world.start();
-    for (let i = 0; i < 80 && world.probes.worst.twiceMillis === 0; i++) world.pass(100);
-    expect(outcomeOf(world).twiceMillis).toBeGreaterThan(0);
-  });
-
-  test.each(Object.entries(FAULTS))(
-    "one of them %s: no message arrives twice, and messages go on",
-    (_, happens) => {
-      const world = settled(1, BRIDGED);
-      for (const [one, other] of [
-        ["bridge-1", "bridge-2"],
-        ["bridge-2", "bridge-1"],
-        ["bridge-1", "home-1"],
-        ["bridge-2", "away"],
-      ] as const) {
-        happens(world, world.named(one), world.named(other));
-        world.pass(OUTAGE_MILLIS + 4_000);
-        expect([one, other, outcomeOf(world)]).toEqual([one, other, FLAWLESS]);
-      }
-    },
-  );
-});
-
-describe.each([
-  ["three servers", WORLD],
-  ["two bridges", BRIDGED],
-] as const)("%s", (_, plans) => {
   test.each(Array.from({ length: SEEDS }, (_, seed) => seed + 1))("seed %d: many faults in a row", (seed) => {
-    const world = settled(seed, plans);
+    const world = settled(seed);
     const all = Object.values(FAULTS);
     for (let i = 0; i < 6; i++) {
       const one = world.below(world.servers.length);

@@ -13,7 +13,7 @@ export interface ServerPlan {
   readonly hasClients?: boolean;
   /** It has routes to the other servers of this cluster, and accepts leaf nodes. */
   readonly cluster?: string;
-  /** It has connections to all other gateways. With another name than that of its cluster, it is a bridge. */
+  /** It has connections to all other gateways. */
   readonly gateway?: string;
   /** It is a leaf node of this cluster, in each account. */
   readonly hub?: string;
@@ -48,15 +48,11 @@ export function settingsOf(plan: ServerPlan, all: readonly ServerPlan[]): object
   };
 }
 
-function clusterSettings({ host, cluster, gateway, isolates }: ServerPlan, all: readonly ServerPlan[]) {
+function clusterSettings({ host, cluster, isolates }: ServerPlan, all: readonly ServerPlan[]) {
   const others = all.filter((other) => other.cluster === cluster && other.host !== host);
   const routes = others.map((other) => `nats://${other.host}:${ROUTE_PORT}`);
-  const bridge = gateway !== undefined && gateway !== cluster;
   const leafnodes = { ...listener(host, LEAF_PORT), isolate: isolates, compression: "off" };
-  return {
-    cluster: { name: cluster, ...listener(host, ROUTE_PORT), routes, bridge },
-    ...(!bridge && { leafnodes }),
-  };
+  return { cluster: { name: cluster, ...listener(host, ROUTE_PORT), routes }, leafnodes };
 }
 
 function gatewaySettings(

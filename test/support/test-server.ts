@@ -129,7 +129,6 @@ const EVERYTHING = { allow: null, deny: [] };
 const COMPRESSION = { mode: "off", rttThresholdsMillis: [10, 50, 100] } as const;
 
 const ROUTE: RouteOptions = {
-  bridge: null,
   identity: {
     serverId: SERVER_ID,
     serverName: SERVER_NAME,

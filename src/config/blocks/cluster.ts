@@ -1,6 +1,6 @@
 // The `cluster` block: the name of this cluster, and routes to its other servers.
 
-import { CLUSTER_PING_MILLIS_MAX, ROUTE_PING_MILLIS_MAX } from "../../lib/limits.ts";
+import { ROUTE_PING_MILLIS_MAX } from "../../lib/limits.ts";
 import { type Parsed, parseRouteUrl, type WrittenGatewayUrl } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import {
@@ -85,13 +85,8 @@ export const CLUSTER = block(
   {
     name: key(
       name("the name of this cluster", "region-a"),
-      "Name of this cluster. The same as gateway.name, except in a bridge.",
+      "Name of this cluster. The same as gateway.name.",
       { restart: true },
-    ),
-    bridge: key(
-      flag(),
-      "Connects a cluster whose other servers have no gateways to the regions, under its own gateway.name.",
-      { default: false, restart: true },
     ),
     ...listenerKeys("routes", {}, 6222),
     advertise: key(
@@ -124,7 +119,7 @@ export const CLUSTER = block(
       "Doubles the time between connection attempts from 1s up to 30s, instead of 1s each time.",
       { default: false },
     ),
-    ...pingKeys("a route", "30s, in a bridge 15s"),
+    ...pingKeys("a route", "30s"),
     write_deadline: key(
       duration(TIME),
       "Maximum time a write to a route may block before it is closed (default: write_deadline).",
@@ -160,7 +155,7 @@ export function checkCluster(settings: Settings, locations: Locations): void {
   const { cluster, gateway, leafnodes } = settings;
   if (cluster === undefined) return;
   if (cluster.name === RESERVED_CLUSTER_NAME) locations.onValue([...HERE, "name"], "the name _ is reserved");
-  checkBridge(settings, cluster, locations);
+  checkSameName(settings, cluster, locations);
   checkAuthorization(cluster, locations);
   if (listenAddress(cluster) === null) {
     if (locations.isMissing([...HERE, "port"]) && locations.isGiven([...HERE, "routes"])) {
@@ -190,16 +185,12 @@ export function checkCluster(settings: Settings, locations: Locations): void {
   locations.onKey(["leafnodes", "remotes"], message);
 }
 
-/** Only a bridge has different names for its cluster and its gateway. */
-function checkBridge({ gateway }: Settings, cluster: ClusterSettings, locations: Locations): void {
-  const differs = cluster.name !== undefined && gateway?.name !== undefined && cluster.name !== gateway.name;
-  const refuse = (key: string, message: string): void => locations.onValue([...HERE, key], message);
-  if (!cluster.bridge) {
-    const fix = "write the same name, or bridge: true if no other server of the cluster has gateways";
-    if (differs) refuse("name", `differs from gateway.name, which is ${gateway.name}; ${fix}`);
-  } else if (!differs)
-    refuse("bridge", "a bridge needs two names; write cluster.name and another gateway.name");
-  else if (listenAddress(cluster) === null) refuse("bridge", "a bridge needs routes; write port: 6222");
+function checkSameName({ gateway }: Settings, { name }: ClusterSettings, locations: Locations): void {
+  if (name === undefined || gateway?.name === undefined || name === gateway.name) return;
+  const message =
+    `differs from gateway.name, which is ${gateway.name}; write the same name. If the nats-servers of ` +
+    "this cluster have no gateways, remove the cluster block and use sidecars: docs/guide/sidecar.md";
+  locations.onValue([...HERE, "name"], message);
 }
 
 function checkAuthorization({ authorization }: ClusterSettings, locations: Locations): void {
@@ -226,7 +217,6 @@ export function buildCluster(settings: Settings, cluster: ClusterSettings, syste
     listen,
     advertise: cluster.advertise ?? null,
     tls: cluster.tls === undefined ? null : buildTls(cluster.tls),
-    bridge: cluster.bridge ? (settings.gateway?.name ?? null) : null,
     noAdvertise: cluster.no_advertise,
     user: authorization?.user ?? null,
     /** Every password with which a server is accepted; null without a user. */
@@ -241,10 +231,7 @@ export function buildCluster(settings: Settings, cluster: ClusterSettings, syste
     dedicated: new Set([...cluster.accounts, systemAccount]),
     connectRetries: cluster.connect_retries,
     connectBackoff: cluster.connect_backoff,
-    pingMillis: Math.min(
-      cluster.ping_interval ?? settings.ping_interval,
-      cluster.bridge ? CLUSTER_PING_MILLIS_MAX : ROUTE_PING_MILLIS_MAX,
-    ),
+    pingMillis: Math.min(cluster.ping_interval ?? settings.ping_interval, ROUTE_PING_MILLIS_MAX),
     pendingMax: settings.max_pending,
     pingMax: cluster.ping_max ?? settings.ping_max,
     writeDeadlineMillis: cluster.write_deadline ?? settings.write_deadline,

@@ -8,8 +8,7 @@ import { subjectsCollide } from "../blocks/traffic.ts";
 import type { ConfKey } from "./cluster-file.ts";
 import { systemAccountOf } from "./sidecar-logins.ts";
 
-const BRIDGE = "docs/guide/gateway-box.md#a-bridge";
-const IMPORTS = "docs/guide/sidecar-bridge-or-gateways.md#imports";
+const IMPORTS = "docs/guide/comparison.md#imports";
 
 const SUBSCRIPTIONS =
   "also limits the subjects that all other regions together can subscribe to in an account; allow three " +
@@ -114,7 +113,8 @@ function checkMappings(mappings: ConfKey): void {
     const leaves = weights.length > 0 && weights.reduce((sum, weight) => sum + weight) < 100;
     if (!leaves && !patterns.some((to) => sources.some((source) => subjectsCollide(to, source)))) continue;
     mapping.warn(
-      `a region with the same mapping maps its messages a second time; change it, or see ${BRIDGE}`,
+      "a region with the same mapping maps its messages a second time; map to subjects that no mapping " +
+        "has as its source",
     );
   }
 }

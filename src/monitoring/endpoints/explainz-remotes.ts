@@ -56,7 +56,7 @@ export function explainGateways(
   cost: Cost,
 ): ExplainedRegion[] {
   // Other servers of this cluster send their messages to the regions themselves.
-  if (source === Source.Route && !core.routes.isActiveBridge) return [];
+  if (source === Source.Route) return [];
   const reports = Map.groupBy(receivedReports(core), ({ gateway }) => regionOf(gateway));
   return otherRemotes(core).map((remote) => {
     const session = connected(core, remote);

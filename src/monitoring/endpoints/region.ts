@@ -12,15 +12,13 @@ export function regionFields({ pair, world }: Core): { region?: OwnRegion } {
 }
 
 /** The server that forwards the account in our place; "" if we do it, or none does. */
-export function standbyOf({ pair, routes, failover }: Core, account: string): string {
-  if (routes.bridge !== null) return routes.bridge.older?.serverName ?? "";
+export function standbyOf({ pair, failover }: Core, account: string): string {
   if (pair?.status.role === "standby") return pair.status.active;
   return failover.conflicts.serverIn(account);
 }
 
 /** Why this server does not forward the messages of its region; null if it does. */
-export function whyInactive({ pair, routes, failover }: Core): string | null {
-  if (routes.bridge?.isActive === false) return "this bridge waits";
+export function whyInactive({ pair, failover }: Core): string | null {
   if (pair === null || pair.isForwarding) return failover.conflicts.problem;
   const { name, active } = pair.status;
   return active === "" ? `no server of region "${name}" is active` : `standby: "${active}" is active`;

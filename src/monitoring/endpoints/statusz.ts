@@ -32,7 +32,7 @@ export function statusOf(core: Core, problems: readonly Problem[]): Statusz {
       name: printable(name),
       link: state,
       ...(rtt > 0 ? { rtt: rttText(rtt) } : {}),
-      ...(first === undefined ? { unknown: whyUnknown(core, sessions) } : { report: figuresOf(first) }),
+      ...(first === undefined ? { unknown: whyUnknown(sessions) } : { report: figuresOf(first) }),
     };
   });
   const name = regionOf(core.options.gateway?.identity.gateway ?? "");
@@ -55,8 +55,7 @@ function ownFigures(reports: readonly ServerReport[]): RegionReport {
   return { ...figuresOf(reports[0]!), active, standbys };
 }
 
-function whyUnknown({ routes }: Core, sessions: readonly GatewayOutbound[]): string {
-  if (routes.bridge?.isActive === false) return "this bridge waits: ask the active one";
+function whyUnknown(sessions: readonly GatewayOutbound[]): string {
   const connected = sessions.filter(({ confirmed, disconnectedAt }) => confirmed && disconnectedAt === NEVER);
   if (connected.length === 0) return "not connected, so its state is unknown";
   if (connected.some(({ sendsReports }) => sendsReports)) return "its report has not arrived yet";

@@ -90,7 +90,7 @@ const REGIONS = {
   ),
   isthmus_region_active: gauge(
     "gateway region",
-    "1 while this server forwards the messages of its region; 0 on a standby and on a bridge that waits.",
+    "1 while this server forwards the messages of its region; 0 on a standby.",
   ),
   isthmus_region_standbys: gauge("region", "Servers that could take over now. A standby counts itself."),
   isthmus_region_changes_total: counter(
@@ -100,7 +100,6 @@ const REGIONS = {
 } as const;
 
 const GATEWAYS = {
-  isthmus_bridge_active: gauge("", "1 while this bridge is active, 0 while it waits. Only on a bridge."),
   isthmus_gateway_up: gauge(
     "gateway region configured",
     "1 while messages can be sent to the remote cluster, else 0.",

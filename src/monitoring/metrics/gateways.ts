@@ -19,7 +19,7 @@ import { remoteState } from "../common/remote.ts";
 import type { Sliced } from "../common/slices.ts";
 import type { MetricsWriter } from "./catalogue.ts";
 import { scrapeLanes } from "./lanes.ts";
-import { type Labels, labelsOf, NO_LABELS, withLabels } from "./text.ts";
+import { type Labels, labelsOf, withLabels } from "./text.ts";
 
 /** Maximum number of gateways with series; the others are counted as left out. */
 const GATEWAYS_MAX = 1_000;
@@ -66,11 +66,8 @@ export function gatewayLabels(gateway: string): Labels {
   return labelsOf({ gateway, region: regionOf(gateway) });
 }
 
-/** The gateways that get series. */
 /** Returns the gateways that have series. */
 export function* scrapeGateways(scrape: MetricsWriter, core: Core, past: PastTraffic): Sliced<GatewayLink[]> {
-  const { bridge } = core.routes;
-  if (bridge !== null) scrape.add("isthmus_bridge_active", NO_LABELS, bridge.isActive ? 1 : 0);
   const all = gatewayLinks(core, past);
   const links = all.slice(0, GATEWAYS_MAX);
   for (const link of links) {

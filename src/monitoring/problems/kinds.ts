@@ -65,7 +65,7 @@ export const REMEDIES = {
     "and monitor each region separately",
   "queue group too wide": "let the group subscribe to the imported subjects and to the others separately",
   "imports overlap": "let both exporting accounts cross, or give the imports different prefixes",
-  "mapping applied twice": "map to subjects that no mapping has as its source, or use a bridge",
+  "mapping applied twice": "map to subjects that no mapping has as its source",
   "equal JetStream names":
     "give it another name in each region, or for consumers use js_ack_fc_v2 and different domains",
   "latency not tracked": "measure in the requester, or use nats-server's gateways",

@@ -15,7 +15,6 @@ import { noProgress } from "./throughput.ts";
 export const LINK_CHECKS = [
   nameConflict,
   ownRegion,
-  bridgeWaits,
   thirdServer,
   switchoversDamped,
   gatewaysDown,
@@ -46,11 +45,6 @@ function* ownRegion({ pair }: Core): Iterable<Found> {
     yield { kind: "no standby", about, reason: "there is no standby" };
 }
 
-function* bridgeWaits({ routes }: Core): Iterable<Found> {
-  const why = routes.bridge?.problem ?? null;
-  if (why !== null) yield { kind: "no active server", reason: `this bridge waits: ${why}` };
-}
-
 function* thirdServer({ pair }: Core): Iterable<Found> {
   const about = pair?.status.third ?? "";
   if (about === "") return;
@@ -72,7 +66,6 @@ function* switchoversDamped({ pair }: Core): Iterable<Found> {
 /** One entry for each region that is not reached, and for each missing server of the others. Regions that are
  *  not listed share one, because a peer can invent a hundred. */
 function* gatewaysDown(core: Core): Iterable<Found> {
-  if (core.routes.bridge?.isActive === false) return;
   const regions = regionStates(core);
   const down = [...(core.remotes?.all.values() ?? [])].filter((each) => remoteState(each) !== "connected");
   const stalled = [...noProgress(core)].map(({ about = "" }) => regionOf(about));
@@ -123,8 +116,7 @@ const SILENT_HANDSHAKE = /^TLS handshake error: .*(?:timeout|disconnected|closed
 export function outageOf({ world }: Core, remote: Remote<unknown, string>): Omit<Found, "kind"> {
   const { name, reason: code, lastError, outage } = remote;
   const since = outage.since === null ? {} : { since: timeText(world.clock, outage.since) };
-  const mtu = SILENT_HANDSHAKE.test(lastError) ? " (if the certificates are right, lower the MTU)" : "";
-  const hint = lastError.includes("Bridge Waits") ? " (it has lost its cluster, or is a standby)" : mtu;
+  const hint = SILENT_HANDSHAKE.test(lastError) ? " (if the certificates are right, lower the MTU)" : "";
   return { about: name, reason: `not connected to ${name}: ${lastError || code}${hint}`, code, ...since };
 }
 

@@ -24,14 +24,14 @@ export function ownName({ options }: Core): string {
 
 /** The report for the gateway `reader`; without one, for this server. */
 export function ownReport(core: Core, problems: readonly Problem[], reader?: string): Report {
-  const { pair, routes, failover, leafs, gateways } = core;
+  const { pair, failover, leafs, gateways } = core;
   const rules = reader === undefined ? null : rulesOfReader(gateways!.options, reader);
   const isShared = (account: string): boolean => rules?.accounts?.has(account) ?? true;
   const remotes = (leafs?.remotes.ofAccounts ?? []).filter(
     ({ state, options }) => state !== "disabled" && isShared(options.account),
   );
   const status = pair?.status;
-  const isActive = routes.bridge?.isActive !== false && failover.conflicts.problem === null;
+  const isActive = failover.conflicts.problem === null;
   const servers = [ownName(core), reader ?? "", ...(status?.servers.map(({ name }) => name) ?? [])];
   const known = new Set([...servers, ...servers.map(regionOf)]);
   const told = rules === null ? problems : problems.flatMap((each) => censored(each, isShared, known));

@@ -79,7 +79,7 @@ export class Delivery {
         if (wayBack !== null) this.#chosen?.prefixed.remember(wayBack);
       }
     }
-    if (routes.length > 0) reached += this.toRoutes(frame, forServers, routes, from, now, wayBack);
+    if (routes.length > 0) reached += this.toRoutes(frame, forServers, routes, from, wayBack);
     return leafs.length === 0
       ? reached
       : reached + this.toLeafs(frame, forServers, leafs, from, now, wayBack);
@@ -145,18 +145,16 @@ export class Delivery {
     view: MessageView,
     routes: readonly RouteTarget[],
     from: Origin | null,
-    now: Millis,
     wayBack: WayBack | null = null,
   ): number {
-    const isDelivered = from === null && isEcho(frame, view, routes[0]!.session, now);
     const origin = from === null ? "" : from.originKey;
     let count = 0;
     for (let i = 0; i < routes.length; i++) {
       const target = routes[i]!;
       const isChosen = target.chosenBytes > 0 || isWanted(target, origin);
-      if (isChosen && !isDelivered && target.session !== from && !isRefused(target.session, frame)) {
-        // The other server cannot follow a prefix if it has no gateways, or only our leaf node leads back.
-        const isUnprefixed = wayBack !== null && (target.session.isBridge || wayBack.leaf !== 0);
+      if (isChosen && target.session !== from && !isRefused(target.session, frame)) {
+        // The other server cannot follow a prefix if only our leaf node leads back.
+        const isUnprefixed = wayBack !== null && wayBack.leaf !== 0;
         this.writer.toRoute(frame, isUnprefixed ? unprefixed(view, target, wayBack) : view, target, origin);
         count++;
       }
@@ -266,11 +264,11 @@ function unprefixed(view: MessageView, { session }: LeafTarget | RouteTarget, wa
   return { ...view, replyFrom: view.replyFrom + wayBack.prefixBytes };
 }
 
-/** True if the hub, or the cluster beside a bridge, has already delivered this response to its own
- *  subscribers, and the requester's cluster sends it back here. */
-function isEcho(frame: Frame, view: MessageView, session: LeafSession | RouteSession, now: Millis): boolean {
+/** True if the hub has already delivered this response to its own subscribers, and the requester's cluster
+ *  sends it back here. */
+function isEcho(frame: Frame, view: MessageView, session: LeafSession, now: Millis): boolean {
   const { prefixed } = session;
-  if (prefixed.count === 0 || (session.kind === Kind.Leaf && session.isHub)) return false;
+  if (prefixed.count === 0 || session.isHub) return false;
   return prefixed.isEcho(frame.hash, view.subjectBuf, view.subjectFrom, view.subjectTo, now, view.gateway);
 }
 

@@ -349,9 +349,9 @@ function maySend(sender: Sender, account: number, buf: Uint8Array, from: number,
 }
 
 /** @hot Only the slow path answers "no responders" for a server that cannot be reached, and handles a reply
- *  that the sender or a receiver remembers: its response gets the prefix back, or is an echo. */
+ *  that the sender or a leaf node remembers: its response gets the prefix back, or is an echo. */
 function mayTake(
-  { imports, gateways, leafs, routes }: TargetSet,
+  { imports, gateways, leafs }: TargetSet,
   sender: Sender,
   hash: number,
   buf: Uint8Array,
@@ -362,7 +362,5 @@ function mayTake(
   if (imports !== null || gateways.some(isUnreachable) || leafs.some(isUnreachable)) return false;
   for (let i = 0; i < leafs.length; i++)
     if (leafs[i]!.session.prefixed.find(hash, buf, from, to, now) !== null) return false;
-  // All routes remember together.
-  if (routes.length > 0 && routes[0]!.session.prefixed.find(hash, buf, from, to, now) !== null) return false;
   return sender.prefixed.find(hash, buf, from, to, now) === null;
 }

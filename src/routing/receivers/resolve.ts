@@ -16,7 +16,6 @@ import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
 import { RESPONSES_TAG } from "../imports/internal-interest.ts";
 import { IMPORTERS } from "../imports/shadows.ts";
-import { bridgingOf } from "./bridge.ts";
 import type { RoutingHost } from "./host.ts";
 import { isMemberSkipped, isSkipped } from "./origin.ts";
 import { isListed, longListOf } from "./queue-list.ts";
@@ -160,7 +159,7 @@ export class Resolver {
       if (table.size > 0) table.clear();
     this.host.clashes.restrict(set, account, source, buf, from, to);
     const apart = source === Source.Gateway ? ALL_HOLDERS : COLUMNS.region;
-    const { messages } = receiversOf(source, bridgingOf(this.host, account, buf, from, to));
+    const { messages } = receiversOf(source);
     const work: Work = {
       account,
       set,

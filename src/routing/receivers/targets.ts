@@ -35,8 +35,6 @@ export interface Volumes {
 
 /** The other servers of this cluster. */
 export interface RouteTable {
-  /** This server is a bridge, and connects its cluster to the regions now. */
-  readonly isActiveBridge: boolean;
   /** Connections whose handshake is done. */
   readonly ready: readonly RouteSession[];
   volumesOf(account: number): Volumes;

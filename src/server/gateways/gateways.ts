@@ -30,7 +30,6 @@ import type { RouteSession } from "../../sessions/route/session.ts";
 import { AccountIdentities, type IdentitiesContext } from "../../sidecar/account-identities.ts";
 import type { OpenSocket, PeerContext } from "../common/context.ts";
 import { closeOlderInbounds } from "../common/returning-peers.ts";
-import { BRIDGE_WAITS } from "../routes/bridge.ts";
 import type { Routes } from "../routes/routes.ts";
 import { WireUsage } from "../statistics/wire-usage.ts";
 import { ReachedRegions } from "./reached-regions.ts";
@@ -53,7 +52,7 @@ const OVER_LIMIT: GatewayRefusal = {
 
 interface GatewaysContext extends PeerContext, IdentitiesContext {
   readonly forwarder: Forwarder;
-  readonly routes: Pick<Routes, "ready" | "servers" | "bridge">;
+  readonly routes: Pick<Routes, "ready" | "servers">;
   readonly leafs: {
     readonly remotes: LeafRemotes;
     readonly all: ReadonlySet<LeafSession>;
@@ -122,8 +121,6 @@ export class Gateways implements GatewayHost {
     const known = remotes.all.get(name);
     if (known?.state === "dialing" && known.next === null && known.uses(url)) remotes.opened(known, session);
     else session.close("Duplicate Remote Gateway");
-    // The bridge began to wait during the dial.
-    if (core.routes.bridge?.isActive === false) session.close("Bridge Waits");
     return session;
   }
 
@@ -161,13 +158,9 @@ export class Gateways implements GatewayHost {
   }
 
   /** Called for a new local account: sends all of its interest to remotes that received "no interest" for
-   *  it, and that of the regions to the cluster beside a bridge. */
+   *  it. */
   accountAdded(account: number): void {
     this.identities.accountAdded(this.core.accounts.text(account));
-    if (this.core.routes.bridge !== null) {
-      for (const session of this.outbounds) session.askForInterest(account);
-      for (const route of this.core.routes.ready) route.accountAdded(account);
-    }
     for (const session of this.inbounds) session.switchAccount(account, "account-added");
   }
 
@@ -219,8 +212,7 @@ export class Gateways implements GatewayHost {
     return this.#digested.digest;
   }
 
-  accountsToAskFor(): Iterable<number> {
-    if (this.core.routes.bridge !== null) return this.core.ownAccounts;
+  accountsWithLeafs(): Iterable<number> {
     return this.core.leafs?.accountsInUse() ?? [];
   }
 
@@ -249,7 +241,6 @@ export class Gateways implements GatewayHost {
   refusalOf(login: GatewayLogin, from: GatewayInbound): GatewayRefusal | "waits" | null {
     const refusal = refusalOf(this.options, login, this.core.logins.passwords.checkFor(from));
     if (refusal !== null) return refusal;
-    if (this.core.routes.bridge?.isActive === false) return BRIDGE_WAITS;
     const isAdmitted =
       from.login !== null || this.#limits.admitsConnection(login.asked.gateway, this.core.now());
     return isAdmitted ? null : OVER_LIMIT;
@@ -289,9 +280,8 @@ export class Gateways implements GatewayHost {
     this.core.leafs?.gatewayJoined(session.gateway);
     const urls = remote.urls.all.map(urlKey);
     const { serverId } = this.options.identity;
-    // Servers without gateways log an error.
-    const routes = this.core.routes.bridge !== null ? [] : this.core.routes.servers;
-    for (const route of routes) this.#advertiseToRoute(route, serverId, session.gateway, urls);
+    for (const route of this.core.routes.servers)
+      this.#advertiseToRoute(route, serverId, session.gateway, urls);
     return true;
   }
 

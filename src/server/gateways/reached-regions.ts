@@ -24,7 +24,7 @@ export interface GatewayState {
 }
 
 interface ReachContext extends Pick<PeerContext, "accounts" | "replyKeys" | "filters" | "system"> {
-  readonly routes: Pick<Routes, "servers" | "bridge">;
+  readonly routes: Pick<Routes, "servers">;
 }
 
 export class ReachedRegions {
@@ -101,8 +101,6 @@ export class ReachedRegions {
 
   /** A server of a region connected here, or disconnected. */
   changed(): void {
-    // The other servers have no part in the gateway of a bridge.
-    if (this.core.routes.bridge !== null) return;
     for (const route of this.core.routes.servers) this.advertise(route);
   }
 

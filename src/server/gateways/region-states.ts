@@ -18,7 +18,7 @@ export interface RegionState {
 
 interface Links {
   readonly gateways: GatewayState | null;
-  readonly routes: Pick<Routes, "servers" | "bridge">;
+  readonly routes: Pick<Routes, "servers">;
 }
 
 const CHECK_MILLIS: Millis = 1_000;
@@ -31,7 +31,7 @@ export function regionStates({ gateways, routes }: Links): Map<string, RegionSta
   const dialed = liveNames(outbounds.filter(({ confirmed }) => confirmed));
   const accepted = liveNames([...inbounds].filter(({ ready }) => ready));
   // A region connects to any one server of our cluster, and nats-servers do not report its connections.
-  for (const { isIsthmus, regionServers } of routes.bridge === null ? routes.servers : [])
+  for (const { isIsthmus, regionServers } of routes.servers)
     for (const name of isIsthmus ? regionServers : dialed) accepted.add(name);
   const names = [...new Set([...remotes.all.keys(), ...accepted])].filter((name) => !isOwnRegion(own, name));
   const states = new Map<string, RegionState>();

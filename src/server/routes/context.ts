@@ -2,21 +2,18 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import type { Forwarder } from "../../routing/forward.ts";
-import type { GatewayRemotes } from "../../sessions/gateway/remotes.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
-import type { AccountsOptions } from "../auth/options.ts";
 import type { PeerContext } from "../common/context.ts";
 import type { PastTraffic } from "../statistics/totals.ts";
 
 export interface RoutesContext extends PeerContext {
-  readonly options: { readonly accounts: AccountsOptions; readonly client: { readonly serverId: string } };
+  readonly options: { readonly client: { readonly serverId: string } };
   readonly forwarder: Forwarder;
   readonly past: Pick<PastTraffic, "volumes">;
   readonly operator: { needed(account: string): void } | null;
   readonly clients: { renew(now: Millis): void };
   readonly leafs: { announceUrls(): void } | null;
   readonly gateways: {
-    readonly remotes: Pick<GatewayRemotes, "start" | "stop">;
     announceUrls(): void;
     routeJoined(route: RouteSession): void;
     advertisedByRoute(route: RouteSession, region: string, urls: readonly string[], now: Millis): void;

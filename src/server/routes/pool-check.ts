@@ -3,7 +3,7 @@
 // sends no interest in those accounts. Source: route.md §2.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
-import { listedRoutes } from "../../protocol/route-documents.ts";
+import { dedicatedAccounts } from "../../protocol/route-documents.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
 import type { RoutesContext } from "./context.ts";
 
@@ -55,7 +55,7 @@ export class PoolCheck {
     system.subscribe(`${inbox}.*`, ({ subject, payload }) => {
       const route = this.routes.ready.find(({ id }) => subject === `${inbox}.${id}`);
       if (route !== undefined && this.#asked.delete(route))
-        this.#compare(route, new Set(listedRoutes(payload, "account")));
+        this.#compare(route, new Set(dedicatedAccounts(payload)));
     });
     return inbox;
   }

@@ -1,7 +1,7 @@
 // The routes to the other servers of the cluster, and the calls that their sessions make.
 
 import { isDeepStrictEqual } from "node:util";
-import { type Millis, NEVER } from "../../lib/clock.ts";
+import type { Millis } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import type { LineReader } from "../../protocol/line-reader.ts";
 import type { RouteInfo } from "../../protocol/route-documents.ts";
@@ -17,7 +17,6 @@ import { type RouteRemote, RouteRemotes } from "../../sessions/route/remotes.ts"
 import { RouteSession } from "../../sessions/route/session.ts";
 import { ONE_LANE } from "../../wan/lanes/options.ts";
 import type { AskPassword } from "../auth/password-checks.ts";
-import { Bridge } from "./bridge.ts";
 import { ClusterGossip } from "./cluster-gossip.ts";
 import type { RoutesContext } from "./context.ts";
 import { PoolCheck } from "./pool-check.ts";
@@ -29,8 +28,6 @@ export class Routes implements RouteHost, RouteTable {
   ready: readonly RouteSession[] = [];
   readonly remotes: RouteRemotes;
   readonly prefixed = new RoutedReplies();
-  /** null: this server is not a bridge. */
-  readonly bridge: Bridge | null;
   readonly gossip: ClusterGossip;
   readonly #poolCheck: PoolCheck;
   /** Second connections to servers that have a route, while the other end decides which one stays. */
@@ -46,7 +43,6 @@ export class Routes implements RouteHost, RouteTable {
     this.remotes = new RouteRemotes(core.world, options);
     this.gossip = new ClusterGossip(core, this);
     this.#poolCheck = new PoolCheck(core, this);
-    this.bridge = options === null || options.bridge === null ? null : new Bridge(core, this);
   }
 
   // ---- called by the network driver ----
@@ -98,11 +94,10 @@ export class Routes implements RouteHost, RouteTable {
       if (this.#inPlaceOf(session) === undefined) session.resume(now);
     }
     this.#poolCheck.tick(now);
-    this.bridge?.tick(now);
   }
 
   get deadline(): Millis {
-    return Math.min(this.remotes.deadline, this.#poolCheck.deadline, this.bridge?.deadline ?? NEVER);
+    return Math.min(this.remotes.deadline, this.#poolCheck.deadline);
   }
 
   /** One connection to each other server, for what is not about an account. */
@@ -111,10 +106,6 @@ export class Routes implements RouteHost, RouteTable {
   }
 
   // ---- called by forward ----
-
-  get isActiveBridge(): boolean {
-    return this.bridge?.isActive === true;
-  }
 
   source(owner: number): InterestSource | undefined {
     return this.#sources.get(owner);
@@ -192,7 +183,7 @@ export class Routes implements RouteHost, RouteTable {
     this.gossip.introduce(session, info);
     if (session.isIsthmus && this.core.hasGateways)
       session.egress.text(routeReplyKeyLine(this.options!.identity.serverId, this.core.replyKeys.own));
-    if (this.bridge === null) this.core.gateways?.routeJoined(session);
+    this.core.gateways?.routeJoined(session);
     this.gossip.addressesChanged(session.addresses, now);
     return "ready";
   }
@@ -266,8 +257,6 @@ export class Routes implements RouteHost, RouteTable {
     this.#waiting.delete(session);
     const isServed = [...this.ready, ...this.#waiting].some((other) => isSame(other, session));
     if (ready && !this.isConnected(serverId)) this.gossip.addressesChanged(session.addresses, now);
-    const hasLeft = ready && !isServed && !this.isConnected(serverId);
-    if (hasLeft && reason !== "Server Shutdown") this.bridge?.serverLeft(serverId, now);
     this.remotes.ended(session, reason, isServed, now);
     this.remotes.tick(now);
     const said = serverName === "" ? "" : ` - Remote: "${serverName}"`;

@@ -30,7 +30,6 @@ export type CloseReason =
   | "Missing Gateway INFO"
   | "Loop Detected"
   | "Standby"
-  | "Bridge Waits"
   | "Configuration Changed"
   | "Kicked"
   | "Cluster Names Identical"
@@ -65,7 +64,6 @@ const ERROR_REASONS: readonly (readonly [RegExp, CloseReason])[] = [
   [/same cluster name/i, "Cluster Names Identical"],
   [/cluster name .* (is reserved|does not match)/i, "Cluster Name Conflict"],
   [/^'?standby: /i, "Standby"],
-  [/bridge waits/i, "Bridge Waits"],
   [/loop detected/i, "Loop Detected"],
   [/minimum version required/i, "Minimum Version Required"],
   [/maximum payload violation/i, "Maximum Message Payload Exceeded"],

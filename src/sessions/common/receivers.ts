@@ -52,23 +52,14 @@ export const RECEIVERS = {
   hub:           row("yes", "yes",    "hidden", "yes", "yes",     "yes", "yes",  "hidden"),
   isolatedHub:   row("yes", "hidden", "hidden", "yes", "hidden",  "yes", "yes",  "hidden"),
   route:         row("yes", "yes",    "yes",    "no",  "no",      "no",  "no",   "hidden"),
-  routeOfBridge: row("yes", "yes",    "yes",    "no",  "no",      "yes", "no",   "hidden"),
   region:        row("yes", "yes",    "yes",    "yes", "yes",     "no",  "no",   "hidden"),
 } as const;
 
-/** What a bridge does with a subject between its cluster and the regions. none: this is no active bridge. */
-export type Bridging = "none" | "passes" | "blocks";
-
-const REGION_WITHOUT_CLUSTER: Receivers = {
-  messages: RECEIVERS.region.messages & ~(COLUMNS.route | COLUMNS.routedLeaf),
-  interest: RECEIVERS.region.interest,
-};
-
 /** Returns the row for a source of messages. Leaf nodes share the cached receivers of clients: their rows
  *  differ in interest only. */
-export function receiversOf(source: Source, bridging: Bridging): Receivers {
-  if (source === Source.Route) return bridging === "passes" ? RECEIVERS.routeOfBridge : RECEIVERS.route;
-  if (source === Source.Gateway) return bridging === "blocks" ? REGION_WITHOUT_CLUSTER : RECEIVERS.region;
+export function receiversOf(source: Source): Receivers {
+  if (source === Source.Route) return RECEIVERS.route;
+  if (source === Source.Gateway) return RECEIVERS.region;
   return RECEIVERS.client;
 }
 

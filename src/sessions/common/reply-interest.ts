@@ -1,6 +1,6 @@
-// Temporary interest in replies that a cluster must send back over this connection: that of a hub, or the one
-// beside a bridge. Its clients see the reply subject of a forwarded request without its gateway prefix, so
-// without this interest their responses would stay in the cluster. See
+// Temporary interest in replies that a hub, or another server of our cluster, must send back over this
+// connection. Its clients see the reply subject of a forwarded request without its gateway prefix, so without
+// this interest their responses would not return. See
 // docs/develop/decisions/0004-interest-between-hubs-and-gateways.md.
 
 import { AgedMap } from "../../lib/aged-map.ts";

@@ -14,11 +14,7 @@ export interface GatewayLogin {
 }
 
 export interface GatewayRefusal {
-  readonly reason:
-    | "Authentication Failure"
-    | "Wrong Gateway"
-    | "Bridge Waits"
-    | "Maximum Connections Exceeded";
+  readonly reason: "Authentication Failure" | "Wrong Gateway" | "Maximum Connections Exceeded";
   /** For the peer. */
   readonly answer: string;
   /** For our log; "" if it is there already. */

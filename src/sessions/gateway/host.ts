@@ -45,8 +45,8 @@ export interface GatewayHost {
   readonly budgets: { of(gateway: string): RegionBudget };
   /** How the resumable link to this cluster is used now. */
   resumableOptions(cluster: string): ResumableOptions;
-  /** Accounts in which all interest of regions must be advertised to other servers. */
-  accountsToAskFor(): Iterable<number>;
+  /** Accounts that have leaf nodes, which must get all interest of regions. */
+  accountsWithLeafs(): Iterable<number>;
   /** Another server of our region sent an INFO with this value in its heartbeat field. */
   heartbeatReceived(session: GatewayInbound | GatewayOutbound, heartbeat: unknown, now: Millis): void;
 

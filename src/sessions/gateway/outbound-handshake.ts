@@ -126,7 +126,7 @@ export class OutboundHandshake extends Handshake<GatewayOutbound, OutboundStep, 
     session.egress.bytes(session.sendsIdentities ? info.withIdentities : info.plain);
     identities.sendAll(session);
     session.ready = true;
-    for (const account of session.host.accountsToAskFor()) session.askForInterest(account);
+    for (const account of session.host.accountsWithLeafs()) session.askForInterest(account);
     session.startPings(now);
   }
 

@@ -30,7 +30,7 @@ export function clusterRefusal(name: string, own: string): RouteRefusal | null {
 export function serverRefusal(
   info: RouteInfo,
   isClientPort: boolean,
-  { identity, bridge }: RouteOptions,
+  { identity }: RouteOptions,
   url: ServerUrl | null,
 ): RouteRefusal | null {
   const { cluster, serverId, serverName } = identity;
@@ -41,11 +41,6 @@ export function serverRefusal(
   if (info.cluster !== "" && info.cluster !== cluster) {
     const text = `${where} is in cluster "${info.cluster}" and this server in "${cluster}"`;
     return silent("Cluster Name Conflict", `${text}: write the same cluster.name in both`);
-  }
-  if (bridge !== null && info.addresses.gateway !== "" && info.serverId !== serverId) {
-    const text = `Server "${info.serverName}" of cluster "${cluster}" has gateways too`;
-    const fix = "remove its gateway block, or remove cluster.bridge here and write its gateway.name";
-    return silent("Cluster Name Conflict", `${text}, and messages would reach regions twice: ${fix}`);
   }
   if (info.serverName !== serverName || info.serverId === serverId) return null;
   const text = `Remote server has a duplicate name: "${serverName}"`;

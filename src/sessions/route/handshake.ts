@@ -110,12 +110,10 @@ export class RouteHandshake extends Handshake<RouteSession, RouteStep, RouteResu
     session.headers = info.headers;
     session.origins = info.origins;
     session.isIsthmus = info.isIsthmus;
-    session.bridgeSince = info.bridgeSince;
     session.addresses = info.addresses;
     session.hash = bytesOf(hash6(info.serverId));
     if (!info.origins.removes) session.reader.verbs = OLD_ROUTE;
-    session.host.bridge?.routeOpens(session, now);
-    if (session.closing === null) this.#register(info, now);
+    this.#register(info, now);
   }
 
   /** Returns the INFO in the frame; null if the connection is closed for it. */
@@ -185,11 +183,8 @@ export class RouteHandshake extends Handshake<RouteSession, RouteStep, RouteResu
   #sendInfo(compression: string): void {
     const { session } = this;
     const gossipMode = session.solicited?.gossipMode;
-    const { identity, bridge } = session.options;
-    const bridgeSince = session.host.bridge?.since;
+    const { identity } = session.options;
     const { size: poolSize, slot } = session.share;
-    session.egress.text(
-      routeInfoLine(identity, { compression, bridge, bridgeSince, gossipMode, poolSize, slot }),
-    );
+    session.egress.text(routeInfoLine(identity, { compression, gossipMode, poolSize, slot }));
   }
 }

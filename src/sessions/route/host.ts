@@ -12,17 +12,8 @@ import type { RouteSession } from "./session.ts";
 /** The credentials that another server presented. */
 export type RouteLogin = Pick<Connect, "user" | "pass">;
 
-/** What routes use of src/server/routes/bridge.ts. */
-interface RouteBridge {
-  readonly since: Millis;
-  /** May close the route. */
-  routeOpens(route: RouteSession, now: Millis): void;
-}
-
 export interface RouteHost {
-  /** null: this server is not a bridge. */
-  readonly bridge: RouteBridge | null;
-  /** The replies to requests of regions that the other servers got. Any of them may send the response. */
+  /** The replies that the other servers got without their prefix. Any of them may send the response. */
   readonly prefixed: RoutedReplies;
   /** The other server has interest in an account that does not exist here. */
   accountMissing(account: number): void;

@@ -27,8 +27,7 @@ export class RouteInterestSender extends InterestSender<RouteSnapshot> {
   }
 
   protected writeSubject({ account }: RouteSnapshot, node: number): void {
-    const holders = (this.session.isBridge ? RECEIVERS.routeOfBridge : RECEIVERS.route).interest;
-    for (const queue of this.queuesAt(node, holders)) {
+    for (const queue of this.queuesAt(node, RECEIVERS.route.interest)) {
       const length = this.copySubject(node);
       const advertise = (origin: string | null, weight: number): void =>
         this.write(account, this.subject, length, queue, origin, weight);

@@ -8,9 +8,6 @@ import { parseServerUrl, type ServerUrl } from "../common/server-url.ts";
 
 export interface RouteOptions {
   readonly identity: RouteIdentity;
-  /** The name of this server's gateway if no other server of the cluster has gateways: then this server is a
-   *  bridge between them and the regions. Else null. */
-  readonly bridge: string | null;
   /** Configured servers. Others are learned from them. */
   readonly urls: readonly ServerUrl[];
   /** Connections to each nats-server that has several too, and accounts with a connection of their own there,

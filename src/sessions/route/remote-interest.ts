@@ -49,7 +49,7 @@ export class RouteInterest {
    *  null if it was added. */
   add(): "accounts" | "queue groups" | "leaf node clusters" | "subjects" | null {
     const { frame, accounts, queues } = this.core;
-    const { buf, subjectFrom, subjectTo, queuesFrom, queuesTo } = frame;
+    const { buf, queuesFrom, queuesTo } = frame;
     const account =
       frame.account || accounts.internBytes(buf, frame.accountFrom, frame.accountTo, this.session.id);
     if (account === 0) return "accounts";
@@ -63,8 +63,6 @@ export class RouteInterest {
     this.#hold(account);
     source.rows++;
     if (!this.core.hasAccount(account)) this.host.accountMissing(account);
-    if (this.session.isBridge)
-      this.core.recentInterest(account, buf, subjectFrom, subjectTo, this.session.lastActivity);
     return null;
   }
 

@@ -18,7 +18,7 @@ import {
   type ServerAddresses,
 } from "../../protocol/route-documents.ts";
 import { routeRegionsLine } from "../../protocol/route-writer.ts";
-import { behindPrefixes, isJetStreamOwn } from "../../protocol/subject/reserved.ts";
+import { behindPrefixes } from "../../protocol/subject/reserved.ts";
 import { isValidSubject } from "../../protocol/subject/subject.ts";
 import { ROUTE } from "../../protocol/verbs.ts";
 import { type CloseReason, reasonOfError } from "../common/close.ts";
@@ -59,8 +59,6 @@ export class RouteSession extends CompressibleSession {
   /** The other server supports headers (HMSG). */
   headers = false;
   isIsthmus = false;
-  /** As in RouteInfo. */
-  bridgeSince: Millis | null = null;
   /** Where the other server's clients, leaf nodes and gateways connect. */
   addresses: ServerAddresses = NO_ADDRESSES;
   /** The servers of regions that are connected to the other server, with the names of their clusters. */
@@ -176,28 +174,12 @@ export class RouteSession extends CompressibleSession {
 
   // ---- called by the server ----
 
-  get isBridge(): boolean {
-    return this.options.bridge !== null;
-  }
-
-  /** Returns the cluster under which a bridge advertises the interest of regions; null: as that of clients.
-   *  Their queue groups are sent like those of leaf nodes, so that members in the cluster go first. */
-  originOfRegions(queue: number): string | null {
-    return queue === 0 || !this.isBridge ? null : this.originFor(this.options.bridge!);
-  }
-
   /** A nats-server would take the line for new permissions. */
   advertiseRegionServers(gateways: readonly string[]): void {
     if (this.isIsthmus) this.egress.text(routeRegionsLine(this.options.identity.serverId, gateways));
   }
 
-  /** The account is new on this server: sends its interest. */
-  accountAdded(account: number): void {
-    if (this.ready && this.closing === null) this.interestSender.snapshot([account]);
-  }
-
-  /** The other server is about to get a request of a region without the prefix of its reply, which servers
-   *  without gateways remove and forget. */
+  /** The other server is about to get a request of one of our leaf nodes, without the prefix of its reply. */
   expectResponse(wayBack: WayBack): void {
     this.prefixed.remember(wayBack);
     this.#replyInterest.add(wayBack);
@@ -267,8 +249,6 @@ export class RouteSession extends CompressibleSession {
     if (op === Op.Unsubscribe) return this.interest.remove();
     if (!isValidSubject(buf, subjectFrom, subjectTo)) return this.dropInvalid(false);
     if (!this.out.allowsInterest(buf, subjectFrom, subjectTo)) return;
-    // Regions would send these messages, and they do not cross.
-    if (this.isBridge && isJetStreamOwn(buf, subjectFrom, subjectTo)) return;
     const tooMany = this.interest.add();
     if (tooMany !== null) this.#warnOfLimit(tooMany);
   }

@@ -249,20 +249,18 @@ describeWith("a new server", ["isthmus", "2.15"], () => {
     await says(world.member("east-2"), /^"east-1" forwards the messages of this cluster/);
   });
 
-  test("without a peer is ready once it has reached its cluster, as a sidecar or a bridge", async () => {
+  test("without a peer is ready once it has reached its cluster", async () => {
     await using world = await World.start({
       clusters: [
         { name: "EAST", kind: "2.15", stopped: true },
-        { name: "WEST", kind: "2.15", servers: 2, stopped: true },
         { name: "east", kind: "isthmus", gateways: ["west"] },
-        { name: "west", kind: "isthmus", gateways: ["east"], bridgeOf: "WEST" },
+        { name: "west", kind: "2.15", gateways: ["east"], stopped: true },
       ],
       links: [{ from: "east", to: "EAST" }],
     });
-    const [sidecar, bridge] = [world.member("east"), world.member("west")];
+    const sidecar = world.member("east");
     await says(sidecar, /^not connected to the cluster \(127.0.0.1:\d+: /);
-    await says(bridge, /^no route to the cluster \(/);
-    await Promise.all([world.member("EAST").start(), world.member("WEST").start()]);
-    await Promise.all([isReady(sidecar), isReady(bridge)]);
+    await world.member("EAST").start();
+    await isReady(sidecar);
   });
 });

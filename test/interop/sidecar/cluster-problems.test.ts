@@ -81,7 +81,7 @@ describeWith("settings of the cluster's accounts", ["2.15"], () => {
     expect(metrics).toMatch(/^isthmus_problems\{.*kind="mapping applied twice",severity="warning"\} 1$/m);
     expect(metrics).not.toContain('kind="account down"');
     await server.process.logged(
-      /Problem \(mapping applied twice\) in account "APP": .*"canary".*use a bridge/,
+      /Problem \(mapping applied twice\) in account "APP": .*"canary".*has as its source/,
       15_000,
       0,
     );

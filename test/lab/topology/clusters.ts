@@ -29,16 +29,14 @@ export const ACCOUNT = "ONE";
 interface RoutedSpec extends ClusterSpec {
   /** Its servers are leaf nodes of this cluster: the first one of its first server, and so on. */
   readonly leafOf?: string;
-  /** The index of the server to which the first one connects; 0 if absent. */
-  readonly leafAt?: number;
 }
 
 /** Starts clusters without gateways. Doesn't wait for their connections. */
 export function startRouted(...specs: readonly RoutedSpec[]): Promise<World> {
   return World.start({
     clusters: specs.map((spec) => ({ numbered: true, cluster: {}, accounts: [ACCOUNT], ...spec })),
-    links: specs.flatMap(({ name: from, leafOf: to, leafAt = 0 }) =>
-      to === undefined ? [] : [{ from, to, account: ACCOUNT, only: (index: number) => leafAt + index }],
+    links: specs.flatMap(({ name: from, leafOf: to }) =>
+      to === undefined ? [] : [{ from, to, account: ACCOUNT, only: (index: number) => index }],
     ),
   });
 }

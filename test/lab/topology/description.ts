@@ -25,8 +25,6 @@ export interface ClusterSpec {
   readonly seeds?: (index: number) => readonly number[];
   /** Added to the cluster block. A single server has such a block only with this key. */
   readonly cluster?: PerServer;
-  /** A server is a member of this cluster by routes, and connects it to its gateways. */
-  readonly bridgeOf?: string;
   /** The clusters in `gateway.gateways`; no gateway block if absent. `east` stands for all `east/…` too. */
   readonly gateways?: readonly string[];
   /** Added to the gateway block, for example authorization. */

@@ -98,7 +98,7 @@ export class Wiring {
     const site = this.site(cluster);
     const { spec } = site;
     const top = keysAt(spec.top, index);
-    const hasRoutes = site.ports.length > 1 || spec.bridgeOf !== undefined || spec.cluster !== undefined;
+    const hasRoutes = site.ports.length > 1 || spec.cluster !== undefined;
     const websocket = {
       listen: `${spec.site?.listenHost ?? "127.0.0.1"}:${site.ports[index]!.websocket}`,
       ...spec.websocket,
@@ -117,11 +117,10 @@ export class Wiring {
   }
 
   #clusterBlock(site: Site, index: number): JsonObject {
-    const { name, bridgeOf, seeds, cluster } = site.spec;
-    const ports = dialedPorts(this.site(bridgeOf ?? name), "route");
+    const { name, seeds, cluster } = site.spec;
+    const ports = dialedPorts(site, "route");
     return {
-      name: bridgeOf ?? name,
-      ...(bridgeOf === undefined ? {} : { bridge: true }),
+      name,
       ...listenerKeys(site, "route", index),
       routes: (seeds?.(index).map((at) => ports[at]!) ?? ports).map((port) => urlOf("nats-route", "", port)),
       ...keysAt(cluster, index),

@@ -3,7 +3,6 @@
 
 import { regionOf } from "../../../../src/lib/region-name.ts";
 import {
-  type Cable,
   cut,
   delay,
   during,
@@ -48,7 +47,7 @@ export interface Fault extends Pick<Event, "parts" | "effect" | "holds" | "switc
 
 const PAIRS = ["east", "west"] as const;
 const ROLES = PAIRS.flatMap((region) => [`${region} active`, `${region} standby`]);
-const GATEWAY_ROLES = [...ROLES, "north", "bridge"];
+const GATEWAY_ROLES = [...ROLES, "north"];
 /** Shorter than a write deadline. */
 const SHORT = [0.3, 1.5, 4, 7];
 /** Long enough for a failover, and some for a write deadline. */
@@ -99,14 +98,14 @@ const KILLS: readonly Fault[] = [
   ...at(["SOUTH", "DEPOT"], "kill: a nats-server that is a region or leaf node", "loss", killed, {
     seconds: SHORT,
   }),
-  ...at(["bridge", "edge"], "kill: a single server", "loss", killed, { seconds: SHORT }),
+  ...at(["edge"], "kill: a single server", "loss", killed, { seconds: SHORT }),
 ];
 
 const FREEZES: readonly Fault[] = [
   ...at(ACTIVE, "freeze: the active server", SILENT_MILLIS, frozen, { seconds: LONG }),
   ...at(ACTIVE, "freeze: the active server, briefly", SILENT_MILLIS, frozen, { seconds: [0.3, 1, 1.8] }),
   ...at(STANDBY, "freeze: the standby", "lossless", frozen, { seconds: [...SHORT, ...LONG] }),
-  ...at(["north", "edge", "bridge"], "freeze: a single server", "wait", frozen, { seconds: SHORT }),
+  ...at(["north", "edge"], "freeze: a single server", "wait", frozen, { seconds: SHORT }),
   ...at(["SOUTH", "DEPOT"], "freeze: a nats-server", "wait", frozen, { seconds: SHORT }),
 ];
 
@@ -124,14 +123,6 @@ const gatewaysCut =
     const others = topology.serversOf(part ?? (regionOf(server.name) as Part));
     return during(cut(how, gatewayCables(topology.world, [server], others)), millis);
   };
-
-const routesCut: Act = ({ name }, { topology: { world }, millis }) => {
-  const outward = world.cables("PORT").routes.map((tap): Cable => [tap, name]);
-  const inward = world.cables(name).routes[0]!;
-  // A nats-server dials without a pause if its new routes are reset. So these wait instead.
-  inward.cut();
-  return during(cut("sever", outward), during(cut("unplug", [[inward]]), millis));
-};
 
 /** What waits for the link must be counted as dropped. */
 const notResumed: Act = (server, { topology, millis }) =>
@@ -157,7 +148,6 @@ function regionsCut(how: "unplug" | "sever", name: string, effect: Effect, links
 const RESUMABLE_LINKS: [Part, Part][] = [
   ["east", "west"],
   ["west", "north"],
-  ["north", "bridge"],
 ];
 const TO_SOUTH: [Part, Part][] = [
   ["east", "SOUTH"],
@@ -191,7 +181,6 @@ const CUTS: readonly Fault[] = [
     holds: ["edge", "bulk"],
   }),
   ...at(["DEPOT"], "cut: a leaf node over WebSocket is reset", "loss", hubsCut("sever"), { seconds: SHORT }),
-  ...at(["bridge"], "cut: the routes of a bridge are reset", "loss", routesCut, { seconds: SHORT }),
 ];
 
 /** The taps before the gateways of a region, or between a leaf node and its hub. */

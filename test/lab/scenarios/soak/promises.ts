@@ -18,8 +18,7 @@ import type { Part } from "./topology.ts";
 export const GONE_MILLIS = 500;
 /** A silent one after 2 seconds, and one that misses a region after 1. The gaps there are up to 2.8 s. */
 export const SILENT_MILLIS = 3_000;
-/** From the end of a fault until all has recovered. The longest such time there is that of a bridge: 3 to 5
- *  s. */
+/** From the end of a fault until all has recovered. */
 export const RECOVERY_MILLIS = 5_000;
 /** Without a fault, a message takes less than this. */
 const TRAVEL_MILLIS = 250;

@@ -1,8 +1,8 @@
 // The servers of the soak. Names in capitals are nats-servers; all connections of Isthmus pass taps.
 //
 //   EAST1, EAST2 ── leaf nodes ── east/1, east/2 ══╗    ╔══ SOUTH
-//           WEST ── leaf nodes ── west/1, west/2 ══╬════╬══ north ─┬─ leaf node ── edge
-//   PORT1, PORT2 ──── routes ──── bridge ══════════╝ gateways      └─ WebSocket ── DEPOT
+//           WEST ── leaf nodes ── west/1, west/2 ══╩════╩══ north ─┬─ leaf node ── edge
+//                                                   gateways       └─ WebSocket ── DEPOT
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -24,7 +24,6 @@ export const PLACES = {
   EAST: ["east"],
   WEST: ["west"],
   SOUTH: ["SOUTH"],
-  PORT: ["bridge"],
   north: ["north"],
   edge: ["edge", "north"],
   DEPOT: ["DEPOT", "north"],
@@ -38,7 +37,7 @@ export const ACCOUNTS = ["APP", "BULK"] as const;
 /** The rate of a full link. */
 export const FULL_BYTES_PER_SECOND = 200_000;
 
-const GATEWAYS = ["east/1", "east/2", "west/1", "west/2", "north", "bridge", "SOUTH"];
+const GATEWAYS = ["east/1", "east/2", "west/1", "west/2", "north", "SOUTH"];
 const LAYOUT: Layout = { ...FACING, accounts: ACCOUNTS, cabled: false };
 const LANES = [{ name: "bulk", subjects: ["bulk.>"], priority: -10, max_age: "1s" }];
 /** A nats-server cannot change its password, so SOUTH has a login of its own. */
@@ -80,9 +79,9 @@ export class Topology {
 
   async #start(command: readonly string[]): Promise<void> {
     const members = this.world.members();
-    for (const name of [...GATEWAYS, "edge", "DEPOT", "PORT"]) {
-      const { gateways, routes, hubs } = this.world.cables(name);
-      for (const tap of [...gateways, ...routes, ...hubs]) {
+    for (const name of [...GATEWAYS, "edge", "DEPOT"]) {
+      const { gateways, hubs } = this.world.cables(name);
+      for (const tap of [...gateways, ...hubs]) {
         tap.dialerAt = (port) => ownerOfPort(members, port, tap.port)?.name ?? "";
         // Connections get the small buffers of a link when they open.
         throttle([tap], FULL_BYTES_PER_SECOND)();
@@ -197,16 +196,8 @@ function description(hasTls: boolean): Description {
   const pairs = descriptionOf(LAYOUT);
   const clusters: ClusterSpec[] = [
     ...pairs.clusters,
-    {
-      name: "PORT",
-      kind: "2.15",
-      servers: 2,
-      accounts: [...ACCOUNTS, "SYS"],
-      top: { system_account: "SYS" },
-    },
     { name: "SOUTH", kind: "2.15" },
     { name: "north", kind: "isthmus", websocket: {} },
-    { name: "bridge", kind: "isthmus", bridgeOf: "PORT" },
     { name: "edge", kind: "isthmus" },
     { name: "DEPOT", kind: "2.15" },
   ];

@@ -31,18 +31,18 @@ const ROUTES: readonly Route[] = [
   ...bothWays("EAST", "WEST"),
   ...bothWays("EAST", "SOUTH"),
   ...bothWays("WEST", "edge"),
-  ...bothWays("north", "PORT"),
+  ...bothWays("north", "EAST"),
   ...bothWays("SOUTH", "DEPOT"),
   ["queue group", "SOUTH", "EAST", "EAST"],
   ["queue group", "EAST", "WEST", "edge"],
-  ["queue group", "PORT", "WEST", "WEST"],
+  ["queue group", "north", "WEST", "WEST"],
   ["requests", "EAST", "WEST"],
   ["requests", "SOUTH", "EAST"],
   ["requests", "WEST", "SOUTH"],
-  ["requests", "edge", "PORT"],
+  ["requests", "edge", "WEST"],
   ["new subscriptions", "WEST", "EAST"],
   ["new subscriptions", "EAST", "DEPOT"],
-  ["new subscriptions", "PORT", "edge"],
+  ["new subscriptions", "WEST", "edge"],
 ];
 
 const STREAM = { name: "LOG", max_msgs: 100_000 };
