@@ -255,7 +255,7 @@ describe("the list of all regions", () => {
     server.wait(1_100);
     core.routes.dialFailed(server.routeDials.shift()!, "connection refused", server.now);
     expect(status().problems).toMatchObject([{ kind: "server down", about: "m:6222", critical: false }]);
-    server.route("M");
+    server.route("M", { gateway_url: "m:7222" });
     expect(status().problems).toEqual([]);
   });
 

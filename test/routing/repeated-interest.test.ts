@@ -123,3 +123,16 @@ test("a hub gets no subject again with the loop detection subjects of a region t
   for (const leaf of server.core.leafs!.all) leaf.sendLoopSubjectsAgain();
   expect(signs(peer, "a")).toBe("+");
 });
+
+test("a route's response returns to the leaf node with its prefix, and the interest in the reply ends", () => {
+  const { server, connect } = world("route");
+  const [route, spoke] = [connect(), server.spoke("asker", LOGIN)];
+  route.send("RS+ ACC svc");
+  for (const peer of [route, spoke]) peer.received();
+  spoke.send(`LMSG svc ${REPLY} 1\r\nx`);
+  expect(route.received()).toEqual(["RS+ ACC _INBOX.1", "RMSG ACC svc _INBOX.1 1", "x"]);
+  route.send("RMSG ACC _INBOX.1 1\r\ny");
+  expect(spoke.received()).toEqual([`LMSG ${REPLY} 1`, "y"]);
+  server.wait(5_000);
+  expect(signs(route, "_INBOX.1")).toBe("-");
+});

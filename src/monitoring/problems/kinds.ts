@@ -16,6 +16,8 @@ export const REMEDIES = {
     "find out why the active server loses this region or account; isthmus yield switches over at once",
   "region down": "check that its servers run, and the network, certificates and login between the regions",
   "server down": "check that it runs, and the network, certificates and login between the servers",
+  "server without gateways":
+    "give it a gateway block; to connect a cluster without gateways, remove the routes to it and use sidecars",
   "account down":
     "check that the nats-servers run and respond, and their certificate and this account's login",
   "account unmatched":

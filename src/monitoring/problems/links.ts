@@ -20,6 +20,7 @@ export const LINK_CHECKS = [
   gatewaysDown,
   accountsDown,
   routesDown,
+  serversWithoutGateways,
   credentials,
   loops,
   duplicates,
@@ -106,6 +107,16 @@ function* routesDown(core: Core): Iterable<Found> {
     const { isExplicit, slot, outage, serverId } = remote;
     if (isExplicit && slot === 0 && outage.attempts > 0 && !core.routes.isConnected(serverId))
       yield { kind: "server down", ...outageOf(core, remote) };
+  }
+}
+
+/** A message from a route goes to no region, so each server of a cluster needs its own gateways. */
+function* serversWithoutGateways({ gateways, routes }: Core): Iterable<Found> {
+  if (gateways === null) return;
+  for (const { serverName: about, addresses } of routes.servers) {
+    if (addresses.gateway !== "") continue;
+    const reason = `server "${about}" of this cluster has no gateways, so its messages reach no other region`;
+    yield { kind: "server without gateways", about, reason };
   }
 }
 

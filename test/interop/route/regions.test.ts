@@ -4,9 +4,10 @@
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { NatsConnection } from "@nats-io/transport-node";
 import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
-import { monitor } from "../../lab/monitoring/endpoints.ts";
+import { monitor, problemsAt } from "../../lab/monitoring/endpoints.ts";
+import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { startRegions } from "../../lab/topology/clusters.ts";
+import { startRegions, startRouted } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { allReach, collect, publishNumbers, unique } from "../../lab/traffic/messages.ts";
@@ -103,5 +104,29 @@ describeWith("a cluster of three servers beside a region", ["isthmus", "2.15"], 
     await allReach(three!, ...far);
     await world.member("M", 0).start();
     await allReach(one!, three!, ...far);
+  });
+});
+
+describeWith("a box in a cluster whose nats-servers have no gateways", ["isthmus", "2.15"], () => {
+  test("lists each of them as a problem that advises sidecars, until it has gateways", async () => {
+    const gateway = () => ({ name: "M", listen: `127.0.0.1:${freePort()}` });
+    await using world = await startRouted({
+      name: "M",
+      kind: ["isthmus", "2.15", "2.15"],
+      accounts: SYSTEM.accounts,
+      top: (at) => ({ ...SYSTEM.top, ...(at === 0 ? { gateway: gateway() } : {}) }),
+    });
+    const listed = async () =>
+      (await problemsAt(world.member("M"))).filter(({ kind }) => kind === "server without gateways");
+    await until("both are listed", async () => (await listed()).length === 2);
+    const problems = await listed();
+    expect(problems.map(({ about }) => about).toSorted()).toEqual(["M2", "M3"]);
+    expect(problems[0]!.remedy).toContain("sidecars");
+    for (const at of [1, 2]) {
+      await world.member("M", at).stop();
+      await world.member("M", at).reconfigured((config) => ({ ...config, gateway: gateway() }));
+    }
+    await allReach(...(await world.clients(["M"], { account: "ONE" })));
+    expect(await listed()).toEqual([]);
   });
 });

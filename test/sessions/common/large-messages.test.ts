@@ -11,7 +11,7 @@ const LONG = "x".repeat(70_000);
 const PEERS = {
   hub: { options: { gateway: null, leaf: { remotes: [{}] } }, head: "LMSG" },
   inbound: { options: {}, head: "RMSG $G" },
-  route: { options: { route: {} }, head: "RMSG $G" },
+  route: { options: { gateway: null, route: {} }, head: "RMSG $G" },
 } as const;
 
 for (const kind of ["hub", "inbound", "route"] as const) {
