@@ -31,6 +31,7 @@ Changes apply at once, except for the keys below. Connections stay open unless t
 allow them. These changes reconnect a link, which loses messages for up to about a second:
 
 - A region's [rules](regions.md#rules) reconnect the direction that they apply to; with \`allow\`, both.
+  In a tunnel they reconnect nothing.
 - A larger [budget](capacity.md#the-budget-of-a-region) reconnects a region whose interest was refused.
 - An entry of \`leafnodes.remotes\` reconnects to its hub.
 - \`permissions\`, \`compression\`, \`pool_size\` and \`accounts\` in \`cluster\` reconnect all routes.
@@ -50,7 +51,7 @@ export function reloadPage(all: readonly (readonly [string, Seen])[]): string {
   return `${HEAD}
 ## Changes that need a restart
 
-Adding or removing \`gateway\`, and a change of ${keysWith("restart")}.
+Adding or removing \`gateway\` or \`gateway.tunnel\`, and a change of ${keysWith("restart")}.
 
 ## Changes that apply only to new connections
 

@@ -134,6 +134,7 @@ export class IsthmusServer {
       passwordMatches: (given, wanted) => this.#passwordMatches(given, wanted),
       passwordThreads: PASSWORD_THREADS,
       flushLarge: (leastBytes) => this.#driver.flushLarge(leastBytes),
+      setAccepting: (port, isAccepting) => this.#driver.tunnelPorts.setAccepting(port, isAccepting),
       wakeIn: (millis) => this.#driver.wakeIn(millis),
       control: { reload: () => this.control.reloadError(), lameDuck: () => this.lameDuck() },
       ...accountSource(configuration.accounts.operator, log, (key, { jwt, why }) => {

@@ -4,6 +4,7 @@
 
 import { hostname } from "node:os";
 import type { Configuration } from "../config/blocks/config.ts";
+import type { GatewayConfiguration } from "../config/blocks/gateway.ts";
 import { advertisedAddress, type ListenerAddresses } from "../config/blocks/listener.ts";
 import { hash6 } from "../lib/digest.ts";
 import { loginCluster } from "../lib/region-name.ts";
@@ -13,6 +14,7 @@ import type { CoreOptions } from "../server/options.ts";
 import { urlKey } from "../sessions/gateway/options.ts";
 import type { LeafListenOptions } from "../sessions/leaf/options.ts";
 import type { RouteOptions } from "../sessions/route/options.ts";
+import type { TunnelOptions } from "../tunnel/options.ts";
 import { type CredentialsSet, readCredentials } from "./credentials.ts";
 import { gatewayAddress } from "./gateway-address.ts";
 
@@ -42,6 +44,8 @@ export function coreOptions(
   const serverName = configuration.serverName ?? serverId;
   const cluster = configuration.clusterName ?? serverName;
   const self = { serverId, serverName, version: NATS_VERSION, cluster, maxPayload: client.maxPayload };
+  const gateway = gatewayOptions(configuration, self);
+  const tunnel = gateway && tunnelOptions(configuration.gateway!, gateway);
   return {
     accounts: {
       ...accounts,
@@ -55,7 +59,8 @@ export function coreOptions(
       ...advertisedAddress({ listen, advertise }),
       tls: tls && { verify: tls.verify, allowClear: tls.allowClear },
     },
-    gateway: gatewayOptions(configuration, self),
+    gateway: tunnel === null ? gateway : null,
+    tunnel,
     leaf: leafOptions(configuration, self, credentials),
     route: routeOptions(configuration, self),
     matchCostMax: configuration.matchCostMax,
@@ -66,10 +71,24 @@ export function coreOptions(
 
 function gatewayOptions({ gateway }: Configuration, self: ServerIdentity): CoreOptions["gateway"] {
   if (gateway === null) return null;
-  const { name, listen, advertise, tls, ...options } = gateway;
+  const { name, listen, advertise, tls, tunnel, ...options } = gateway;
   const address = gatewayAddress({ listen, advertise });
   const required = { authRequired: options.user !== null, tlsRequired: tls !== null };
   return { ...options, identity: { ...self, ...address, ...required, gateway: name, url: urlKey(address) } };
+}
+
+/** `advertise` adds this tunnel's address to those of its region's entry. */
+function tunnelOptions(
+  { tunnel, advertise }: GatewayConfiguration,
+  gateway: NonNullable<CoreOptions["gateway"]>,
+): TunnelOptions | null {
+  if (tunnel === null) return null;
+  const { host, port, url } = gateway.identity;
+  const isListed =
+    tunnel.ownUrls.length > 0 && (advertise === null || tunnel.ownUrls.map(urlKey).includes(url));
+  const ownUrls = [...tunnel.ownUrls, ...(isListed ? [] : [{ host, port, user: null, password: null }])];
+  const hosts = tunnel.hosts.length > 0 ? tunnel.hosts : [...new Set(ownUrls.map((each) => each.host))];
+  return { ...gateway, ...tunnel, ownUrls, hosts };
 }
 
 function leafOptions(

@@ -8,6 +8,7 @@ import { type BoundAddress, formatAddress } from "../config/schema/address.ts";
 import type { Log } from "../lib/log.ts";
 import { Stage } from "../lib/staged.ts";
 import type { Driver, StagedListener } from "../net/driver.ts";
+import { listenerTls } from "../net/tls/settings.ts";
 import { gatewayAddress } from "./gateway-address.ts";
 import type { TlsContexts } from "./tls-contexts.ts";
 
@@ -48,6 +49,14 @@ export class Listeners {
     const ports = { ...NO_PORTS };
     try {
       for (const kind of KINDS) ports[kind] = this.#stage(stage, kind, next, tls) ?? 0;
+      const { listen, tunnel } = next.gateway ?? {};
+      stage.add(
+        this.driver.tunnelPorts.stage(
+          listen?.host ?? "",
+          tunnel?.ports ?? new Map(),
+          listenerTls(tls, "gateway"),
+        ),
+      );
     } catch (error) {
       stage.drop();
       throw error;
@@ -92,6 +101,11 @@ export class Listeners {
       const who = kind === "webSocket" ? "websocket clients" : `${LOG_NAMES[kind]} connections`;
       if (kind === "gateway") this.#logGateway(next.gateway!, ports.gateway);
       this.log.info(`Listening for ${who} on ${scheme}${address.host}:${ports[kind]}`);
+    }
+    for (const [region, port] of next.gateway?.tunnel?.ports ?? []) {
+      const address = `${next.gateway!.listen.host}:${port}`;
+      if (this.#opened?.gateway?.tunnel?.ports.get(region) !== port)
+        this.log.info(`Listening for this cluster's connections to "${region}" on ${address}`);
     }
     const { tls, hasListener } = next.client;
     if (tls === null || !hasListener || isDeepStrictEqual(tls, this.#opened?.client.tls)) return;

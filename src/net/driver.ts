@@ -29,6 +29,7 @@ import { ServerLinks } from "./server-links.ts";
 import { TlsContext, type TlsDetails } from "./tls/context.ts";
 import { SYSTEM_TLS } from "./tls/options.ts";
 import { type ListenerKind, listenerTls, type TlsPolicy, type TlsSettings } from "./tls/settings.ts";
+import { TunnelPorts } from "./tunnel-ports.ts";
 import { dialWebSocket } from "./websocket-dialer.ts";
 import { WebSocketListener, type WebSocketOptions } from "./websocket-listener.ts";
 
@@ -71,6 +72,7 @@ export class Driver implements TurnHost {
   /** Limits on connections per second, by listener. */
   readonly connectionRates = new ConnectionRates();
   readonly resumableLinks: ResumableLinks;
+  readonly tunnelPorts = new TunnelPorts(this);
   readonly descriptors = new Descriptors();
   readonly #serverLinks: ServerLinks;
   #cancelTick = (): void => {};
@@ -106,6 +108,7 @@ export class Driver implements TurnHost {
   setTls(tls: TlsSettings): void {
     this.tls = tls;
     for (const [kind, listener] of this.#listeners) listener.tls = listenerTls(tls, kind);
+    this.tunnelPorts.setTls(listenerTls(tls, "gateway"));
     closeRefused(this.#links.values());
   }
 
@@ -270,6 +273,7 @@ export class Driver implements TurnHost {
   /** Closes all listeners. */
   stopListening(): void {
     for (const kind of [...this.#listeners.keys(), "websocket" as const]) this.stopListener(kind);
+    this.tunnelPorts.stop();
   }
 
   /** Flushes and closes all connections; those still open after `graceMillis` are closed at once. */

@@ -47,7 +47,7 @@ export class Listener implements PortOwner {
     protected readonly driver: Driver,
     private readonly kind: ListenerKind,
     private settings: ListenerTls,
-    private readonly hostname: string,
+    readonly hostname: string,
     port: number,
   ) {
     this.#handshakes.max = settings.handshakesPerSecondMax ?? null;
@@ -61,6 +61,7 @@ export class Listener implements PortOwner {
   }
 
   reopen(): void {
+    if (!this.#isStopped) return;
     this.#isStopped = false;
     this.#reopen();
   }
@@ -71,7 +72,7 @@ export class Listener implements PortOwner {
 
   /** Applies to new connections; open ones are unaffected. */
   set tls(tls: ListenerTls) {
-    if (isCiphertextOnly(this.settings) && !isCiphertextOnly(tls))
+    if (isCiphertextOnly(this.settings) && !isCiphertextOnly(tls) && !this.#isStopped)
       this.#socket.reload({ socket: this.#handlers(tls) });
     this.#handshakes.max = tls.handshakesPerSecondMax ?? null;
     this.settings = tls;
@@ -206,17 +207,18 @@ export class Listener implements PortOwner {
 
   /** The connection is open, including TLS if that comes before INFO. */
   protected begin(link: Link, address: Address, transport: SessionTransport): void {
-    const session = this.#session(address, transport);
+    const session = this.session(address, transport);
     this.driver.bind(link, session);
     // Sends INFO and then begins TLS at once: the peer's next bytes are its ClientHello.
     if (session.wantsTls) link.flush();
   }
 
-  #session(address: Address, transport: SessionTransport): Session {
+  protected session(address: Address, transport: SessionTransport): Session {
     const { core, clock } = this.driver;
     const now = clock.now();
     if (this.kind === "client") return core.acceptClient(address, now, transport);
-    if (this.kind === "gateway") return core.acceptGateway(address, now, transport.certificate);
+    if (this.kind === "gateway")
+      return (core.tunnel ?? core).acceptGateway(address, now, transport.certificate);
     if (this.kind === "route") return core.routes.opened(null, address, now);
     return core.acceptLeaf(address, now, transport);
   }

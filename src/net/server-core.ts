@@ -35,16 +35,28 @@ interface RouteCore {
   dialFailed(remote: RouteRemote, why: string, now: Millis): void;
 }
 
-export interface ServerCore extends LeafCore {
+interface GatewayCore {
+  /** `tunnelPort`: absent for `gateway.listen`. */
+  acceptGateway(
+    remote: Address,
+    now: Millis,
+    certificate: CertificateNames | null,
+    tunnelPort?: number,
+  ): Session;
+  /** `local`: our end of the connection. */
+  dialed(request: DialRequest, remote: Address, now: Millis, local: Address): Session;
+  dialFailed(request: DialRequest, why: string, now: Millis): void;
+}
+
+export interface ServerCore extends LeafCore, GatewayCore {
+  /** If there is one, it has all gateway connections. */
+  readonly tunnel: GatewayCore | null;
   readonly world: { readonly log: Log };
   readonly dirties: DirtyList;
   readonly arena: Arena;
   /** Removes interest of closed connections for a short time, at the end of each turn; true while there is
    *  more. */
   readonly cleanup: { step(): boolean };
-  acceptGateway(remote: Address, now: Millis, certificate: CertificateNames | null): Session;
-  dialed(request: DialRequest, remote: Address, now: Millis): Session;
-  dialFailed(request: DialRequest, why: string, now: Millis): void;
   readonly routes: RouteCore;
   start(now: Millis): void;
   /** All open connections. */

@@ -17,6 +17,8 @@ export class ServerLinks {
   #options: TcpOptions | null | undefined;
   /** When each link is checked next. The earliest is first, because all have the same interval. */
   readonly #dueTimes = new Map<Link, Millis>();
+  /** The links with a `max_rate`. A tunnel changes its share of that rate at each tick. */
+  readonly #limited = new Set<Link>();
   #hasLoggedAlgorithm = false;
 
   constructor(
@@ -30,6 +32,7 @@ export class ServerLinks {
     const now = this.clock.now();
     const isChecked = session.kind !== Kind.Route;
     if (isChecked) this.#dueTimes.set(link, now + CHECK_MILLIS);
+    if (session.egress.lanes?.rateMax) this.#limited.add(link);
     const fd = fdOf(link.transport);
     if (fd < 0) return;
     if (this.#options === undefined) this.#options = this.sockets.openOptions();
@@ -49,21 +52,30 @@ export class ServerLinks {
   }
 
   tick(now: Millis): void {
+    for (const link of this.#limited) {
+      if (link.isClosed || link.session === null) this.#limited.delete(link);
+      else tcpOf(link)?.limitRate(link.session);
+    }
     for (const [link, dueAt] of this.#dueTimes) {
       if (now < dueAt) return;
       this.#dueTimes.delete(link);
       if (link.isClosed || link.session === null) continue;
       this.#dueTimes.set(link, now + CHECK_MILLIS);
+      if (link.session.egress.lanes?.rateMax) this.#limited.add(link);
       if (link.session.disconnectedAt === NEVER) check(link, link.session, now);
     }
   }
 }
 
+/** The TCP connection that carries the link now; null if it has none. */
+function tcpOf(link: Link): TcpConnection | null {
+  const connection = link.transport instanceof ResumableTransport ? link.transport.connection : link;
+  return connection !== null && fdOf(connection.transport) >= 0 ? connection.tcp : null;
+}
+
 function check(link: Link, session: Session, now: Millis): void {
   const resumable = link.transport instanceof ResumableTransport ? link.transport : null;
-  const connection = resumable === null ? link : resumable.connection;
-  const tcp = connection !== null && fdOf(connection.transport) >= 0 ? connection.tcp : null;
-  const isStuck = tcp?.check(session, now) ?? false;
+  const isStuck = tcpOf(link)?.check(session, now) ?? false;
   // TCP acknowledges the handshake of each new connection, also if the link then gets no further.
   session.progress.check(isStuck || (resumable?.isStuck ?? false), session.keepalive.pongs > 0, now);
 }

@@ -48,6 +48,12 @@ export function addressOf(socket: Socket<Link>): Address {
   return { ip: withoutMappedPrefix(remoteAddress ?? ""), port: remotePort ?? 0 };
 }
 
+/** Our end of the socket. */
+export function localAddressOf(socket: Socket<Link>): Address {
+  const { localAddress, localPort }: Partial<Socket<Link>> = socket;
+  return { ip: withoutMappedPrefix(localAddress ?? ""), port: localPort ?? 0 };
+}
+
 /** Removes the IPv6 prefix that an IPv4 address has on a dual-stack socket. */
 function withoutMappedPrefix(ip: string): string {
   return ip.startsWith("::ffff:") ? ip.slice(7) : ip;

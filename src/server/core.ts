@@ -4,26 +4,17 @@
 import { SharedFilters } from "../accounts/permissions/permission.ts";
 import { Refusals } from "../border/refusals.ts";
 import { Failover, type Pair } from "../failover/failover.ts";
-import { Generations } from "../interest/generation.ts";
-import { InterestStore } from "../interest/store.ts";
-import { Arena, arenaBytes } from "../lib/arena.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
-import { NameTable } from "../lib/intern.ts";
-import { ACCOUNT_COUNT_MAX, QUEUE_COUNT_MAX } from "../lib/limits.ts";
 import type { Random } from "../lib/random.ts";
 import { regionOf } from "../lib/region-name.ts";
-import { Frame } from "../protocol/frame.ts";
 import { S2Buffers } from "../protocol/s2/s2-buffers.ts";
-import { FastPathMemory } from "../routing/fast-path/memory.ts";
 import { Forwarder } from "../routing/forward.ts";
 import { ImportTable } from "../routing/imports/import-table.ts";
 import { Propagator } from "../routing/propagate.ts";
 import type { RoutingHost } from "../routing/receivers/host.ts";
 import { NameClashes } from "../routing/receivers/name-clashes.ts";
-import { ReplyWindow } from "../routing/receivers/reply-window.ts";
 import { NONE } from "../routing/receivers/targets.ts";
 import type { ClientSession } from "../sessions/client/session.ts";
-import { SubscriptionTable } from "../sessions/client/subscriptions.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
 import { DirtyList, Egress } from "../sessions/common/egress.ts";
 import { ReplyKeys } from "../sessions/common/reply-keys.ts";
@@ -35,8 +26,8 @@ import type { GatewayOutbound } from "../sessions/gateway/outbound.ts";
 import type { DialRequest, GatewayRemotes } from "../sessions/gateway/remotes.ts";
 import type { LeafDialRequest } from "../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../sessions/leaf/session.ts";
+import { Tunnel } from "../tunnel/tunnel.ts";
 import { Backpressure } from "../wan/backpressure.ts";
-import { Inboxes } from "../wan/lanes/inboxes.ts";
 import { LaneQueue } from "../wan/lanes/lane-queue.ts";
 import type { LinkOptions } from "../wan/lanes/options.ts";
 import { ConfiguredUsers } from "./auth/configured-users.ts";
@@ -54,6 +45,7 @@ import { LameDuck, type LameDuckTimes } from "./lame-duck.ts";
 import { Inspector } from "./leafs/inspector.ts";
 import { Leafs } from "./leafs/leafs.ts";
 import { logLostBytes } from "./lost-bytes.ts";
+import { CoreMemory } from "./memory.ts";
 import { Operator } from "./operator/operator.ts";
 import type { CoreOptions, Environment } from "./options.ts";
 import { Readiness } from "./readiness.ts";
@@ -63,17 +55,7 @@ import { PastTraffic, type Totals, totalsOf } from "./statistics/totals.ts";
 /** The connections of a kind that is not configured. */
 const NO_SESSIONS: ReadonlySet<never> = Object.freeze(new Set<never>());
 
-export class Core implements PeerContext, RoutingHost {
-  readonly frame = new Frame();
-  readonly arena: Arena;
-  readonly seed: number;
-  readonly accounts: NameTable;
-  readonly queues: NameTable;
-  readonly store: InterestStore;
-  readonly generations: Generations;
-  /** null: without the fast path. */
-  readonly fastPathMemory: FastPathMemory | null;
-  readonly subscriptions: SubscriptionTable;
+export class Core extends CoreMemory implements PeerContext, RoutingHost {
   readonly switchoverGroups = new Map<number, SwitchoverGroup>();
   readonly random: Random;
   readonly filters = new SharedFilters();
@@ -81,7 +63,6 @@ export class Core implements PeerContext, RoutingHost {
   readonly s2Buffers = new S2Buffers();
   readonly refusals = new Refusals();
   readonly backpressure = new Backpressure();
-  readonly inboxes: Inboxes;
   users: ConfiguredUsers;
   /** null: accounts and users come from the configuration. */
   readonly operator: Operator | null;
@@ -93,6 +74,7 @@ export class Core implements PeerContext, RoutingHost {
   readonly system: System;
   readonly cleanup: InterestCleanup;
   readonly gateways: Gateways | null;
+  readonly tunnel: Tunnel | null;
   readonly inspector: Inspector;
   readonly failover: Failover;
   /** null unless the gateway name has the form `region/server`. */
@@ -110,7 +92,6 @@ export class Core implements PeerContext, RoutingHost {
   readonly past = new PastTraffic();
   totalConnections = 0;
   readonly startedAt: Millis;
-  readonly replyWindow: ReplyWindow;
   readonly #closedReceivers = new ClosedReceivers(this);
   #lastId = 0;
 
@@ -118,23 +99,9 @@ export class Core implements PeerContext, RoutingHost {
     public options: CoreOptions,
     readonly world: Environment,
   ) {
+    super(options, world.random);
     this.startedAt = world.clock.now();
     this.random = world.random;
-    this.seed = world.random.uint32();
-    // Must be created first: only the first few WebAssembly memories of a process grow without being copied.
-    this.store = new InterestStore(this.seed);
-    const memory = arenaBytes(options.arenaBytes);
-    this.fastPathMemory = options.fastPath === true ? FastPathMemory.load(memory) : null;
-    this.arena = new Arena(options.arenaBytes, this.fastPathMemory?.arena(memory));
-    this.generations = new Generations(
-      this.fastPathMemory?.generations,
-      this.fastPathMemory?.subjectGenerations,
-    );
-    this.accounts = new NameTable(this.seed, ACCOUNT_COUNT_MAX, (id) => this.generations.bump(id));
-    this.inboxes = new Inboxes(this.seed);
-    this.replyWindow = new ReplyWindow(this.seed);
-    this.queues = new NameTable(this.seed, QUEUE_COUNT_MAX);
-    this.subscriptions = new SubscriptionTable(this.store);
     this.interest = new Propagator(this);
     this.cleanup = new InterestCleanup(this.store, this.interest, world.log);
     this.logins = new Logins(this, world);
@@ -146,6 +113,7 @@ export class Core implements PeerContext, RoutingHost {
     this.forwarder = new Forwarder(this, cluster, options.client.serverId, options.cacheSlots);
     this.system = new System(this, this.users.system);
     this.gateways = options.gateway === null ? null : new Gateways(this, options.gateway);
+    this.tunnel = options.tunnel ? new Tunnel(this, options.tunnel) : null;
     this.inspector = new Inspector(this);
     this.failover = new Failover(failoverHostOf(this));
     this.pair = this.failover.pair;
@@ -203,6 +171,7 @@ export class Core implements PeerContext, RoutingHost {
     this.leafs?.remotes.start(now);
     this.routes.remotes.start(now);
     this.pair?.start(now);
+    this.tunnel?.start();
     this.#dialAll(now);
   }
 
@@ -227,7 +196,19 @@ export class Core implements PeerContext, RoutingHost {
   get #timedParts(): ({ readonly deadline?: Millis; tick(now: Millis): void } | null | undefined)[] {
     const { failover, inspector, clashWatch, pair, operator, system, gateways, routes, lame } = this;
     const duplicates = this.leafs?.duplicates;
-    return [failover, inspector, clashWatch, pair, operator, system, gateways, duplicates, routes, lame];
+    return [
+      failover,
+      inspector,
+      clashWatch,
+      pair,
+      operator,
+      system,
+      gateways,
+      duplicates,
+      routes,
+      lame,
+      this.tunnel,
+    ];
   }
 
   /** The earliest of all deadlines; 0 while interest of closed connections is still being removed. */
@@ -246,6 +227,7 @@ export class Core implements PeerContext, RoutingHost {
     this.users = new ConfiguredUsers(options.accounts, this.accounts);
     this.operator?.reconfigure(options.accounts.operator?.preload ?? []);
     if (options.gateway !== null) this.gateways?.reconfigure(options.gateway, now);
+    if (options.tunnel) this.tunnel?.reconfigure(options.tunnel);
     this.#reconfigureLeafs(options, now);
     this.routes.reconfigure(options.route ?? null, now);
     for (const account of this.users.own) {
@@ -279,6 +261,7 @@ export class Core implements PeerContext, RoutingHost {
   stop(): void {
     this.system.events?.stopping(this.now());
     this.pair?.stop();
+    this.tunnel?.stop();
     this.remotes?.stop();
     this.leafs?.remotes.stop();
     this.routes.remotes.stop();

@@ -10,9 +10,9 @@ import type { CoreOptions } from "./options.ts";
  *  nothing, and goes on over another connection. */
 function writeDeadlineOf(options: CoreOptions, { kind, resumable }: Session): Millis {
   if (resumable !== null) return NEVER;
-  const { client, gateway, leaf, route } = options;
+  const { client, gateway, tunnel, leaf, route } = options;
   if (kind === Kind.Client) return client.writeDeadlineMillis;
-  const block = kind === Kind.Leaf ? leaf : kind === Kind.Route ? route : gateway;
+  const block = kind === Kind.Leaf ? leaf : kind === Kind.Route ? route : (gateway ?? tunnel);
   // A reload may have removed the block.
   return (block ?? client).writeDeadlineMillis;
 }

@@ -7,6 +7,7 @@ import type { ClientOptions } from "../sessions/client/options.ts";
 import type { GatewayOptions } from "../sessions/gateway/options.ts";
 import type { LeafOptions } from "../sessions/leaf/options.ts";
 import type { RouteOptions } from "../sessions/route/options.ts";
+import type { TunnelOptions } from "../tunnel/options.ts";
 import type { CredentialsStatus } from "./auth/credentials-problems.ts";
 import type { AccountsOptions } from "./auth/options.ts";
 import type { PasswordWorld } from "./auth/password-checks.ts";
@@ -21,6 +22,8 @@ export interface CoreOptions {
     WriteDeadline & { readonly maxConnections: number };
   /** null: no gateway is configured. */
   readonly gateway: (GatewayOptions & WriteDeadline) | null;
+  /** If there is one, `gateway`, `leaf` and `route` are null. */
+  readonly tunnel?: TunnelOptions | null;
   /** null: no leaf nodes are configured. */
   readonly leaf: (LeafOptions & WriteDeadline) | null;
   /** For the list of problems; absent: no remote has credentials. */
@@ -55,6 +58,8 @@ export interface Environment extends PeerWorld, PasswordWorld, OperatorWorld {
   /** Flushes connections with at least `leastBytes` pending bytes in the middle of a turn. Absent: they are
    *  flushed at the end of the turn. */
   flushLarge?(leastBytes: number): void;
+  /** Opens or closes the listener on a `tunnel_port`. */
+  setAccepting?(port: number, isAccepting: boolean): void;
   /** Absent: the process cannot be controlled by messages. */
   readonly control?: ServerCommands;
 }

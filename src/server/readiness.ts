@@ -6,6 +6,7 @@ import { type Millis, NEVER } from "../lib/clock.ts";
 import { regionOf } from "../lib/region-name.ts";
 import type { Remote } from "../sessions/common/remotes.ts";
 import type { LeafRemote } from "../sessions/leaf/remotes.ts";
+import type { Tunnel } from "../tunnel/tunnel.ts";
 import type { GatewayState } from "./gateways/reached-regions.ts";
 import type { Leafs } from "./leafs/leafs.ts";
 import type { CoreOptions } from "./options.ts";
@@ -23,6 +24,7 @@ interface Parts {
   readonly pair: Pair | null;
   readonly leafs: Leafs | null;
   readonly routes: Routes;
+  readonly tunnel: Tunnel | null;
   readonly gateways: GatewayState | null;
   readonly options: Pick<CoreOptions, "credentialsFiles">;
   now(): Millis;
@@ -58,7 +60,9 @@ export class Readiness {
 
   /** Returns what a new server would wait for in the present state; null for nothing. */
   missing(): string | null {
-    const { pair } = this.core;
+    const { pair, tunnel } = this.core;
+    if (tunnel !== null && tunnel.cluster.state !== "connected")
+      return `not connected to the cluster${detail(tunnel.cluster)}`;
     return this.#whyNoCluster() ?? (pair === null ? this.#behindBoxes() : this.#behindPeer(pair));
   }
 

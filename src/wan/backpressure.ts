@@ -7,8 +7,8 @@ import type { LaneQueue } from "./lanes/lane-queue.ts";
 import { SURPLUS } from "./lanes/limits.ts";
 import type { MessageSource, Receiver } from "./source.ts";
 
-/** Where no pause bounds the backlog, its limit is this many times `max_pending`. */
-const UNPAUSED_LIMIT = 3;
+/** Where a pause would hold up other accounts, the limit is this many times `max_pending`. */
+export const SHARED_LIMIT = 3;
 
 export interface LinkReceiver extends Receiver {
   readonly egress: Receiver["egress"] & {
@@ -32,7 +32,7 @@ export class Backpressure {
   }
 
   #limit({ egress, isUntrusted, isLongDistance }: LinkReceiver, lanes: LaneQueue): void {
-    const { pendingMax } = egress;
+    const pendingMax = egress.pendingMax * (this.source?.hasAllAccounts === true ? SHARED_LIMIT : 1);
     const backlog = egress.sortAwaitedOver(pendingMax);
     if (backlog === null || backlog.awaited.count === 0) return;
     if (!lanes.isOverLimit(backlog.account.id, pendingMax)) return;
@@ -40,10 +40,14 @@ export class Backpressure {
     if (this.source?.isUntrustedRegion === true && isLongDistance) return lanes.dropNewest(backlog);
     const pausable = this.source?.isPausable === true ? this.source : null;
     const isTight = isUntrusted || (pausable !== null && lanes.isStalled);
-    if (isRefused(lanes, backlog, pendingMax * (isTight ? 1 : UNPAUSED_LIMIT))) lanes.dropNewest(backlog);
+    const limit = isTight ? pendingMax : egress.pendingMax * SHARED_LIMIT;
+    // A tunnel's pause begins at that limit, and the last read may add a large message to it.
+    const isBounded = pausable?.hasAllAccounts === true && !isTight;
+    const mayDrop = !isBounded && backlog.lane.options.isLossless !== true;
+    if (mayDrop && isRefused(lanes, backlog, limit)) lanes.dropNewest(backlog);
     else if (pausable === null) lanes.unpausedBytes += backlog.awaited.newestBytes;
     else if (!isUntrusted && lanes.pauses(backlog.account.id, pendingMax))
-      pausable.pauseFor(egress, backlog.account.id);
+      pausable.pauseFor(egress, backlog.account.id, pendingMax);
   }
 }
 

@@ -20,7 +20,7 @@ const PACKAGES: Record<string, readonly string[]> = {
   "node:net": ["demo", "net", "accounts"],
   "node:tls": ["net"],
   "node:zlib": ["net"],
-  "node:util": ["lib", "cli", "config", "server", "net", "appliance"],
+  "node:util": ["lib", "cli", "config", "server", "tunnel", "net", "appliance"],
   preact: ["dashboard"],
   "preact/hooks": ["dashboard"],
   uplot: ["dashboard"],

@@ -14,6 +14,7 @@ export const LAYERS: string[][] = [
   ["config"],
   ["net"],
   ["server"],
+  ["tunnel"],
   ["failover"],
   ["sidecar"],
   ["routing"],

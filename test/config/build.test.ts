@@ -156,6 +156,7 @@ test("a nats-server configuration written as JSON works unchanged", () => {
   const nobody = { user: null, password: null };
   expect(gateway).toEqual({
     name: "A",
+    tunnel: null,
     listen: { host: "0.0.0.0", port: 7333 },
     advertise: { host: "a.example.org", port: null },
     user: "gw",

@@ -132,6 +132,15 @@ const serving: Block = {
   },
 };
 
+const TUNNEL: Block = {
+  gateway: {
+    name: "A",
+    listen: "127.0.0.1:-1",
+    tunnel: { urls: ["nats://127.0.0.1:9"] },
+    gateways: [{ name: "B", urls: ["nats://127.0.0.1:9"], tunnel_port: 7301 }],
+  },
+};
+
 /** Other configurations to start from, by the key or the beginning of its path. */
 const BEGINNINGS: readonly (readonly [string, Block])[] = [
   ["cluster.name", { ...BARE, cluster: { name: "A" } }],
@@ -170,6 +179,8 @@ const BEGINNINGS: readonly (readonly [string, Block])[] = [
   ["tls.pinned_certs", { ...BEGINNING, tls: { ...TLS, verify: true } }],
   ["leafnodes.tls.pinned_certs", within("leafnodes", { tls: { ...TLS, verify: true } })],
   ["websocket.tls.pinned_certs", within("websocket", { tls: { ...TLS, verify: true } })],
+  ["gateway.tunnel.", TUNNEL],
+  ["gateway.gateways.*.tunnel_port", TUNNEL],
   ["gateway.gateways.*.urls", BEGINNING],
   [
     "gateway.gateways.*.authorization",
@@ -228,6 +239,8 @@ const ENDS: readonly (readonly [string, Value])[] = [
   ["server_metadata", { team: "c" }],
   ["cluster.name", "B"],
   ["gateway.name", "C"],
+  ["tunnel.hosts", ["gw-1"]],
+  ["tunnel_port", 7302],
   ["gateways.*.name", "C"],
   ["host", "127.0.0.2"],
   ["http_port", -1],

@@ -82,6 +82,7 @@ export class FakeSession extends Session {
 type Script = (session: FakeSession) => void;
 
 export class FakeCore implements ServerCore {
+  readonly tunnel = null;
   readonly acceptsLeafs = true;
   readonly clock: Clock = { now: () => performance.now() };
   readonly lines: string[] = [];

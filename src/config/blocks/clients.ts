@@ -125,10 +125,11 @@ export function buildClient(settings: Settings) {
   };
 }
 
-/** Returns undefined if there is no listener. A sidecar has one only if the file asks for it, because its
- *  clients would be in the accounts of the cluster without the cluster's login. */
+/** Returns undefined if there is no listener, as in a tunnel. A sidecar has one only if the file asks for it,
+ *  because its clients would be in the accounts of the cluster without the cluster's login. */
 export function clientPort({ gateway, leafnodes, listen, host, port }: Settings): number | undefined {
   const isSidecar = gateway !== undefined && (leafnodes?.remotes ?? []).some(({ hub }) => !hub);
+  if (gateway?.tunnel !== undefined) return undefined;
   return listen?.port ?? port ?? (isSidecar && host === undefined ? undefined : CLIENT_PORT);
 }
 

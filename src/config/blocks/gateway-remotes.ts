@@ -11,7 +11,7 @@ import {
 } from "../../sessions/gateway/rules.ts";
 import { type Parsed, parseGatewayUrl, type WrittenGatewayUrl } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
-import { flag, name } from "../schema/kinds.ts";
+import { flag, name, port } from "../schema/kinds.ts";
 import { block, CHECKS_AGAIN, key, listOrOne, scalar } from "../schema/schema.ts";
 import type { Settings } from "./config.ts";
 import type { GatewaySettings } from "./gateway.ts";
@@ -23,12 +23,12 @@ import { buildTls, REMOTE_TLS } from "./tls.ts";
 import { checkChoices } from "./tls-choices.ts";
 import { knownAccounts } from "./users.ts";
 
-function gatewayUrl() {
+export function gatewayUrl() {
   const note = { wants: "a URL", example: "nats://host:7222", secret: "in URL" } as const;
   return scalar(["string"], note, (value): Parsed<WrittenGatewayUrl> => parseGatewayUrl(value));
 }
 
-const NEXT_DIAL = { touches: "is used for the next connection" };
+export const NEXT_DIAL = { touches: "is used for the next connection" };
 
 export const REMOTE = block({
   name: key(
@@ -41,6 +41,11 @@ export const REMOTE = block({
     listOrOne(gatewayUrl(), "a list of URLs", '["nats://host:7222"]'),
     "URLs of the region's servers. For a cluster, one that answers is enough; list each region/server.",
     NEXT_DIAL,
+  ),
+  tunnel_port: key(
+    port(),
+    "For a tunnel: the port on which the nats-servers of this cluster dial that region, on the host of listen.",
+    { touches: "keeps existing connections open" },
   ),
   tls: key(
     REMOTE_TLS,

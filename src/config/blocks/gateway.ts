@@ -23,6 +23,7 @@ import {
   sameOperatorOf,
   urlsOf,
 } from "./gateway-remotes.ts";
+import { buildTunnel, checkTunnel, TUNNEL } from "./gateway-tunnel.ts";
 import { checkLink, GATEWAY_LINK, linkOf } from "./link.ts";
 import { resumableOf } from "./link-resumable.ts";
 import { authTimeout, checkListener, listenAddress, listenerKeys, pingKeys } from "./listener.ts";
@@ -91,6 +92,7 @@ export const GATEWAY = block(
       BUDGET,
       "What each region may use of this server. Regions that are not listed pool their budgets.",
     ),
+    tunnel: key(TUNNEL, "Makes this server a tunnel for the gateways of its cluster (default: it is none)."),
     gateways: key(
       list(
         REMOTE,
@@ -121,6 +123,7 @@ export function checkGateway(settings: Settings, locations: Locations): void {
   checkTls(gateway, locations);
   checkLink(settings, gateway.link, [...HERE, "link"], locations);
   checkRemotes(settings, gateway, locations);
+  checkTunnel(settings, gateway, locations);
 }
 
 /** Both parts become tokens of subjects. */
@@ -205,14 +208,20 @@ export function buildGateway(settings: Settings, gateway: GatewaySettings) {
   const remotes = entries.filter((remote) => remote.name !== name && remote.name !== ALL_OTHERS);
   const hasCredentials = settings.leafnodes?.remotes?.some(({ credentials }) => credentials !== undefined);
   const pendingMax = gateway.max_pending ?? settings.max_pending;
+  const tunnel = buildTunnel(gateway, entries);
+  const hosts = knownHosts(entries);
+  // On a tunnel_port, the certificates are those of our nats-servers.
+  if (tunnel !== null)
+    hosts.set(name, [...(hosts.get(name) ?? []), ...tunnel.clusterUrls.map(({ host }) => host)]);
   return {
     name,
+    tunnel,
     listen: listenAddress(gateway),
     advertise: gateway.advertise ?? null,
     ...(loginOf(authorization) ?? { user: null, password: null }),
     logins: loginsOf(remotes),
     verifyAndMap: tls?.verify_and_map ?? false,
-    knownHosts: tls?.verify_cert_and_check_known_urls === true ? knownHosts(entries) : null,
+    knownHosts: tls?.verify_cert_and_check_known_urls === true ? hosts : null,
     pingMillis: Math.min(gateway.ping_interval ?? settings.ping_interval, GATEWAY_PING_MILLIS_MAX),
     pingMax: gateway.ping_max ?? settings.ping_max,
     authTimeoutMillis: authorization?.timeout ?? authTimeout(tls?.timeout ?? null),

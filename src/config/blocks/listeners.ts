@@ -21,6 +21,7 @@ export interface ConfiguredListener {
 const NAMES = {
   clients: "clients",
   gateways: "gateways",
+  tunnel: "the connections to another region",
   leafs: "leaf nodes",
   routes: "routes",
   webSocket: "WebSocket peers",
@@ -51,6 +52,12 @@ export function listenersOf(settings: Settings): ConfiguredListener[] {
   };
   add("clients", [], { ...settings, port: clientPort(settings) }, settings.client_advertise);
   add("gateways", ["gateway"], gateway, gateway?.advertise);
+  for (const [at, { tunnel_port: port }] of (gateway?.gateways ?? []).entries()) {
+    const { address, host } = all.find(({ is }) => is === "gateways")!;
+    const path = ["gateway", "gateways", at, "tunnel_port"];
+    if (port !== undefined)
+      all.push({ is: "tunnel", address: { ...address, port }, host, port: path, advertise: null });
+  }
   add("leafs", ["leafnodes"], leafnodes, leafnodes?.advertise);
   add("routes", ["cluster"], cluster, cluster?.advertise);
   add("webSocket", ["websocket"], websocket, websocket?.advertise);

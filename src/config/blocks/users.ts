@@ -114,9 +114,11 @@ export function isCredentialsFolder(credentials: string | null | undefined): boo
   return credentials?.endsWith("/") === true;
 }
 
-/** Returns the accounts that rules may name; null: any, because its credentials file may come later. */
+/** Returns the accounts that rules may name; null: any, because its credentials file may come later, or
+ *  because a tunnel knows none. */
 export function knownAccounts(settings: Settings): string[] | null {
   const remotes = settings.leafnodes?.remotes ?? [];
+  if (settings.gateway?.tunnel !== undefined) return null;
   return remotes.some(({ credentials }) => isCredentialsFolder(credentials)) ? null : allAccounts(settings);
 }
 

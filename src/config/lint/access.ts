@@ -81,6 +81,8 @@ const CLEAR: Readonly<
 > = {
   clients: { who: "clients send passwords and messages", block: null, write: "write tls" },
   gateways: { who: "gateways send passwords and messages", block: "gateway", write: "write gateway.tls" },
+  // They have the TLS of `gateways`.
+  tunnel: null,
   leafs: { who: "leaf nodes send passwords and messages", block: "leafnodes", write: "write leafnodes.tls" },
   webSocket: {
     who: "leaf nodes over WebSocket send passwords and messages",

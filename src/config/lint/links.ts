@@ -40,6 +40,8 @@ const SHARED_LIST_MIN = 2;
 export function lintUnknownGateways(linted: Linted): void {
   const { gateway } = linted.settings;
   if (gateway === undefined || gateway.reject_unknown || othersOf(gateway).length === 0) return;
+  // A tunnel refuses them in any case.
+  if (gateway.tunnel !== undefined) return;
   if (!isReachable(linted, "gateways")) return;
   const message = "clusters that are not listed in gateways are accepted; write reject_unknown: true";
   linted.locations.danger("unknown-gateways", ["gateway", "reject_unknown"], message);

@@ -28,7 +28,7 @@ export class TcpConnection {
   ) {
     if (session.isLongDistance) options.setCongestionControl(fd, BBR);
     this.congestionControl = session.progress.congestionControl = options.congestionControl(fd);
-    this.#limitRate(session);
+    this.limitRate(session);
     this.#last = options.tcpInfo(fd);
     this.#finder = new BottleneckFinder(this.congestionControl === BBR, this.#last, now);
   }
@@ -37,7 +37,7 @@ export class TcpConnection {
    *  segments have been under way since the last call, and none was acknowledged. A peer that does not read
    *  is no such case: it closes its window. */
   check(session: Session, now: Millis): boolean {
-    this.#limitRate(session);
+    this.limitRate(session);
     const before = this.#last;
     const { sentBytes, pendingBytes } = session.egress;
     // A sidecar has a connection for each account, and the counts of an idle one stay as they are.
@@ -49,8 +49,9 @@ export class TcpConnection {
     return before.unacknowledgedSegments > 0 && info.acknowledgedBytes === before.acknowledgedBytes;
   }
 
-  /** Not between a sidecar and its cluster: the probes of the election would wait behind paced messages. */
-  #limitRate({ isLongDistance, egress, log, name, fields }: Session): void {
+  /** Applies the rate of the session's lanes. Not between a sidecar and its cluster: the probes of the
+   *  election would wait behind paced messages. */
+  limitRate({ isLongDistance, egress, log, name, fields }: Session): void {
     const rateMax = isLongDistance ? (egress.lanes?.rateMax ?? 0) : 0;
     if (rateMax === this.#rateMax) return;
     this.#rateMax = rateMax;

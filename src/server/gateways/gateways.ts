@@ -21,6 +21,7 @@ import {
   urlKey,
 } from "../../sessions/gateway/options.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
+import { type BudgetUser, RegionBudgets } from "../../sessions/gateway/region-budgets.ts";
 import { RegionLimits } from "../../sessions/gateway/region-limits.ts";
 import { type DialRequest, GatewayRemotes } from "../../sessions/gateway/remotes.ts";
 import { mayGossip } from "../../sessions/gateway/trust.ts";
@@ -33,7 +34,6 @@ import { closeOlderInbounds } from "../common/returning-peers.ts";
 import type { Routes } from "../routes/routes.ts";
 import { WireUsage } from "../statistics/wire-usage.ts";
 import { ReachedRegions } from "./reached-regions.ts";
-import { RegionBudgets } from "./region-budgets.ts";
 import { RegionStateLog, regionStates } from "./region-states.ts";
 import { reviewGateways } from "./review-gateways.ts";
 import { digestOfRules } from "./rules-digest.ts";
@@ -89,7 +89,11 @@ export class Gateways implements GatewayHost {
     this.completeWriter = new CommandWriter(options.identity.gateway, 3);
     this.usage = new WireUsage((account) => core.accounts.text(account), dateOf(core.world.clock));
     this.#limits = new RegionLimits(this, core.world.log);
-    this.budgets = new RegionBudgets(this, core.refusals);
+    this.budgets = new RegionBudgets(
+      () => this.options,
+      () => [...this.outbounds, ...this.inbounds].map(budgetUserOf),
+      core.refusals,
+    );
     const hasInbound = (name: string): boolean => this.regions.connectsHere(name);
     this.remotes = new GatewayRemotes(core.world, options, hasInbound, this.#limits);
     this.regions = new ReachedRegions(core, this);
@@ -379,6 +383,11 @@ export class Gateways implements GatewayHost {
     for (const session of this.inbounds) session.switchAccount(account, "leaf-joined");
     for (const session of this.outbounds) session.askForInterest(account);
   }
+}
+
+function budgetUserOf(session: GatewayInbound | GatewayOutbound): BudgetUser {
+  const { gateway, memory } = session;
+  return { session, gateway, budget: memory.budget, heldBytes: memory.heldBytes };
 }
 
 /** Queue groups are served by the nearest cluster, and by a silent one only if there is no other. */

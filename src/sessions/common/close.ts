@@ -39,6 +39,8 @@ export type CloseReason =
   | "Minimum Version Required"
   | "Not Resumed"
   | "Over Budget"
+  | "Destination Down"
+  | "Redirected"
   | "Internal Error"
   | "Server Shutdown";
 
@@ -64,6 +66,8 @@ const ERROR_REASONS: readonly (readonly [RegExp, CloseReason])[] = [
   [/same cluster name/i, "Cluster Names Identical"],
   [/cluster name .* (is reserved|does not match)/i, "Cluster Name Conflict"],
   [/^'?standby: /i, "Standby"],
+  [/reaches no URL in/, "Destination Down"],
+  [/it is this tunnel itself/, "Wrong Gateway"],
   [/loop detected/i, "Loop Detected"],
   [/minimum version required/i, "Minimum Version Required"],
   [/maximum payload violation/i, "Maximum Message Payload Exceeded"],

@@ -21,7 +21,7 @@ export interface GatewayRefusal {
   readonly why: string;
 }
 
-type PasswordCheck = (given: string, wanted: string) => boolean | "waits";
+export type PasswordCheck = (given: string, wanted: string) => boolean | "waits";
 
 /** Returns why a gateway may not connect; null if it may; "waits" while its password is being checked. It is
  *  called when a gateway connects, and again for connected ones after a configuration change. `matches`
@@ -60,7 +60,7 @@ export function ownerOf({ asked, certificate }: GatewayLogin): string {
 }
 
 /** Checks that credentials, certificate and name belong together. */
-function loginRefusal(
+export function loginRefusal(
   options: GatewayOptions,
   { asked, certificate }: GatewayLogin,
   matches: PasswordCheck,

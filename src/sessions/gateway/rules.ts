@@ -213,7 +213,7 @@ function hasAllowList(rules: readonly Rule[]): boolean {
   return rules.some(({ filter }) => filter.hasAllowList);
 }
 
-const OPEN = new SubjectRules([], null);
+export const OPEN_RULES = new SubjectRules([], null);
 
 /** The rules of one remote, compiled for each account on first use. */
 export class RemoteRules {
@@ -233,7 +233,7 @@ export class RemoteRules {
 
   /** Returns the rules for messages to the remote. */
   out(account: number): SubjectRules {
-    if (this.options === null) return OPEN;
+    if (this.options === null) return OPEN_RULES;
     let compiled = this.#known.get(account);
     if (compiled === undefined) {
       compiled = this.#compile(this.options, this.core.accounts.text(account));

@@ -183,8 +183,8 @@ export class LaneQueue {
       backlog.sender.begin(backlog);
       lane.backlogs.add(backlog);
     }
-    const isAwaited =
-      this.#awaitsAll || hasReplyOrStatus || inboxes.has(id, buf, subjectFrom, subjectTo, now);
+    const awaitsAll = this.#awaitsAll || lane.options.isLossless === true;
+    const isAwaited = awaitsAll || hasReplyOrStatus || inboxes.has(id, buf, subjectFrom, subjectTo, now);
     this.lastAwaited = isAwaited ? backlog : null;
     lane.messages++;
     this.#count(backlog, isAwaited, size);

@@ -17,6 +17,8 @@ export interface LaneOptions {
   readonly pendingMax: number;
   /** Which messages to drop when the lane is full. */
   readonly drops: "oldest" | "newest";
+  /** All its messages count as awaited, and none is dropped while the connection lasts; absent: false. */
+  readonly isLossless?: boolean;
 }
 
 export interface LinkOptions {

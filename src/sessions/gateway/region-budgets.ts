@@ -5,17 +5,18 @@ import type { Refusals } from "../../border/refusals.ts";
 import { MEMORY_KEY, RegionBudget } from "../../border/region-budget.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { regionOf } from "../../lib/region-name.ts";
-import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
-import { type GatewayOptions, optionsOf } from "../../sessions/gateway/options.ts";
-import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
-import { limitsKeyOf } from "../../sessions/gateway/region-limits.ts";
+import type { Session } from "../common/session.ts";
+import { type GatewayOptions, optionsOf } from "./options.ts";
+import { limitsKeyOf } from "./region-limits.ts";
 
-type GatewaySession = GatewayInbound | GatewayOutbound;
-
-interface Connections {
-  readonly options: GatewayOptions;
-  readonly inbounds: Iterable<GatewayInbound>;
-  readonly outbounds: Iterable<GatewayOutbound>;
+/** An open connection of a region. */
+export interface BudgetUser {
+  readonly session: Session;
+  /** "" before its login. */
+  readonly gateway: string;
+  readonly budget: RegionBudget;
+  /** Bytes that it holds besides its charges. */
+  readonly heldBytes: number;
 }
 
 export class RegionBudgets {
@@ -23,13 +24,14 @@ export class RegionBudgets {
   readonly #budgets = new Map<string, RegionBudget>();
 
   constructor(
-    private readonly gateways: Connections,
+    private readonly options: () => GatewayOptions,
+    private readonly users: () => Iterable<BudgetUser>,
     private readonly refusals: Refusals,
   ) {}
 
   /** Returns the budget for a new connection of this gateway; "" stands for one that has not logged in. */
   of(gateway: string): RegionBudget {
-    const key = limitsKeyOf(this.gateways.options, gateway);
+    const key = limitsKeyOf(this.options(), gateway);
     const known = this.#budgets.get(key);
     // Other owners of names are sessions and accounts, whose ids are positive.
     const budget = known ?? new RegionBudget(key || "*", -1 - this.#budgets.size, this.refusals);
@@ -46,35 +48,31 @@ export class RegionBudgets {
   /** Regions that are not listed can pose as each other, so they have one budget. It is the sum of theirs, as
    *  they were connected at the last login or reload. `joining`: the gateway that logs in now. */
   #configure(key: string, budget: RegionBudget, joining: string): void {
-    const { options, inbounds, outbounds } = this.gateways;
-    const sharing =
-      key === "" ? [...outbounds, ...inbounds].filter(({ memory }) => memory.budget === budget) : [];
+    const sharing = key === "" ? [...this.users()].filter((user) => user.budget === budget) : [];
     const regions = new Set([joining, ...sharing.map(({ gateway }) => gateway)].map(regionOf));
     regions.delete("");
     const count = Math.max(1, regions.size);
-    const { memoryBytes, interestBytes, isUntrusted } = optionsOf(options.budgets, key);
+    const { memoryBytes, interestBytes, isUntrusted } = optionsOf(this.options().budgets, key);
     budget.configure({ memoryBytes: count * memoryBytes, interestBytes: count * interestBytes, isUntrusted });
   }
 
   tick(now: Millis): void {
     for (const budget of this.#budgets.values()) budget.tick(now);
-    const { inbounds, outbounds } = this.gateways;
-    const open = [...outbounds, ...inbounds].filter(({ gateway, ended }) => gateway !== "" && !ended);
-    for (const [budget, sessions] of Map.groupBy(open, ({ memory }) => memory.budget))
-      closeLargest(budget, sessions, now);
+    const open = [...this.users()].filter(({ gateway, session }) => gateway !== "" && !session.ended);
+    for (const [budget, users] of Map.groupBy(open, (user) => user.budget)) closeLargest(budget, users, now);
   }
 }
 
 /** Closes the connections that hold most, until the others are within the budget. Lines that a peer does not
  *  read cannot be left out, and neither can the context of a compression. */
-function closeLargest(budget: RegionBudget, sessions: GatewaySession[], now: Millis): void {
-  let over = sessions.reduce((sum, { memory }) => sum + memory.heldBytes, -budget.connectionBytesMax);
+function closeLargest(budget: RegionBudget, users: BudgetUser[], now: Millis): void {
+  let over = users.reduce((sum, { heldBytes }) => sum + heldBytes, -budget.connectionBytesMax);
   if (over <= 0) return;
   // Of equal ones, the newest is closed first.
-  sessions.sort((one, other) => one.memory.heldBytes - other.memory.heldBytes);
-  while (over > 0 && sessions.length > 0) {
-    const session = sessions.pop()!;
-    over -= session.memory.heldBytes;
+  users.sort((one, other) => one.heldBytes - other.heldBytes);
+  while (over > 0 && users.length > 0) {
+    const { session, heldBytes } = users.pop()!;
+    over -= heldBytes;
     if (session.closing === null) budget.refuse("connections", MEMORY_KEY, now);
     session.close("Over Budget");
     // Frees its output at once, also if it was closing already.

@@ -1,0 +1,47 @@
+// The buffers and tables of a server, which all its parts share.
+
+import { Generations } from "../interest/generation.ts";
+import { InterestStore } from "../interest/store.ts";
+import { Arena, arenaBytes } from "../lib/arena.ts";
+import { NameTable } from "../lib/intern.ts";
+import { ACCOUNT_COUNT_MAX, QUEUE_COUNT_MAX } from "../lib/limits.ts";
+import type { Random } from "../lib/random.ts";
+import { Frame } from "../protocol/frame.ts";
+import { FastPathMemory } from "../routing/fast-path/memory.ts";
+import { ReplyWindow } from "../routing/receivers/reply-window.ts";
+import { SubscriptionTable } from "../sessions/client/subscriptions.ts";
+import { Inboxes } from "../wan/lanes/inboxes.ts";
+import type { CoreOptions } from "./options.ts";
+
+export class CoreMemory {
+  readonly frame = new Frame();
+  readonly arena: Arena;
+  readonly seed: number;
+  readonly accounts: NameTable;
+  readonly queues: NameTable;
+  readonly store: InterestStore;
+  readonly generations: Generations;
+  /** null: without the fast path. */
+  readonly fastPathMemory: FastPathMemory | null;
+  readonly subscriptions: SubscriptionTable;
+  readonly inboxes: Inboxes;
+  readonly replyWindow: ReplyWindow;
+
+  constructor(options: CoreOptions, random: Random) {
+    this.seed = random.uint32();
+    // Must be created first: only the first few WebAssembly memories of a process grow without being copied.
+    this.store = new InterestStore(this.seed);
+    const memory = arenaBytes(options.arenaBytes);
+    this.fastPathMemory = options.fastPath === true ? FastPathMemory.load(memory) : null;
+    this.arena = new Arena(options.arenaBytes, this.fastPathMemory?.arena(memory));
+    this.generations = new Generations(
+      this.fastPathMemory?.generations,
+      this.fastPathMemory?.subjectGenerations,
+    );
+    this.accounts = new NameTable(this.seed, ACCOUNT_COUNT_MAX, (id) => this.generations.bump(id));
+    this.inboxes = new Inboxes(this.seed);
+    this.replyWindow = new ReplyWindow(this.seed);
+    this.queues = new NameTable(this.seed, QUEUE_COUNT_MAX);
+    this.subscriptions = new SubscriptionTable(this.store);
+  }
+}

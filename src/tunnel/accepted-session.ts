@@ -1,0 +1,236 @@
+// The socket of a tunneled connection that leads to the dialing nats-server: it receives messages, and is
+// sent interest. On a `tunnel_port` the peer is a server of our cluster. On `listen` it is a tunnel or a
+// nats-server of another region. Source: gateway.md §1.2, §1.4.
+
+import type { UnfinishedMessage } from "../border/unfinished-message.ts";
+import { type Millis, NEVER } from "../lib/clock.ts";
+import { Count } from "../lib/counters.ts";
+import { HELD_BYTES_MAX, INPUT_BYTES, UNKNOWN_LINE_BYTES } from "../lib/limits.ts";
+import { connect, readConnect } from "../protocol/connect.ts";
+import { type Fields, gatewayInfo } from "../protocol/documents.ts";
+import { Op } from "../protocol/op.ts";
+import type { CloseReason } from "../sessions/common/close.ts";
+import { type ActionOf, BEFORE_LOGIN, Handshake, type HandshakeTable } from "../sessions/common/handshake.ts";
+import { Kind } from "../sessions/common/kind.ts";
+import type { Connection } from "../sessions/common/session.ts";
+import { type GatewayLogin, ownerOf } from "../sessions/gateway/admission.ts";
+import { offersResumable, optionsOf } from "../sessions/gateway/options.ts";
+import { SHARED_LIMIT } from "../wan/backpressure.ts";
+import { lineOf } from "./addresses.ts";
+import { refusalAt } from "./admission.ts";
+import type { TunnelConnection } from "./connection.ts";
+import type { DialedSession } from "./dialed-session.ts";
+import { greetingField, type Purpose, readPurpose } from "./greeting.ts";
+import { TunnelSession } from "./session.ts";
+
+/** This many times the backlog at which an account's messages pause the connection, any message does. */
+const OVERFULL = 1.75;
+
+export class AcceptedSession extends TunnelSession {
+  readonly kind = Kind.GatewayInbound;
+  /** The accepted login, and the CONNECT that had it; null before. */
+  login: (GatewayLogin & { readonly fields: Fields; readonly purpose: Purpose | null }) | null = null;
+  /** Reserves the region's memory for a large message; null on the cluster's side. */
+  arriving: UnfinishedMessage | null = null;
+  readonly handshake: AcceptedHandshake = new AcceptedHandshake(this, STEPS, "AwaitsGreeting", NEVER);
+
+  constructor(
+    socket: Connection,
+    readonly connection: TunnelConnection,
+  ) {
+    const { tunnel, direction } = connection;
+    super(socket, tunnel.options, tunnel.host, direction === "outbound" ? "cluster" : "wan");
+    this.reader.lineMax = UNKNOWN_LINE_BYTES;
+    this.reader.keepsMessage = (bytes) => this.#keeps(bytes);
+    this.source.hasAllAccounts = true;
+  }
+
+  get opposite(): DialedSession | null {
+    return this.connection.dialed;
+  }
+
+  override get deadline(): Millis {
+    return this.closing === null ? Math.min(this.handshake.deadline, this.silentAt) : NEVER;
+  }
+
+  tick(now: Millis): void {
+    if (now >= this.handshake.deadline) this.handshake.on("Late", now);
+    else if (now >= this.silentAt) this.close("Stale Connection", "Stale Connection");
+  }
+
+  /** A nats-server sends messages right behind its INFO, while we may still wait for a decision. */
+  override get awaitsRoom(): boolean {
+    const isWaiting = this.held?.decide != null || this.arriving?.waits === true || this.#isLinkOverfull;
+    return (this.closing === null && isWaiting) || super.awaitsRoom;
+  }
+
+  /** Backpressure leaves some messages alone: those of lossless lanes on a stalled link, and those of many
+   *  accounts with little each. This bounds them. */
+  get #isLinkOverfull(): boolean {
+    const egress = this.opposite?.egress;
+    return (
+      egress !== undefined && (egress.lanes?.awaitedBytes ?? 0) > egress.pendingMax * SHARED_LIMIT * OVERFULL
+    );
+  }
+
+  /** Stops reading until resume(). The read that is under way may still bring input. */
+  waitFor(decide: (now: Millis) => void): void {
+    this.postpone(decide, this.opposite === null ? HELD_BYTES_MAX : 2 * INPUT_BYTES);
+  }
+
+  #keeps(bytes: number): boolean {
+    if (this.arriving?.keeps(bytes, this.core.now()) !== false) return true;
+    this.counters[Count.Dropped]!++;
+    return false;
+  }
+
+  /** @hot */
+  protected onMessage(now: Millis): void {
+    const { counters, core } = this;
+    this.arriving?.end();
+    counters[Count.InMessages]!++;
+    counters[Count.InBytes]! += core.frame.size;
+    this.connection.relay!.passMessage(core.frame, now);
+  }
+
+  protected onLine(op: Op, now: Millis): void {
+    if (this.handshake.takes(op, now)) return;
+    if (op === Op.Broken) return this.closeForFault(this.reader.fault);
+    if (op === Op.Err) return this.closeForError();
+    // An A- or A+ from a dialer crashes a nats-server. Source: gateway.md §0.6.
+    if (op !== Op.Ping && op !== Op.Pong && op !== Op.Ok) return this.closeForFault("verb-unknown");
+    this.notePing(op, now);
+    this.connection.relay!.passLine(op, this.opposite!);
+  }
+
+  override resumableBegins(now: Millis): void {
+    this.handshake.on("Open", now);
+  }
+
+  protected onClosing(): void {
+    this.arriving?.end();
+    this.connection.closing(this);
+  }
+
+  protected onEnd(reason: CloseReason, now: Millis): void {
+    this.connection.ended(this, reason, now);
+  }
+}
+
+type AcceptedStep = "AwaitsGreeting" | "AwaitsConnect" | "Opening" | "AwaitsInfo" | "Done";
+
+/** Greeted: the other side has sent its INFO, and the peer has got it. Admitted: the login is right. Asked:
+ *  so is that of a tunnel that wants no new connection. Open: the resumable link has begun, if there is
+ *  one. */
+type AcceptedResult = "Greeted" | "Admitted" | "Asked" | "Open";
+
+/** Only a tunnel sends its CONNECT before it is greeted. */
+const STEPS: HandshakeTable<AcceptedStep, AcceptedResult, ActionOf<AcceptedHandshake>> = {
+  AwaitsGreeting: {
+    ...BEFORE_LOGIN,
+    CONNECT: ["AwaitsGreeting", "checkLogin"],
+    Greeted: ["AwaitsConnect", "startTimer"],
+    Admitted: ["Closed", "unexpected"],
+    Asked: ["Opening", "answer"],
+  },
+  AwaitsConnect: {
+    ...BEFORE_LOGIN,
+    CONNECT: ["AwaitsConnect", "checkLogin"],
+    Admitted: ["Opening", "admit"],
+    Asked: ["Opening", "answer"],
+  },
+  Opening: { Open: ["AwaitsInfo", "passLogin"], Late: ["Closed", "timeOut"] },
+  AwaitsInfo: { CONNECT: ["Closed", "unexpected"], INFO: ["Done", "identify"], Late: ["Closed", "timeOut"] },
+  Done: { CONNECT: ["Closed", "unexpected"], INFO: ["Done", "passInfo"] },
+};
+
+class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, AcceptedResult> {
+  #isGreeted = false;
+
+  startTimer(now: Millis): void {
+    this.#isGreeted = true;
+    this.deadline = now + this.session.connection.tunnel.options.authTimeoutMillis;
+  }
+
+  checkLogin(now: Millis): void {
+    const fields = this.session.readDocument(readConnect);
+    if (fields !== null) this.#authorize(fields, now);
+  }
+
+  #authorize(fields: Fields, now: Millis): void {
+    const { session } = this;
+    const { connection, transport, core } = session;
+    const purpose = session.side === "wan" ? readPurpose(fields) : null;
+    const login = { asked: connect(fields, true), certificate: transport.certificate, fields, purpose };
+    const refusal = refusalAt(connection, login, core.logins.passwords.checkFor(session));
+    if (refusal === "waits") return session.waitFor((later) => this.#authorize(fields, later));
+    if (refusal !== null) return connection.refuse(refusal, login.asked.gateway, now);
+    session.login = login;
+    this.on(purpose === "resume" || purpose === "census" ? "Asked" : "Admitted", now);
+  }
+
+  admit(now: Millis): void {
+    const { session } = this;
+    const { connection, login, side } = session;
+    const isOffered = side === "wan" && offersResumable(connection.tunnel.options.resumable);
+    connection.admitted();
+    if (isOffered && login!.asked.resumableVersion > 0) this.#requestResumable();
+    else this.on("Open", now);
+  }
+
+  /** Answers a tunnel that has spoken first. */
+  answer(now: Millis): void {
+    const { session } = this;
+    const { tunnel } = session.connection;
+    const isCensus = session.login!.purpose === "census";
+    const field = greetingField(tunnel.options, isCensus ? tunnel.census.ownDialers() : undefined);
+    const info = lineOf("INFO", new Map([["gateway", tunnel.options.identity.gateway]]), field);
+    session.connection.dropOpposite();
+    if (!this.#isGreeted) session.egress.text(info);
+    this.startTimer(now);
+    if (isCensus) session.close("Client Closed");
+    else this.#requestResumable();
+  }
+
+  #requestResumable(): void {
+    const { session } = this;
+    const { connection, core } = session;
+    const login = session.login!;
+    const { gateway } = login.asked;
+    session.requestResumable({
+      side: "acceptor",
+      owner: ownerOf(login),
+      login: `gateway ${gateway}`,
+      options: () => optionsOf(connection.tunnel.options.resumable, gateway),
+      admits: (links) => connection.relay?.budget.admitsLinks(links, core.now()) ?? false,
+    });
+  }
+
+  passLogin(now: Millis): void {
+    const { session } = this;
+    const dialed = session.opposite!;
+    dialed.logIn(session.login!, now);
+    if (!dialed.isOpen) session.waitFor(() => {});
+  }
+
+  identify(now: Millis): void {
+    const { session } = this;
+    const fields = session.readDocument();
+    if (fields === null) return;
+    const { gateway, serverId, serverName, version } = gatewayInfo(fields);
+    const named = session.login!.asked.gateway;
+    if (gateway !== named)
+      return session.refuse("Wrong Gateway", `INFO names gateway "${gateway}", but CONNECT named "${named}"`);
+    Object.assign(session, { serverId, serverName, version });
+    this.deadline = NEVER;
+    session.reader.messageFault = null;
+    session.useServerLimits();
+    session.connection.identified(fields, now);
+  }
+
+  passInfo(now: Millis): void {
+    const { session } = this;
+    const fields = session.readDocument();
+    if (fields !== null) session.connection.relay!.passInfo(fields, session.opposite!, now);
+  }
+}

@@ -1,0 +1,112 @@
+// The accounts of one tunneled connection: their rules, their counts, and their interest modes. A tunnel acts
+// on no mode. It follows them for monitoring, by the table that a dialer uses.
+
+import type { Charge } from "../border/allowance.ts";
+import type { Millis } from "../lib/clock.ts";
+import type { NameTable } from "../lib/intern.ts";
+import { NO_INTEREST_BYTES_MAX } from "../lib/limits.ts";
+import { type ModeChange, ModeHistory, Transitions } from "../sessions/gateway/mode-history.ts";
+import {
+  causeOfStart,
+  nextOutbound,
+  type OutboundEvent,
+  type OutboundMode,
+} from "../sessions/gateway/outbound-account.ts";
+import type { SubjectRules } from "../sessions/gateway/rules.ts";
+
+/** An estimate of the memory for one account, without its name. */
+const ACCOUNT_BYTES = 400;
+
+export class TunnelAccount {
+  mode: OutboundMode = "Unknown";
+  changed: ModeChange | null = null;
+  readonly transitions = new Transitions();
+  messages = 0;
+  /** Payload bytes, including headers. */
+  bytes = 0;
+  /** The same with protocol lines, before compression and TLS. */
+  wireBytes = 0;
+  /** Messages by the name of the rule that denied them; null if none was denied. */
+  denied: Map<string, number> | null = null;
+  /** Those of them that were for a queue group. No other member gets such a message. */
+  deniedJobs = 0;
+  /** Subscriptions that the dialer does not learn of, because a rule denies their subjects. */
+  deniedInterest = 0;
+
+  constructor(
+    /** Its id; 0 stands for all accounts that had no room in the region's budget. */
+    readonly account: number,
+    /** For the messages of this connection. */
+    public rules: SubjectRules,
+  ) {}
+
+  countDenied(rule: number, isJob: boolean): void {
+    const name = this.rules.names[rule]!;
+    this.denied ??= new Map();
+    this.denied.set(name, (this.denied.get(name) ?? 0) + 1);
+    if (isJob) this.deniedJobs++;
+  }
+}
+
+/** The rules of one region and direction. */
+export interface AccountRules {
+  of(account: number): SubjectRules;
+  /** Whether the configuration names the account, so that its rules differ from those of unknown ones. */
+  names(account: number): boolean;
+}
+
+export class TunnelAccounts {
+  readonly all = new Map<number, TunnelAccount>();
+  readonly modes = new ModeHistory();
+  #last: TunnelAccount | null = null;
+
+  /** `owner`: whose share of the name table new names use. */
+  constructor(
+    private readonly names: NameTable,
+    private readonly owner: number,
+    private readonly tables: Charge,
+    private rules: AccountRules,
+  ) {}
+
+  /** @hot Returns the account with the name buf[from, to). `id` is its id, or 0 if it has none yet. */
+  of(id: number, buf: Uint8Array, from: number, to: number): TunnelAccount {
+    if (id !== 0 && this.#last?.account === id) return this.#last;
+    this.#last = (id === 0 ? undefined : this.all.get(id)) ?? this.#add(id, buf, from, to);
+    return this.#last;
+  }
+
+  named(name: Uint8Array, from = 0, to = name.length): TunnelAccount {
+    return this.of(this.names.find(name, from, to), name, from, to);
+  }
+
+  #add(known: number, buf: Uint8Array, from: number, to: number): TunnelAccount {
+    const isConfigured = known !== 0 && this.rules.names(known);
+    const hasRoom =
+      isConfigured || (to - from <= NO_INTEREST_BYTES_MAX && this.tables.take(ACCOUNT_BYTES + to - from));
+    const id = hasRoom ? this.names.internBytes(buf, from, to, this.owner) : 0;
+    const account = this.all.get(id) ?? new TunnelAccount(id, this.rules.of(id));
+    if (id !== 0) this.names.hold(id);
+    this.all.set(id, account);
+    return account;
+  }
+
+  /** The acceptor has sent this line about the account. */
+  heard(state: TunnelAccount, event: OutboundEvent, now: Millis): void {
+    const [mode, action] = nextOutbound(state.mode, event) ?? [state.mode, "none"];
+    if (action === "snapshot") state.transitions.began(causeOfStart(state.mode), now);
+    if (action === "finish") state.transitions.ended(now);
+    this.modes.enter(state.account, state, mode, now);
+  }
+
+  setRules(rules: AccountRules): void {
+    this.rules = rules;
+    for (const state of this.all.values()) state.rules = rules.of(state.account);
+  }
+
+  /** The connection has ended. */
+  clear(): void {
+    for (const id of this.all.keys()) if (id !== 0) this.names.release(id);
+    this.all.clear();
+    this.#last = null;
+  }
+}

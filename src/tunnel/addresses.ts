@@ -1,0 +1,45 @@
+// Rewrites the addresses in each INFO that passes. A nats-server dials whatever URL it learns, and spreads it
+// in its cluster, so it must learn none that leads around the tunnels. Source: gateway.md §5.2.
+
+import { authority } from "../lib/system-error.ts";
+import { type Fields, text } from "../protocol/documents.ts";
+import { urlKey } from "../sessions/gateway/options.ts";
+import type { TunnelOptions } from "./options.ts";
+
+/** The side of the tunnel that a line goes to. */
+export type Side = "cluster" | "wan";
+
+/** Fields with this prefix are agreed between two neighbours, and never pass. */
+const OWN_PREFIX = "isthmus_";
+
+/** Returns the URLs that one side may know of a region, as `host:port`; null if there are none, because the
+ *  region has no entry or is that side's own. Towards the cluster they lead to our tunnels. */
+export function urlsTowards(side: Side, region: string, options: TunnelOptions): string[] | null {
+  const { ports, hosts, identity, ownUrls, remotes } = options;
+  const port = ports.get(region);
+  if (side === "cluster") return port === undefined ? null : hosts.map((host) => authority(host, port));
+  const urls = region === identity.gateway ? ownUrls : remotes.find(({ name }) => name === region)?.urls;
+  return urls?.map(urlKey) ?? null;
+}
+
+/** Whether the INFO can pass as it is. */
+export function hasNoAddresses(info: Fields): boolean {
+  return !info.has("gateway_urls") && !info.has("gateway_url") && !info.keys().some(isOwnField);
+}
+
+/** Returns the INFO with these URLs. The list must not be empty: only then does a nats-server forget the URLs
+ *  that it has learned before. `more`: our own fields for the next tunnel. */
+export function infoWith(info: Fields, urls: readonly string[], more: object = {}): string {
+  const own = text(info, "gateway_url") === "" ? {} : { gateway_url: urls[0] };
+  return lineOf("INFO", info, { gateway_urls: urls, ...own, ...more });
+}
+
+/** Returns the INFO or CONNECT without the fields of the sender's tunnel, and with those of `changes`. */
+export function lineOf(verb: "INFO" | "CONNECT", fields: Fields, changes: object): string {
+  const kept = [...fields].filter(([name]) => !isOwnField(name));
+  return `${verb} ${JSON.stringify({ ...Object.fromEntries(kept), ...changes })}\r\n`;
+}
+
+function isOwnField(name: string): boolean {
+  return name.startsWith(OWN_PREFIX);
+}

@@ -1,0 +1,53 @@
+// Decides whether a peer may use a tunnel. The login is checked as at any gateway; in addition, the peer's
+// region must fit the port.
+
+import {
+  type GatewayLogin,
+  type GatewayRefusal,
+  loginRefusal,
+  type PasswordCheck,
+} from "../sessions/gateway/admission.ts";
+import type { Purpose } from "./greeting.ts";
+import type { TunnelOptions } from "./options.ts";
+
+export interface TunnelRefusal extends GatewayRefusal {
+  /** The login is right, but the region has no entry in `gateway.gateways`. */
+  readonly isUnlisted?: boolean;
+}
+
+/** Where the peer has connected. */
+interface Port {
+  /** outbound: on the `tunnel_port` of `region`. inbound: on `listen`. */
+  readonly direction: "outbound" | "inbound";
+  readonly region: string;
+  readonly tunnel: { readonly options: TunnelOptions };
+}
+
+/** Returns why the peer may not connect; null if it may; "waits" while its password is being checked. */
+export function refusalAt(
+  { direction, region, tunnel: { options } }: Port,
+  login: GatewayLogin & { readonly purpose: Purpose | null },
+  matches: PasswordCheck,
+): TunnelRefusal | "waits" | null {
+  const { gateway } = login.asked;
+  const own = options.identity.gateway;
+  const wrong = (why: string): TunnelRefusal => {
+    const text = `Connection to gateway "${direction === "inbound" ? own : region}" rejected: ${why}`;
+    return { reason: "Wrong Gateway", answer: text, why: text };
+  };
+  if (gateway === "") return wrong("only gateways may connect to this port");
+  const refusal = loginRefusal(options, login, matches);
+  if (refusal === "waits") return refusal;
+  if (refusal !== null) {
+    const key = options.logins.has(gateway) ? `gateway.gateways[${gateway}]` : "gateway";
+    return { ...refusal, why: `${refusal.why}; see ${key}.authorization and gateway.tls` };
+  }
+  if (direction === "outbound") {
+    const why = `gateway.gateways[${region}].tunnel_port is for "${own}"; "${gateway}" must dial gateway.listen`;
+    return gateway === own ? null : wrong(why);
+  }
+  if (login.purpose === "census") return gateway === own ? null : wrong(`only "${own}" may ask for a census`);
+  if (gateway === own) return wrong(`gateway.listen is for other regions; "${own}" must dial a tunnel_port`);
+  if (options.ports.has(gateway)) return null;
+  return { ...wrong(`"${gateway}" has no entry in gateway.gateways of its tunnels`), isUnlisted: true };
+}

@@ -1,0 +1,149 @@
+// Finds the nats-servers of our cluster that reach a region without the tunnels. Each server has exactly one
+// connection to each region, through any tunnel. So this tunnel asks the others of its region for their
+// dialers, and a running server that none of them has goes around.
+
+import { loginFor } from "../accounts/passwords.ts";
+import type { Millis } from "../lib/clock.ts";
+import { KEPT_TEXT_MAX, REGION_URL_MAX } from "../lib/limits.ts";
+import { printable } from "../lib/printable.ts";
+import type { ServerUrl } from "../sessions/common/server-url.ts";
+import { lineOf } from "./addresses.ts";
+import { Dial } from "./dial.ts";
+import type { DialedSession } from "./dialed-session.ts";
+import { TUNNEL_FIELD } from "./greeting.ts";
+import type { TunnelSession } from "./session.ts";
+import type { Tunnel } from "./tunnel.ts";
+
+/** Interval between two counts. A server must be missing in two successive ones. */
+const COUNT_MILLIS: Millis = 5_000;
+
+/** A probe leaves two lines in the log of a nats-server. So our cluster is asked which servers it has only
+ *  this often, and when one seems to be missing. */
+const LIST_MILLIS: Millis = 600_000;
+const RECHECK_MILLIS: Millis = 60_000;
+
+export interface Bypass {
+  /** The name of the nats-server. */
+  readonly server: string;
+  readonly region: string;
+  readonly since: Millis;
+}
+
+export class Census {
+  /** The nats-servers that go around the tunnels, as of the last count. */
+  bypasses: readonly Bypass[] = [];
+  deadline: Millis;
+  /** The names of our cluster's servers, by id. */
+  #servers = new Map<string, string>();
+  #listedAt: Millis = Number.NEGATIVE_INFINITY;
+  /** Since when each server and region is missing, by their ids and names. */
+  #missingSince = new Map<string, Millis>();
+
+  constructor(
+    private readonly tunnel: Tunnel,
+    now: Millis,
+  ) {
+    this.deadline = now + COUNT_MILLIS;
+  }
+
+  /** The socket leads to a server of our cluster. */
+  seen({ serverId, serverName }: TunnelSession, servers = this.#servers): void {
+    if (servers.size >= REGION_URL_MAX || serverId.length > KEPT_TEXT_MAX) return;
+    servers.set(serverId, printable(serverName.slice(0, KEPT_TEXT_MAX)) || serverId);
+  }
+
+  /** By region: the ids of our servers that reach it through this tunnel. */
+  ownDialers(): Map<string, string[]> {
+    const dialers = new Map([...this.tunnel.regions.keys()].map((name) => [name, [] as string[]]));
+    for (const { direction, ready, region, accepted } of this.tunnel.connections)
+      if (direction === "outbound" && ready && accepted.closing === null)
+        dialers.get(region)?.push(accepted.serverId);
+    return dialers;
+  }
+
+  tick(now: Millis): void {
+    if (now < this.deadline) return;
+    this.deadline = Number.POSITIVE_INFINITY;
+    if (now - this.#listedAt >= LIST_MILLIS) this.#listServers((at) => this.#askTunnels(at));
+    else this.#askTunnels(now);
+  }
+
+  #listServers(then: (now: Millis) => void): void {
+    this.#askAll(this.tunnel.options.clusterUrls, null, (answers, now) => {
+      const servers = new Map<string, string>();
+      for (const answer of answers) this.seen(answer, servers);
+      // The ids of servers that are not in `gateway.tunnel.urls` are known while they are connected.
+      for (const { direction, accepted, ready } of this.tunnel.connections)
+        if (direction === "outbound" && ready) this.seen(accepted, servers);
+      this.#servers = servers;
+      this.#listedAt = now;
+      then(now);
+    });
+  }
+
+  #askTunnels(now: Millis): void {
+    const { options } = this.tunnel;
+    const own = this.ownDialers();
+    if (options.ownUrls.length === 1 || this.#missing([own]).length === 0) return this.#counted([own], now);
+    const lineFor = (url: ServerUrl): string => {
+      const [user, pass] = loginFor(url, options);
+      const login = user === null ? {} : { user, pass };
+      const fields = { gateway: options.identity.gateway, ...login, [TUNNEL_FIELD]: "census" };
+      return lineOf("CONNECT", new Map(), fields);
+    };
+    this.#askAll(options.ownUrls, lineFor, (answers, at) => {
+      const lists = answers.flatMap(({ peerTunnel }) => peerTunnel?.dialers ?? []);
+      // A tunnel that does not answer may have the missing servers.
+      this.#counted(lists.length === options.ownUrls.length ? [...lists, this.ownDialers()] : null, at);
+    });
+  }
+
+  /** Returns the servers that none of these tunnels has, with the region. Regions that are down are left
+   *  out. */
+  #missing(tunnels: readonly ReadonlyMap<string, readonly string[]>[]): [id: string, region: string][] {
+    const up = [...this.tunnel.regions.values()].filter(
+      ({ state, refusal }) => state === "connected" && !refusal,
+    );
+    return up.flatMap(({ name }) => {
+      const dialers = new Set(tunnels.flatMap((each) => each.get(name) ?? []));
+      return [...this.#servers.keys()]
+        .filter((id) => !dialers.has(id))
+        .map((id): [string, string] => [id, name]);
+    });
+  }
+
+  /** `tunnels`: the dialers of each; null if they are not all known. */
+  #counted(tunnels: readonly ReadonlyMap<string, readonly string[]>[] | null, now: Millis): void {
+    const before = this.#missingSince;
+    const missing = (tunnels === null ? [] : this.#missing(tunnels)).map(([id, region]) => {
+      const key = `${id} ${region}`;
+      return { key, server: this.#servers.get(id)!, region, since: before.get(key) ?? now };
+    });
+    this.#missingSince = new Map(missing.map(({ key, since }) => [key, since]));
+    // A missing server counts once it has answered a later probe. Otherwise it may just have stopped.
+    this.bypasses = missing.filter(({ since }) => since < this.#listedAt);
+    const isUnproven = this.bypasses.length < missing.length;
+    if (isUnproven || (missing.length > 0 && now - this.#listedAt >= RECHECK_MILLIS))
+      this.#listedAt = Number.NEGATIVE_INFINITY;
+    this.deadline = now + COUNT_MILLIS;
+  }
+
+  /** Dials all URLs at once, and closes each socket after its INFO. */
+  #askAll(
+    urls: readonly ServerUrl[],
+    lineFor: ((url: ServerUrl) => string) | null,
+    then: (answers: readonly DialedSession[], now: Millis) => void,
+  ): void {
+    const answers: DialedSession[] = [];
+    let open = urls.length;
+    const failed = (_: unknown, now: Millis): void => {
+      if (--open === 0) then(answers, now);
+    };
+    const greeted = (session: DialedSession, now: Millis): void => {
+      session.close("Client Closed");
+      answers.push(session);
+      failed(null, now);
+    };
+    for (const url of urls) new Dial(this.tunnel.cluster, url, { greeted, failed }, lineFor?.(url) ?? null);
+  }
+}

@@ -1,0 +1,215 @@
+// One gateway connection of a nats-server, as it passes this tunnel: an accepted and a dialed socket, which
+// begin and end together. Directions are named as our cluster sees them.
+//
+//   outbound:  our nats-server ──▶ tunnel_port │ accepted ─ relay ─ dialed │ ══▶ the region
+//   inbound:   our nats-server ◀── tunnel.urls │ dialed ─ relay ─ accepted │ ◀══ listen
+
+import { UnfinishedMessage } from "../border/unfinished-message.ts";
+import { type Millis, NEVER } from "../lib/clock.ts";
+import { type Fields, text } from "../protocol/documents.ts";
+import { REPORTS_FIELD } from "../protocol/report.ts";
+import { resumableField } from "../protocol/resumable-field.ts";
+import type { CloseReason } from "../sessions/common/close.ts";
+import type { Connection } from "../sessions/common/session.ts";
+import { offersResumable, urlKey } from "../sessions/gateway/options.ts";
+import { AcceptedSession } from "./accepted-session.ts";
+import { infoWith, urlsTowards } from "./addresses.ts";
+import type { TunnelRefusal } from "./admission.ts";
+import type { Destination } from "./destination.ts";
+import type { DialFailure } from "./dial.ts";
+import type { DialedSession } from "./dialed-session.ts";
+import { greetingField } from "./greeting.ts";
+import { Relay } from "./relay.ts";
+import type { TunnelSession } from "./session.ts";
+import type { Tunnel } from "./tunnel.ts";
+
+/** Time before the other side is dialed. A tunnel that resumes a link has sent its CONNECT by then, and the
+ *  check of a load balancer has left. Neither should reach a nats-server. */
+const DIAL_DELAY_MILLIS: Millis = 20;
+
+/** Maximum time for which a connection waits for one of the login slots. */
+const SLOT_WAIT_MILLIS: Millis = 5_000;
+
+/** When one socket has closed, the other has this time to send what waits. The peer, whose PINGs get no
+ *  answer any more, has closed the connection by then. */
+const DRAIN_MILLIS: Millis = 60_000;
+
+export class TunnelConnection {
+  readonly accepted: AcceptedSession;
+  /** null until the other side has sent its INFO. */
+  dialed: DialedSession | null = null;
+  /** null until the dialer has logged in. */
+  relay: Relay | null = null;
+  /** The other region; for an inbound connection "" until its login. */
+  region: string;
+  /** The dialer has sent its INFO, so messages may pass. */
+  ready = false;
+  #dialsAt: Millis;
+  #cancelDial: (() => void) | null = null;
+  #closedAt: Millis = NEVER;
+
+  constructor(
+    readonly tunnel: Tunnel,
+    readonly direction: "outbound" | "inbound",
+    readonly destination: Destination,
+    socket: Connection,
+  ) {
+    this.region = direction === "outbound" ? destination.name : "";
+    this.accepted = new AcceptedSession(socket, this);
+    this.#dialsAt = socket.now + DIAL_DELAY_MILLIS;
+    tunnel.host.world.wakeIn?.(DIAL_DELAY_MILLIS + 1);
+  }
+
+  /** The socket that crosses the WAN. */
+  get wan(): TunnelSession | null {
+    return this.direction === "outbound" ? this.dialed : this.accepted;
+  }
+
+  get deadline(): Millis {
+    return Math.min(this.#dialsAt, this.#closedAt + DRAIN_MILLIS);
+  }
+
+  tick(now: Millis): void {
+    if (now >= this.#closedAt + DRAIN_MILLIS) this.abort("Slow Consumer (Write Deadline)");
+    if (now < this.#dialsAt) return;
+    const { tunnel, accepted } = this;
+    const own = tunnel.dialOf(accepted.remote);
+    if (own !== undefined) return accepted.close("Wrong Gateway", "it is this tunnel itself");
+    if (tunnel.loginSlots.take(accepted, now)) {
+      this.#dialsAt = NEVER;
+      const greeted = (session: DialedSession, at: Millis): void => this.#greeted(session, at);
+      this.#cancelDial = this.destination.reach({ greeted, failed: (why) => this.#unreached(why) }, now);
+    } else if (now >= this.#dialsAt + SLOT_WAIT_MILLIS)
+      accepted.refuse(
+        "Maximum Connections Exceeded",
+        "maximum connections exceeded: too many are logging in",
+      );
+  }
+
+  // ---- the handshake ----
+
+  #greeted(dialed: DialedSession, now: Millis): void {
+    const { accepted } = this;
+    const { options, census } = this.tunnel;
+    this.dialed = dialed;
+    dialed.connection = this;
+    if (dialed.side === "cluster") census.seen(dialed);
+    const urls = urlsTowards(accepted.side, this.destination.name, options)!;
+    accepted.egress.text(infoWith(dialed.greeting!, urls, accepted.side === "wan" ? this.#ownFields : {}));
+    accepted.handshake.on("Greeted", now);
+  }
+
+  get #ownFields(): object {
+    const { options } = this.tunnel;
+    const resumable = resumableField(offersResumable(options.resumable));
+    return { ...greetingField(options), ...resumable, [REPORTS_FIELD]: true };
+  }
+
+  /** The peer may not have logged in yet, so it learns the key but no address. */
+  #unreached({ why }: DialFailure): void {
+    const { accepted, destination, tunnel } = this;
+    const { serverName } = tunnel.options.identity;
+    accepted.lastError = why;
+    accepted.close("Destination Down", `tunnel "${serverName}" reaches no URL in ${destination.key}`);
+  }
+
+  /** The peer is a tunnel that resumes a link or asks for a census. */
+  dropOpposite(): void {
+    const { dialed } = this;
+    this.#stopDialing();
+    this.tunnel.loginSlots.release(this.accepted);
+    this.dialed = null;
+    if (dialed === null) return;
+    dialed.connection = null;
+    dialed.close("Client Closed");
+  }
+
+  refuse({ reason, why, answer, isUnlisted }: TunnelRefusal, gateway: string, now: Millis): void {
+    if (isUnlisted) this.tunnel.unlisted.note(gateway, "refused", now);
+    this.accepted.refuse(reason, why, answer);
+  }
+
+  /** The dialer's login is right. */
+  admitted(): void {
+    const { tunnel, accepted, direction } = this;
+    if (direction === "inbound") this.region = accepted.login!.asked.gateway;
+    const budget = tunnel.budgets.of(this.region);
+    tunnel.loginSlots.release(accepted);
+    this.wan!.region = this.region;
+    this.relay = new Relay(this, accepted, this.dialed!, budget);
+    if (direction === "inbound") accepted.arriving = new UnfinishedMessage(budget);
+  }
+
+  /** The dialer has sent its first INFO, which is in the frame. */
+  identified(info: Fields, now: Millis): void {
+    const { tunnel, accepted, direction } = this;
+    if (direction === "inbound" && accepted.login!.purpose === null && !this.#keepsDirectDialer(info)) return;
+    this.ready = true;
+    if (direction === "outbound") tunnel.census.seen(accepted);
+    tunnel.identified(this);
+    this.relay!.passInfo(info, this.dialed!, now);
+  }
+
+  /** A nats-server has dialed us by itself. If its region has tunnels, it learns their URLs in place of ours.
+   *  A server that advertises those tunnels is configured to use them, and is sent there at once. Any other
+   *  one is still to be restarted, and stays. */
+  #keepsDirectDialer(info: Fields): boolean {
+    const { accepted } = this;
+    const { urlsOfItsTunnels, urls } = this.tunnel.regions.get(this.region)!;
+    if (urlsOfItsTunnels.length === 0) return true;
+    this.relay!.redirection = urlsOfItsTunnels;
+    accepted.egress.text(infoWith(this.dialed!.greeting!, urlsOfItsTunnels));
+    if (!urls.map(urlKey).includes(text(info, "gateway_url"))) return true;
+    accepted.close("Redirected", `use the tunnels of "${this.region}": ${urlsOfItsTunnels.join(", ")}`);
+    return false;
+  }
+
+  /** The acceptor has taken the login. */
+  confirmed(): void {
+    const { accepted, direction, region } = this;
+    const dialed = this.dialed!;
+    this.destination.refusal = null;
+    const way = `${direction === "outbound" ? "Outbound" : "Inbound"} gateway connection`;
+    const ends = `"${accepted.serverName || accepted.serverId}" to "${dialed.serverName || dialed.serverId}"`;
+    accepted.log.info(`${accepted.name} - ${way} from ${ends} registered`, {
+      ...accepted.fields,
+      peer: region,
+    });
+  }
+
+  // ---- the end ----
+
+  /** One socket closes. The other one sends what waits, and closes too. */
+  closing(first: TunnelSession): void {
+    if (this.#closedAt !== NEVER) return;
+    const now = this.tunnel.host.now();
+    const { dialed } = this;
+    this.#closedAt = now;
+    this.#stopDialing();
+    const isRefused = dialed?.isOpen === true && !dialed.confirmed && dialed.lastError !== "";
+    if (isRefused) this.destination.refused(dialed, now);
+    const { opposite, closing, lastError } = first;
+    const isOurs = closing === "Not Resumed" || closing === "Over Budget";
+    opposite?.close(closing!, isOurs ? `tunnel: ${lastError || closing}` : null);
+  }
+
+  #stopDialing(): void {
+    this.#dialsAt = NEVER;
+    this.#cancelDial?.();
+    this.#cancelDial = null;
+  }
+
+  /** Closes both sockets, and drops what waits. */
+  abort(reason: CloseReason): void {
+    for (const session of [this.accepted, this.dialed]) {
+      session?.close(reason);
+      session?.closeBlocked();
+    }
+  }
+
+  ended(session: TunnelSession, reason: CloseReason, now: Millis): void {
+    if (this.ready) this.tunnel.host.ended(session, reason, now);
+    else this.tunnel.forget(session);
+    if (this.accepted.ended && this.dialed?.ended !== false) this.tunnel.ended(this, now);
+  }
+}

@@ -1,0 +1,65 @@
+// Copies the line in the frame to the other side. A nats-server's lines stay as they are. Any other spelling
+// gets single spaces and a verb in upper case, because the lanes read the lines again and expect that form.
+
+import { CR, LF, SP } from "../lib/ascii.ts";
+import { bytesOf, copyBytes } from "../lib/bytes.ts";
+import type { Frame } from "../protocol/frame.ts";
+import { Op } from "../protocol/op.ts";
+import type { Egress } from "../sessions/common/egress.ts";
+
+const RMSG = bytesOf("RMSG");
+const HMSG = bytesOf("HMSG");
+/** A space behind the verb, and two line ends. */
+const SEPARATOR_BYTES = 5;
+
+const VERBS: Readonly<Partial<Record<Op, Uint8Array>>> = {
+  [Op.Ping]: bytesOf("PING"),
+  [Op.Pong]: bytesOf("PONG"),
+  [Op.Ok]: bytesOf("+OK"),
+  [Op.Info]: bytesOf("INFO"),
+  [Op.Subscribe]: bytesOf("RS+"),
+  [Op.Unsubscribe]: bytesOf("RS-"),
+  [Op.AccountAdd]: bytesOf("A+"),
+  [Op.AccountRemove]: bytesOf("A-"),
+};
+
+/** @hot Writes the message in the frame, and returns its size with the line. */
+export function copyMessage(frame: Frame, egress: Egress): number {
+  const { buf, lineFrom, end } = frame;
+  const verb = frame.headerBytes < 0 ? RMSG : HMSG;
+  const from = egress.reserve(verb.length + SEPARATOR_BYTES + end - lineFrom);
+  const target = egress.buf;
+  let at = copyBytes(verb, 0, verb.length, target, from);
+  if (frame.tailCanonical) at = copyBytes(buf, lineFrom - 1, end, target, at);
+  else {
+    const { tokens, tokenCount } = frame;
+    for (let i = 0; i < tokenCount; i++) {
+      target[at++] = SP;
+      at = copyBytes(buf, tokens[2 * i]!, tokens[2 * i + 1]!, target, at);
+    }
+    at = copyBytes(buf, frame.payloadFrom, end, target, endLine(target, at));
+  }
+  egress.to = at;
+  egress.mark();
+  return at - from;
+}
+
+/** @hot Writes the protocol line in the frame. `op` is neither a message, a CONNECT nor an -ERR. */
+export function copyLine(op: Op, { buf, lineFrom, lineTo }: Frame, egress: Egress): void {
+  const verb = VERBS[op]!;
+  const from = egress.reserve(verb.length + SEPARATOR_BYTES + lineTo - lineFrom);
+  const target = egress.buf;
+  let at = copyBytes(verb, 0, verb.length, target, from);
+  if (lineTo > lineFrom) {
+    target[at] = SP;
+    at = copyBytes(buf, lineFrom, lineTo, target, at + 1);
+  }
+  egress.commitLines(endLine(target, at));
+}
+
+/** @hot */
+function endLine(target: Uint8Array, at: number): number {
+  target[at] = CR;
+  target[at + 1] = LF;
+  return at + 2;
+}

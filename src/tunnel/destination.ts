@@ -1,0 +1,165 @@
+// Where a tunnel dials: another region, or its own cluster. Chooses the URL for each connection, and knows
+// whether the destination answers. While it does not, it is probed.
+
+import { type Millis, NEVER } from "../lib/clock.ts";
+import { REDIAL_MILLIS } from "../lib/limits.ts";
+import { shuffled } from "../lib/random.ts";
+import { pauseFactor } from "../sessions/common/outage.ts";
+import { ResumableRemote } from "../sessions/common/resumable-remotes.ts";
+import type { ServerUrl } from "../sessions/common/server-url.ts";
+import { urlKey } from "../sessions/gateway/options.ts";
+import type { Side } from "./addresses.ts";
+import { Dial, type DialEvents, type DialFailure } from "./dial.ts";
+import type { DialedSession } from "./dialed-session.ts";
+import type { Tunnel } from "./tunnel.ts";
+
+/** For this time after a failure, a URL is tried last. */
+const AVOIDED_MILLIS: Millis = 30_000;
+
+/** `state` is "connected" while the last attempt has reached it, with or without an open connection. */
+export class Destination extends ResumableRemote<never> {
+  /** Where the nats-servers of that region reach us through their own tunnels; none if it has no tunnels. */
+  urlsOfItsTunnels: readonly string[] = [];
+  /** Why the last login there was refused; null if it was accepted. */
+  refusal: (DialFailure & { readonly since: Millis }) | null = null;
+  #urls: readonly ServerUrl[] = [];
+  /** By `urlKey`. */
+  readonly #failedAt = new Map<string, Millis>();
+  /** The sockets that are being opened, or belong to a connection, and their URLs. */
+  readonly #uses = new Map<Dial, string>();
+  #cancelProbe: (() => void) | null = null;
+
+  /** `name`: the gateway name that must answer. */
+  constructor(
+    readonly tunnel: Tunnel,
+    readonly name: string,
+    readonly side: Side,
+  ) {
+    super();
+  }
+
+  get urls(): readonly ServerUrl[] {
+    return this.#urls;
+  }
+
+  /** Other URLs are probed at the next tick. */
+  set urls(urls: readonly ServerUrl[]) {
+    if (urls.map(urlKey).join() !== this.#urls.map(urlKey).join()) this.nextAt = 0;
+    this.#urls = urls;
+  }
+
+  /** The key with its URLs. */
+  get key(): string {
+    return this.side === "cluster" ? "gateway.tunnel.urls" : `gateway.gateways[${this.name}].urls`;
+  }
+
+  /** What the log calls it. */
+  get words(): string {
+    return `${this.side === "cluster" ? "cluster" : "gateway"} "${this.name}"`;
+  }
+
+  /** Tries the URLs one after the other, the least used first. Returns a function that ends the attempts. */
+  reach(events: DialEvents, now: Millis): () => void {
+    const left = this.#inOrder(now);
+    let dial: Dial;
+    let kept: DialFailure | null = null;
+    const failed = (failure: DialFailure, at: Millis): void => {
+      this.release(dial);
+      this.avoid(dial.url, at);
+      // Among the URLs may be the old port of a nats-server, whose failure says the least.
+      if (kept === null || kept.reason === "Dial Failed") kept = failure;
+      if (left.length > 0) return dialNext();
+      this.#unreached(kept, at);
+      events.failed({ reason: kept.reason, why: this.lastError }, at);
+    };
+    const greeted = (session: DialedSession, at: Millis): void => {
+      this.#reached(session, at);
+      events.greeted(session, at);
+    };
+    const dialNext = (): void => {
+      dial = new Dial(this, left.shift()!, { greeted, failed });
+      this.#uses.set(dial, urlKey(dial.url));
+    };
+    dialNext();
+    return () => {
+      dial.cancel();
+      this.release(dial);
+    };
+  }
+
+  #inOrder(now: Millis): ServerUrl[] {
+    const uses = Map.groupBy(this.#uses.values(), (key) => key);
+    const rank = (url: ServerUrl): number => {
+      const failedAt = this.#failedAt.get(urlKey(url)) ?? Number.NEGATIVE_INFINITY;
+      const isAvoided = now - failedAt < AVOIDED_MILLIS;
+      return isAvoided ? this.#uses.size + 1 + failedAt : (uses.get(urlKey(url))?.length ?? 0);
+    };
+    return shuffled(this.tunnel.host.random, [...this.#urls]).sort((a, b) => rank(a) - rank(b));
+  }
+
+  /** The socket of this dial no longer counts as a use of its URL. */
+  release(dial: Dial): void {
+    this.#uses.delete(dial);
+  }
+
+  avoid(url: ServerUrl, now: Millis): void {
+    this.#failedAt.set(urlKey(url), now);
+  }
+
+  tick(now: Millis): void {
+    if (now < this.nextAt || this.#cancelProbe !== null) return;
+    this.nextAt = NEVER;
+    const greeted = (session: DialedSession): void => {
+      this.stop();
+      session.close("Client Closed");
+    };
+    this.#cancelProbe = this.reach({ greeted, failed: () => this.stop() }, now);
+  }
+
+  /** Ends a probe that is under way. */
+  stop(): void {
+    this.#cancelProbe?.();
+    this.#cancelProbe = null;
+  }
+
+  #reached({ dial, peerTunnel }: DialedSession, now: Millis): void {
+    this.#failedAt.delete(urlKey(dial.url));
+    this.urlsOfItsTunnels = peerTunnel?.urlsForUs ?? [];
+    if (this.state === "connected") return;
+    const took = this.outage.end(now);
+    if (took !== null) this.tunnel.host.world.log.info(`Connected to ${this.words} ${took}`);
+    if (this.everConnected) this.reconnects++;
+    this.everConnected = true;
+    this.lastError = "";
+    this.history.pushOver({ at: now, what: "connected", why: "" });
+    this.enter("connected");
+    this.tunnel.reachabilityChanged(this);
+  }
+
+  #unreached({ reason, why }: DialFailure, now: Millis): void {
+    const wasWaiting = this.state === "waiting" && this.outage.attempts > 0;
+    this.reason = reason;
+    this.lastError = `no URL in ${this.key} works: ${why}`;
+    const which = this.outage.failed(reason, now);
+    if (which !== null) {
+      const line = `Error connecting to ${this.words} (${which}): ${this.lastError}`;
+      this.tunnel.host.world.log.error(line, { kind: "gateway", peer: this.name, reason });
+      this.history.pushOver({ at: now, what: "dial failed", why: this.lastError });
+    }
+    // A wrong name or certificate usually lasts until a configuration changes.
+    const slower = reason === "Wrong Gateway" ? pauseFactor(this.outage.attempts) : 1;
+    this.enter("waiting", now + REDIAL_MILLIS * slower);
+    if (!wasWaiting) this.tunnel.reachabilityChanged(this);
+  }
+
+  /** A connection has ended before the peer accepted its login. */
+  refused({ closing, lastError, dial }: DialedSession, now: Millis): void {
+    const hint = closing === "Authentication Failure" ? ` (see gateway.authorization and ${this.key})` : "";
+    const why = `${urlKey(dial.url)} refuses the connection: ${lastError}${hint}`;
+    const fields = { kind: "gateway", peer: this.name, reason: closing! } as const;
+    if (this.refusal?.reason !== closing)
+      this.tunnel.host.world.log.error(`Error connecting to ${this.words}: ${why}`, fields);
+    this.refusal = { reason: closing!, why, since: this.refusal?.since ?? now };
+    this.avoid(dial.url, now);
+  }
+}

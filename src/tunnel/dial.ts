@@ -1,0 +1,97 @@
+// One attempt to reach a URL of a region or of our cluster. It ends once: with the peer's first INFO if that
+// is from the right place, or with the reason why not.
+
+import type { Millis } from "../lib/clock.ts";
+import { text } from "../protocol/documents.ts";
+import { type DownReason, reasonOfDial } from "../sessions/common/close.ts";
+import type { Outage } from "../sessions/common/outage.ts";
+import type { ServerUrl } from "../sessions/common/server-url.ts";
+import { tlsNameOf } from "../sessions/common/tls-name.ts";
+import { urlKey } from "../sessions/gateway/options.ts";
+import type { DialRequest } from "../sessions/gateway/remotes.ts";
+import type { Destination } from "./destination.ts";
+import type { DialedSession } from "./dialed-session.ts";
+
+export interface DialFailure {
+  readonly reason: DownReason;
+  /** A readable text that names the URL. */
+  readonly why: string;
+}
+
+export interface DialEvents {
+  /** The receiver owns the session from now on, and must close it. */
+  greeted(session: DialedSession, now: Millis): void;
+  failed(failure: DialFailure, now: Millis): void;
+}
+
+export class Dial implements DialRequest {
+  readonly remote: string;
+  readonly outage: Outage;
+  readonly tlsName: string;
+  #session: DialedSession | null = null;
+  #isOver = false;
+
+  /** Dials at once. `firstLine`: a CONNECT for a tunnel, which then greets without dialing its cluster. */
+  constructor(
+    readonly destination: Destination,
+    readonly url: ServerUrl,
+    private readonly events: DialEvents,
+    readonly firstLine: string | null = null,
+  ) {
+    this.remote = destination.name;
+    this.outage = destination.outage;
+    this.tlsName = tlsNameOf(url.host, destination.urls);
+    destination.tunnel.host.world.dial(this);
+  }
+
+  /** No event follows. */
+  cancel(): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#session?.close("Client Closed");
+  }
+
+  /** The socket is open, TLS handshake included. */
+  opened(session: DialedSession): void {
+    this.#session = session;
+    if (this.#isOver) session.close("Client Closed");
+    else if (this.firstLine !== null) session.egress.text(this.firstLine);
+  }
+
+  /** `why` is the text of the network code. */
+  notOpened(why: string, now: Millis): void {
+    const reason = reasonOfDial(why);
+    const hint = reason === "TLS Handshake Failure" ? `${urlKey(this.url)}: ${why} (see gateway.tls)` : why;
+    this.#fail({ reason, why: hint }, now);
+  }
+
+  greeted(session: DialedSession, now: Millis): void {
+    if (this.#isOver) return;
+    const fault = this.#faultOf(session);
+    if (fault !== null) {
+      session.lastError = fault;
+      return session.close("Wrong Gateway");
+    }
+    this.#isOver = true;
+    this.events.greeted(session, now);
+  }
+
+  #faultOf({ greeting, peerTunnel }: DialedSession): string | null {
+    const gateway = text(greeting!, "gateway");
+    if (gateway === "") return "it is no gateway port";
+    if (gateway !== this.remote) return `it leads to "${gateway}", not to "${this.remote}"`;
+    const isForCluster = this.destination.side === "cluster" && this.firstLine === null;
+    return isForCluster && peerTunnel !== null ? `it is the tunnel "${peerTunnel.name}"` : null;
+  }
+
+  closed({ closing, lastError }: DialedSession, now: Millis): void {
+    const hint = closing === "TLS Handshake Failure" ? " (see gateway.tls)" : "";
+    this.#fail({ reason: closing!, why: `${urlKey(this.url)}: ${lastError || closing}${hint}` }, now);
+  }
+
+  #fail(failure: DialFailure, now: Millis): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.events.failed(failure, now);
+  }
+}

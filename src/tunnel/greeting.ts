@@ -1,0 +1,67 @@
+// The field `isthmus_tunnel`, by which tunnels recognize each other. It is in a tunnel's first INFO and in
+// its CONNECT, and no nats-server of a tunnel's own cluster reads it. Specification:
+// docs/develop/protocol/tunnel.md.
+
+import { KEPT_TEXT_MAX, REGION_NAMES_MAX, REGION_URL_MAX } from "../lib/limits.ts";
+import { printable } from "../lib/printable.ts";
+import { authority } from "../lib/system-error.ts";
+import type { Fields } from "../protocol/documents.ts";
+import type { TunnelOptions } from "./options.ts";
+
+export const TUNNEL_FIELD = "isthmus_tunnel";
+
+/** What the values of the field in a CONNECT ask for. connect: a nats-server's connection. resume: an open
+ *  connection goes on over this socket. census: the list of the servers that use this tunnel. */
+export type Purpose = "connect" | "resume" | "census";
+
+/** What another tunnel says of itself. */
+export interface TunnelGreeting {
+  /** New with each start. */
+  readonly id: string;
+  readonly name: string;
+  /** Where the nats-servers of its region reach ours, as `host:port`; none if it has no entry for us. */
+  readonly urlsForUs: readonly string[];
+  /** Only in the answer to a census. By region: the ids of the nats-servers that reach it by that tunnel. */
+  readonly dialers: ReadonlyMap<string, readonly string[]> | null;
+}
+
+/** Returns the field for our INFO. */
+export function greetingField(
+  { identity, hosts, ports }: TunnelOptions,
+  dialers?: ReadonlyMap<string, readonly string[]>,
+): object {
+  const { serverId: id, serverName: name } = identity;
+  const census = dialers === undefined ? {} : { dialers: Object.fromEntries(dialers) };
+  return { [TUNNEL_FIELD]: { id, name, hosts, ports: Object.fromEntries(ports), ...census } };
+}
+
+/** Returns null if the INFO is not from a tunnel. A part of the wrong type counts as empty. */
+export function readGreeting(info: Fields, ownRegion: string): TunnelGreeting | null {
+  if (!info.has(TUNNEL_FIELD)) return null;
+  const { id, name, hosts, ports, dialers } = Object(info.get(TUNNEL_FIELD));
+  const port: unknown = Object(ports)[ownRegion];
+  const known = Number.isInteger(port) ? textsOf(hosts, REGION_NAMES_MAX * 8) : [];
+  const lists = Object.entries(Object(dialers)).map(
+    ([region, ids]) => [region, textsOf(ids, REGION_URL_MAX)] as const,
+  );
+  return {
+    id: textOf(id),
+    name: textOf(name),
+    urlsForUs: known.map((host) => authority(host, Number(port))),
+    dialers: dialers === undefined ? null : new Map(lists),
+  };
+}
+
+/** Returns null if the CONNECT is not from a tunnel. */
+export function readPurpose(connect: Fields): Purpose | null {
+  const value = connect.get(TUNNEL_FIELD);
+  return value === "connect" || value === "resume" || value === "census" ? value : null;
+}
+
+function textsOf(value: unknown, countMax: number): string[] {
+  return (Array.isArray(value) ? value.slice(0, countMax) : []).map(textOf).filter((text) => text !== "");
+}
+
+function textOf(value: unknown): string {
+  return typeof value === "string" ? printable(value.slice(0, 2 * KEPT_TEXT_MAX)) : "";
+}

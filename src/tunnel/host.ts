@@ -1,0 +1,45 @@
+// What a tunnel uses of its server: buffers, tables, password checks and sockets.
+
+import type { Refusals } from "../border/refusals.ts";
+import type { Clock, Millis } from "../lib/clock.ts";
+import type { Log } from "../lib/log.ts";
+import type { CloseReason } from "../sessions/common/close.ts";
+import type { SessionCore } from "../sessions/common/core.ts";
+import type { Connection, Session } from "../sessions/common/session.ts";
+import type { SessionTransport } from "../sessions/common/transport.ts";
+import type { PasswordCheck } from "../sessions/gateway/admission.ts";
+import type { DialRequest } from "../sessions/gateway/remotes.ts";
+import type { LinkOptions } from "../wan/lanes/options.ts";
+
+export interface TunnelHost extends SessionCore {
+  readonly refusals: Refusals;
+  readonly world: {
+    readonly clock: Clock;
+    readonly log: Log;
+    /** Reports to the tunnel's dialed() or dialFailed(), once. */
+    dial(request: DialRequest): void;
+    /** Makes one more call of tick() after this time. */
+    wakeIn?(millis: Millis): void;
+    /** Opens or closes the listener on a `tunnel_port`. Open connections stay. */
+    setAccepting?(port: number, isAccepting: boolean): void;
+  };
+  readonly logins: {
+    readonly passwords: {
+      /** After "waits", the session is resumed when the result is known. */
+      checkFor(session: Session): PasswordCheck;
+      /** Calls `decide` again when a check that it waits for is done. `known` is not checked again. */
+      repeat(session: Session, known: string | null, decide: (check: PasswordCheck) => void): void;
+    };
+  };
+  /** Returns what a new session gets. `link`: its messages may wait in lanes. */
+  connection(
+    socket: Pick<Connection, "remote" | "now"> & { readonly transport?: SessionTransport },
+    pendingMax: number,
+    link?: LinkOptions,
+    namesAccounts?: boolean,
+  ): Connection;
+  /** All open sockets by id. */
+  readonly sessions: Map<number, Session>;
+  opened<S extends Session>(session: S): S;
+  ended(session: Session, reason: CloseReason, now: Millis): void;
+}

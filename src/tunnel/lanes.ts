@@ -1,0 +1,38 @@
+// The lanes that a tunnel has without configuration. They come before those of the user, so that no key can
+// reorder or drop the messages that hold a super-cluster together.
+
+import { DEFAULT_LANE, type LaneOptions, type LinkOptions } from "../wan/lanes/options.ts";
+
+/** Above every priority that a user can write. */
+const API_PRIORITY = 1_001;
+const RAFT_PRIORITY = 1_002;
+
+/** The votes, logs and replies of all Raft groups. A reply does not name its group, so they share one lane.
+ *  Source: raft.go of nats-server. */
+const RAFT = ["$NRG.>"];
+
+/** Requests to JetStream's API in any account, their responses, and what the servers ask each other to answer
+ *  them. A stream that catches up in another region uses `$JSC.SYNC` and `$JSC.R`, which are left out.
+ *  Source: jetstream_api.go, jetstream_cluster.go of nats-server. */
+const API = ["$JS.API.>", "_R_.>", "$SYS.JSC.>", "$JSC.SI.>", "$JSC.CI.>", "$JSC.ARU.>"];
+
+/** Their names, which no configured lane may have. */
+export const TUNNEL_LANES = ["raft", "jetstream-api", "system", "account-raft"] as const;
+
+export function withTunnelLanes(link: LinkOptions, systemAccount: string): LinkOptions {
+  const lane = (name: (typeof TUNNEL_LANES)[number], keys: Partial<LaneOptions>): LaneOptions => ({
+    ...DEFAULT_LANE,
+    name,
+    accounts: [systemAccount],
+    isLossless: true,
+    ...keys,
+  });
+  const lanes = [
+    lane("raft", { subjects: RAFT, priority: RAFT_PRIORITY }),
+    lane("jetstream-api", { subjects: API, priority: API_PRIORITY }),
+    lane("system", {}),
+    // With `cluster_traffic: owner`, an account replicates its streams itself, within its own share.
+    lane("account-raft", { subjects: RAFT, accounts: null }),
+  ];
+  return { ...link, lanes: [...lanes, ...link.lanes] };
+}

@@ -1,0 +1,20 @@
+// Options of a tunnel, as plain values: those of gateways, and the keys that only a tunnel has.
+
+import type { Millis } from "../lib/clock.ts";
+import type { ServerUrl } from "../sessions/common/server-url.ts";
+import type { GatewayOptions } from "../sessions/gateway/options.ts";
+
+export interface TunnelOptions extends GatewayOptions {
+  /** The gateway listeners of the nats-servers of our cluster. */
+  readonly clusterUrls: readonly ServerUrl[];
+  /** Where other regions reach the tunnels of this region. There is at least one. */
+  readonly ownUrls: readonly ServerUrl[];
+  /** The hosts at which our nats-servers reach those tunnels. */
+  readonly hosts: readonly string[];
+  /** By region: the port on which our nats-servers dial it. Each entry of `remotes` has one. */
+  readonly ports: ReadonlyMap<string, number>;
+  /** As the lines of gateways name it. */
+  readonly systemAccount: string;
+  /** Maximum time a write may block before the connection is closed. */
+  readonly writeDeadlineMillis: Millis;
+}

@@ -1,0 +1,132 @@
+// Passes the lines of a connection whose dialer has logged in: messages from the accepted socket to the
+// dialed one, and interest the other way. Rules filter both, and each INFO gets other addresses.
+
+import { Charge } from "../border/allowance.ts";
+import type { RegionBudget } from "../border/region-budget.ts";
+import type { Millis } from "../lib/clock.ts";
+import { Count } from "../lib/counters.ts";
+import { commandAccount, type Fields, gatewayInfo } from "../protocol/documents.ts";
+import type { Frame } from "../protocol/frame.ts";
+import { Op } from "../protocol/op.ts";
+import { behindPrefixes } from "../protocol/subject/reserved.ts";
+import { configuredRules, OPEN_RULES, rulesOf } from "../sessions/gateway/rules.ts";
+import type { AcceptedSession } from "./accepted-session.ts";
+import { type AccountRules, TunnelAccounts } from "./accounts.ts";
+import { hasNoAddresses, infoWith, urlsTowards } from "./addresses.ts";
+import type { TunnelConnection } from "./connection.ts";
+import { copyLine, copyMessage } from "./copy.ts";
+import type { DialedSession } from "./dialed-session.ts";
+import type { TunnelHost } from "./host.ts";
+import { InterestFilter } from "./interest-filter.ts";
+import type { TunnelSession } from "./session.ts";
+
+export class Relay {
+  readonly accounts: TunnelAccounts;
+  /** What the dialer learns as the URLs of our region, in place of the configured ones; null for those. */
+  redirection: readonly string[] | null = null;
+  readonly #host: TunnelHost;
+  readonly #tables: Charge;
+  readonly #interest: InterestFilter;
+
+  constructor(
+    private readonly connection: TunnelConnection,
+    private readonly accepted: AcceptedSession,
+    private readonly dialed: DialedSession,
+    readonly budget: RegionBudget,
+  ) {
+    this.#host = connection.tunnel.host;
+    this.#tables = new Charge(budget.tables);
+    this.#interest = new InterestFilter(this.#tables);
+    this.accounts = new TunnelAccounts(this.#host.accounts, budget.id, this.#tables, this.#rules());
+  }
+
+  /** No rule applies to the system account: without it there would be no super-cluster. */
+  #rules(): AccountRules {
+    const { tunnel, region, direction } = this.connection;
+    const { accounts } = this.#host;
+    const rules = rulesOf(tunnel.options, region, this.#host);
+    const listed = configuredRules(tunnel.options.rules, region)?.accounts;
+    const isSystem = (id: number): boolean => accounts.text(id) === tunnel.options.systemAccount;
+    return {
+      of: (id) => (isSystem(id) ? OPEN_RULES : direction === "outbound" ? rules.out(id) : rules.in(id)),
+      names: (id) => isSystem(id) || listed?.has(accounts.text(id)) === true,
+    };
+  }
+
+  /** Applies the current rules. Returns false if only a new connection can correct the dialer's interest. */
+  reviewRules(): boolean {
+    this.accounts.setRules(this.#rules());
+    const lines = this.#interest.review();
+    if (lines.length > 0) this.accepted.egress.bytes(lines);
+    return this.#interest.isComplete;
+  }
+
+  /** @hot */
+  passMessage(frame: Frame, now: Millis): void {
+    const { dialed } = this;
+    const { buf, subjectFrom, subjectTo, replyFrom, replyTo, size } = frame;
+    const account = this.accounts.of(frame.account, buf, frame.accountFrom, frame.accountTo);
+    const { rules } = account;
+    if (!rules.isOpen) {
+      const own = rules.denyingRule(buf, subjectFrom, subjectTo);
+      const rule = own >= 0 ? own : rules.ruleAgainstNamed(frame);
+      if (rule >= 0) return account.countDenied(rule, frame.queuesTo > frame.queuesFrom);
+    }
+    account.messages++;
+    account.bytes += size;
+    account.wireBytes += copyMessage(frame, dialed.egress);
+    dialed.counters[Count.OutMessages]!++;
+    dialed.counters[Count.OutBytes]! += size;
+    const { backpressure, inboxes } = this.#host;
+    if (dialed.side === "wan") {
+      backpressure.source = this.accepted.source;
+      backpressure.written(dialed);
+      backpressure.source = null;
+    } else if (replyTo > replyFrom)
+      inboxes.remember(account.account, buf, behindPrefixes(buf, replyFrom, replyTo), replyTo, now);
+  }
+
+  /** Passes the line in the frame as it is. */
+  passLine(op: Op, to: TunnelSession): void {
+    if (to.closing === null) copyLine(op, this.#host.frame, to.egress);
+  }
+
+  /** Passes a line of the acceptor other than INFO. */
+  passAnswer(op: Op, now: Millis): void {
+    const { accounts } = this;
+    const { frame } = this.#host;
+    if (op === Op.AccountAdd || op === Op.AccountRemove) {
+      const account = accounts.named(frame.buf, frame.lineFrom, frame.lineTo);
+      accounts.heard(account, op === Op.AccountAdd ? "A+" : "A-", now);
+    } else if (op === Op.Subscribe || op === Op.Unsubscribe) {
+      const account = accounts.of(frame.account, frame.buf, frame.accountFrom, frame.accountTo);
+      const isAdded = op === Op.Subscribe;
+      if (frame.queuesTo === frame.queuesFrom) accounts.heard(account, isAdded ? "RS+" : "RS-", now);
+      else if (isAdded) accounts.heard(account, "Queue", now);
+      if (!(isAdded ? this.#interest.added(account, frame) : this.#interest.removed(frame))) return;
+    }
+    this.passLine(op, this.accepted);
+  }
+
+  /** Passes the INFO in the frame, whose fields these are. Gossip about a region without an entry is left
+   *  out: the nats-server would dial that region by itself. */
+  passInfo(fields: Fields, to: TunnelSession, now: Millis): void {
+    const { tunnel } = this.connection;
+    const { gateway, command, commandPayload } = gatewayInfo(fields);
+    const name = to === this.accepted && command >= 2 ? commandAccount(commandPayload) : null;
+    if (name !== null)
+      this.accounts.heard(this.accounts.named(name), command === 2 ? "Start" : "Complete", now);
+    if (hasNoAddresses(fields)) return this.passLine(Op.Info, to);
+    const isOwn = gateway === tunnel.options.identity.gateway;
+    const urls = (isOwn && this.redirection) || urlsTowards(to.side, gateway, tunnel.options);
+    if (urls !== null) to.egress.text(infoWith(fields, urls));
+    else if (!isOwn) tunnel.unlisted.note(gateway, "", now);
+  }
+
+  /** The connection has ended, and monitoring has its counts. */
+  clear(): void {
+    this.accounts.clear();
+    this.#interest.clear();
+    this.#tables.clear();
+  }
+}

@@ -1,0 +1,117 @@
+// Finds the next socket for a resumable link that has lost its own. Only the same process can continue the
+// link, so its URL is dialed again and again. If that fails while another tunnel of the region answers, the
+// network works and the process is gone. The connection then ends at once, and the nats-server dials anew.
+
+import { type Millis, NEVER } from "../lib/clock.ts";
+import { reasonOfError } from "../sessions/common/close.ts";
+import { urlKey } from "../sessions/gateway/options.ts";
+import { Dial } from "./dial.ts";
+import type { DialedSession } from "./dialed-session.ts";
+
+/** Pause between two rounds. */
+const PAUSE_MILLIS: Millis = 150;
+
+/** The link's own URL and one other, dialed at the same moment so that both meet the same network. */
+interface Round {
+  readonly dials: Dial[];
+  hasOwnFailed: boolean;
+  /** The name of the other tunnel once it has answered; false once it has failed, or if there is none. */
+  other: string | false | null;
+}
+
+export class Resumption {
+  /** When the next round begins. */
+  deadline: Millis = NEVER;
+  #round: Round | null = null;
+  #rounds = 0;
+
+  /** `connectLine`: the CONNECT that asks a tunnel to continue a link. */
+  constructor(
+    private readonly session: DialedSession,
+    private readonly connectLine: string,
+  ) {}
+
+  /** The link has lost its socket, or the peer has refused the next one. */
+  lost(why: string, wasConnected: boolean, now: Millis): void {
+    const { name, fields, log, dial } = this.session;
+    const { destination } = dial;
+    if (reasonOfError(why) === "Authentication Failure") return this.#giveUp(why);
+    if (!wasConnected) {
+      this.deadline = now + PAUSE_MILLIS;
+      return;
+    }
+    const text = `Connection to ${destination.words} is lost: ${why} - messages wait for the next one`;
+    log.warn(`${name} - ${text}`, { ...fields, peer: destination.name, reason: why });
+    destination.history.pushOver({ at: now, what: "paused", why });
+    this.#beginRound();
+  }
+
+  resumed(now: Millis): void {
+    const { name, fields, log, dial, disconnectedAt } = this.session;
+    const { destination } = dial;
+    const text = `Connection to ${destination.words} resumed after ${((now - disconnectedAt) / 1_000).toFixed(1)} s`;
+    log.info(`${name} - ${text}`, { ...fields, peer: destination.name });
+    destination.resumptions++;
+    destination.history.pushOver({ at: now, what: "resumed", why: "" });
+    this.cancel();
+  }
+
+  tick(now: Millis): void {
+    if (now >= this.deadline) this.#beginRound();
+  }
+
+  cancel(): void {
+    for (const dial of this.#round?.dials ?? []) dial.cancel();
+    this.#round = null;
+    this.deadline = NEVER;
+  }
+
+  #beginRound(): void {
+    this.cancel();
+    const { destination, url } = this.session.dial;
+    const others = destination.urls.filter((each) => urlKey(each) !== urlKey(url));
+    const other = others[this.#rounds++ % Math.max(1, others.length)];
+    const round: Round = { dials: [], hasOwnFailed: false, other: other === undefined ? false : null };
+    this.#round = round;
+    for (const each of other === undefined ? [url] : [url, other]) {
+      const isOwn = each === url;
+      const failed = (_: unknown, now: Millis): void => {
+        if (isOwn) round.hasOwnFailed = true;
+        else round.other = false;
+        this.#review(round, now);
+      };
+      const greeted = (next: DialedSession, now: Millis): void => this.#answered(round, next, isOwn, now);
+      round.dials.push(new Dial(destination, each, { greeted, failed }, this.connectLine));
+    }
+  }
+
+  #answered(round: Round, next: DialedSession, isOwn: boolean, now: Millis): void {
+    if (next.peerId === this.session.peerId) {
+      this.cancel();
+      // If this socket ends before the link has taken it, nothing else would begin the next round.
+      this.deadline = now + 100 * PAUSE_MILLIS;
+      return next.continueLink(this.session);
+    }
+    next.close("Client Closed");
+    const name = next.peerTunnel?.name ?? next.serverName;
+    if (isOwn) return this.#giveUp(`another process, "${name}", answers at ${urlKey(next.dial.url)}`);
+    round.other = name;
+    this.#review(round, now);
+  }
+
+  #review({ hasOwnFailed, other }: Round, now: Millis): void {
+    if (!hasOwnFailed || other === null) return;
+    const { destination, url } = this.session.dial;
+    if (other === false) {
+      this.deadline = now + PAUSE_MILLIS;
+      return;
+    }
+    destination.avoid(url, now);
+    this.#giveUp(`${urlKey(url)} does not answer, but "${other}" does`);
+  }
+
+  #giveUp(why: string): void {
+    this.session.lastError = why;
+    this.session.close("Not Resumed", null, true);
+  }
+}

@@ -1,0 +1,90 @@
+// One of the two sockets of a tunneled connection: what the accepted and the dialed one have in common.
+
+import type { Millis } from "../lib/clock.ts";
+import { Op } from "../protocol/op.ts";
+import { GATEWAY } from "../protocol/verbs.ts";
+import { reasonOfError } from "../sessions/common/close.ts";
+import { aliveAt } from "../sessions/common/keepalive.ts";
+import { ProtocolSession } from "../sessions/common/protocol-session.ts";
+import type { Connection } from "../sessions/common/session.ts";
+import type { Side } from "./addresses.ts";
+import type { TunnelHost } from "./host.ts";
+import type { TunnelOptions } from "./options.ts";
+
+/** So many messages or interest lines count as one line towards the limit of a turn: they are only copied. */
+const COPIED_LINES = 256;
+
+/** A socket is not read while this many bytes of its lines wait for the other side outside the lanes. They
+ *  then wait at their sender, where urgent messages can still overtake. */
+const UNSORTED_BYTES_MAX = 4 * 1024 * 1024;
+
+/** The two nats-servers notice a dead peer by their own PINGs, at least four a minute. A tunnel sends none,
+ *  and ends a connection after this silence, in case both servers are gone. */
+const SILENT_MILLIS: Millis = 300_000;
+
+export abstract class TunnelSession extends ProtocolSession {
+  readonly label = "gid";
+  /** The nats-server that this socket leads to, by its INFO; "" before. */
+  serverId = "";
+  serverName = "";
+  version = "";
+  /** The other socket of the connection; null while there is none. */
+  abstract readonly opposite: TunnelSession | null;
+
+  constructor(
+    connection: Connection,
+    options: TunnelOptions,
+    override readonly core: TunnelHost,
+    readonly side: Side,
+  ) {
+    super(connection, options, core, GATEWAY);
+  }
+
+  override get isLongDistance(): boolean {
+    return this.side === "wan";
+  }
+
+  override get awaitsRoom(): boolean {
+    const waiting = this.opposite?.egress.bytesBeforeLines ?? 0;
+    return super.awaitsRoom || (this.closing === null && waiting > UNSORTED_BYTES_MAX);
+  }
+
+  protected override readLines(now: Millis): void {
+    const { reader, source } = this;
+    for (let copied = 0; copied > 0 ? this.reads : this.readsNext(); ) {
+      const op = reader.next();
+      if (op === Op.Starved) return;
+      if (this.isTraced) this.trace(op, this.core.frame);
+      if (op === Op.Message) this.onMessage(now);
+      else if (op === Op.Ambiguous) this.dropInvalid(this.core.frame.size >= 0);
+      else this.onLine(op, now);
+      const isCopied = op === Op.Message || op === Op.Subscribe || op === Op.Unsubscribe;
+      copied = isCopied && !source.wasPaused ? (copied + 1) % COPIED_LINES : 0;
+      if (source.wasPaused && this.linesLeft !== Infinity) this.linesLeft = 0;
+      else if (copied === 0) this.stopIfOutOfTime();
+    }
+  }
+
+  /** A tunnel answers no line by itself, and `awaitsRoom` bounds what it passes on. */
+  override enforcePendingMax(): void {}
+
+  /** When an open connection has been silent for too long. */
+  protected get silentAt(): Millis {
+    return aliveAt(this, this.core.now()) + SILENT_MILLIS;
+  }
+
+  /** The peer has sent the -ERR in the frame. The other side gets it too. */
+  protected closeForError(): void {
+    const text = this.errorText.replace(/^'(.*)'$/, "$1");
+    const reason = reasonOfError(text) ?? "Client Closed";
+    this.lastError = text;
+    this.opposite?.close(reason, text);
+    this.close(reason);
+  }
+
+  /** A PING or PONG of the peer passes. The other socket's round trip is measured on the way. */
+  protected notePing(op: Op, now: Millis): void {
+    if (op === Op.Pong) this.keepalive.pong(now);
+    if (op === Op.Ping) this.opposite?.keepalive.sent();
+  }
+}

@@ -1,0 +1,272 @@
+// The tunnel: Isthmus in the path of a super-cluster's own gateways. Each gateway connection of a nats-server
+// passes, one to one, through a tunnel at each end of the WAN. Names, interest and PINGs stay those of the
+// nats-servers, so a tunnel needs no accounts, no routing and no election. Between two tunnels a connection
+// gets lanes, compression and a resumable link. README.md in this folder follows a connection through the
+// files.
+
+import { isDeepStrictEqual } from "node:util";
+import { type Millis, NEVER } from "../lib/clock.ts";
+import { REGION_CONNECTIONS_MAX } from "../lib/limits.ts";
+import type { Address, Session } from "../sessions/common/session.ts";
+import { type CertificateNames, CLEAR } from "../sessions/common/transport.ts";
+import { ownerOf } from "../sessions/gateway/admission.ts";
+import { optionsOf, pendingMaxOf } from "../sessions/gateway/options.ts";
+import { type BudgetUser, RegionBudgets } from "../sessions/gateway/region-budgets.ts";
+import type { DialRequest } from "../sessions/gateway/remotes.ts";
+import { configuredRules } from "../sessions/gateway/rules.ts";
+import type { LinkOptions } from "../wan/lanes/options.ts";
+import { refusalAt } from "./admission.ts";
+import { Census } from "./census.ts";
+import { TunnelConnection } from "./connection.ts";
+import { Destination } from "./destination.ts";
+import type { Dial } from "./dial.ts";
+import { DialedSession } from "./dialed-session.ts";
+import type { TunnelHost } from "./host.ts";
+import { withTunnelLanes } from "./lanes.ts";
+import { LoginSlots } from "./login-slots.ts";
+import type { TunnelOptions } from "./options.ts";
+import { RateShares } from "./rate-shares.ts";
+import { Sightings } from "./sightings.ts";
+
+/** A refused region dials each second. One that gossip has named is named again with each new connection. */
+const UNLISTED_MILLIS = { refused: 30_000, gossip: 3_600_000 } as const;
+
+/** An estimate of the memory of two idle sessions. */
+const CONNECTION_BYTES = 64 * 1024;
+
+export class Tunnel {
+  readonly cluster: Destination;
+  /** The other regions, by name. */
+  readonly regions = new Map<string, Destination>();
+  /** From the accept until both sockets have ended. */
+  readonly connections = new Set<TunnelConnection>();
+  /** Regions without an entry. The detail is "refused" for one that has connected, and "" for gossip. */
+  readonly unlisted: Sightings;
+  readonly census: Census;
+  readonly budgets: RegionBudgets;
+  readonly loginSlots = new LoginSlots();
+  /** Called for each connection that was ready and has ended, while it still has its counts. */
+  onEnded: (connection: TunnelConnection, now: Millis) => void = () => {};
+  readonly #rateShares = new RateShares();
+  /** Sockets that we have dialed, and that belong to no connection yet. */
+  readonly #dialed = new Set<DialedSession>();
+  #isStarted = false;
+
+  constructor(
+    readonly host: TunnelHost,
+    public options: TunnelOptions,
+  ) {
+    this.cluster = new Destination(this, options.identity.gateway, "cluster");
+    this.census = new Census(this, host.now());
+    this.budgets = new RegionBudgets(
+      () => this.options,
+      () => this.#budgetUsers(),
+      host.refusals,
+    );
+    this.unlisted = new Sightings((name) =>
+      host.world.log.warn(`Region "${name}" has no entry in gateway.gateways, and is not connected`),
+    );
+    this.#applyOptions();
+  }
+
+  // ---- called by the network driver ----
+
+  /** A peer has connected to `gateway.listen`, or to this `tunnel_port`. */
+  acceptGateway(remote: Address, now: Millis, certificate: CertificateNames | null, port?: number): Session {
+    const { host, options } = this;
+    const region = this.regions.values().find(({ name }) => options.ports.get(name) === port);
+    const socket = host.connection({ remote, now, transport: { ...CLEAR, certificate } }, options.pendingMax);
+    const direction = port === undefined ? "inbound" : "outbound";
+    const connection = new TunnelConnection(this, direction, region ?? this.cluster, socket);
+    this.connections.add(connection);
+    // A reload has removed the port during the TLS handshake.
+    if (port !== undefined && region === undefined) connection.accepted.close("Configuration Changed");
+    return host.opened(connection.accepted);
+  }
+
+  /** A socket that a Dial has asked for is open. `local` is our end of it. */
+  dialed(request: DialRequest, remote: Address, now: Millis, local: Address): Session {
+    const dial = request as Dial;
+    const { name, side } = dial.destination;
+    const link = side === "wan" ? this.#linkTo(name) : undefined;
+    const socket = this.host.connection({ remote, now }, pendingMaxOf(this.options, name), link, true);
+    const session = new DialedSession(socket, dial, local);
+    this.#dialed.add(session);
+    if (this.#isStarted) dial.opened(session);
+    else session.close("Server Shutdown");
+    return this.host.opened(session);
+  }
+
+  dialFailed(request: DialRequest, why: string, now: Millis): void {
+    if (this.#isStarted) (request as Dial).notOpened(why, now);
+  }
+
+  #linkTo(region: string): LinkOptions {
+    return withTunnelLanes(optionsOf(this.options.links, region), this.options.systemAccount);
+  }
+
+  // ---- called by the core ----
+
+  /** Begins to probe the cluster and the regions. The listeners must accept connections already. */
+  start(): void {
+    this.#isStarted = true;
+  }
+
+  stop(): void {
+    this.#isStarted = false;
+    for (const destination of this.#destinations) destination.stop();
+  }
+
+  get #destinations(): Destination[] {
+    return [this.cluster, ...this.regions.values()];
+  }
+
+  get deadline(): Millis {
+    if (!this.#isStarted) return NEVER;
+    const connections = this.connections.values().map(({ deadline }) => deadline);
+    return Math.min(this.census.deadline, ...connections, ...this.#destinations.map(({ nextAt }) => nextAt));
+  }
+
+  /** Call it at `deadline`, and several times a second. */
+  tick(now: Millis): void {
+    if (!this.#isStarted) return;
+    for (const connection of this.connections) connection.tick(now);
+    for (const destination of this.#destinations) destination.tick(now);
+    for (const session of this.#dialed) if (session.connection !== null) this.#dialed.delete(session);
+    for (const region of this.regions.keys()) this.#divideRate(region, now);
+    this.census.tick(now);
+    this.budgets.tick(now);
+    this.unlisted.forget(({ name, detail, lastAt }) => {
+      const keptMillis = UNLISTED_MILLIS[detail === "refused" ? "refused" : "gossip"];
+      return this.regions.has(name) || now - lastAt >= keptMillis;
+    });
+  }
+
+  #divideRate(region: string, now: Millis): void {
+    const { rateMax } = optionsOf(this.options.links, region);
+    if (rateMax === undefined) return;
+    const outputs = this.connectionsOf(region, "outbound").map(({ dialed }) => dialed!.egress);
+    this.#rateShares.divide(rateMax, outputs, now);
+  }
+
+  /** The connections that are ready, also while their last messages are sent. */
+  connectionsOf(region: string, direction: TunnelConnection["direction"]): TunnelConnection[] {
+    const all = [...this.connections];
+    return all.filter((each) => each.ready && each.region === region && each.direction === direction);
+  }
+
+  /** What a region makes us hold: the input from its side, and the interest that it does not read. The
+   *  backlog of our own messages has the limits of its lanes. */
+  *#budgetUsers(): Iterable<BudgetUser> {
+    for (const { relay, region, wan, accepted, dialed } of this.connections) {
+      if (relay === null || wan!.ended) continue;
+      const input = Math.max(0, wan!.reader.heldBytes - (accepted.arriving?.reservedBytes ?? 0));
+      const unconfirmed = accepted.resumable?.sent?.unconfirmedBytes ?? 0;
+      const output = accepted.egress.pendingBytes + unconfirmed + dialed!.egress.bytesBeforeLines;
+      const heldBytes = CONNECTION_BYTES + input + output + wan!.linkBytes();
+      yield { session: wan!, gateway: region, budget: relay.budget, heldBytes };
+    }
+  }
+
+  /** Applies new options. Only the connections of a removed region close, and those whose login is refused
+   *  now. */
+  reconfigure(options: TunnelOptions): void {
+    const before = this.options;
+    this.options = options;
+    this.budgets.reconfigure();
+    this.#applyOptions();
+    for (const connection of this.connections) this.#review(connection, before);
+  }
+
+  #applyOptions(): void {
+    const { host, options, regions } = this;
+    this.cluster.urls = options.clusterUrls;
+    for (const [name, region] of regions) {
+      if (options.ports.has(name)) continue;
+      region.stop();
+      regions.delete(name);
+    }
+    for (const { name, urls } of options.remotes) {
+      const region = regions.get(name) ?? new Destination(this, name, "wan");
+      regions.set(name, region);
+      region.urls = urls;
+      if (region.outage.attempts > 0) this.reachabilityChanged(region);
+    }
+    // Their rules must be found however many accounts a peer invents.
+    const listed = [options.rules.others, ...options.rules.remotes.values()].map((rules) => rules?.accounts);
+    for (const name of [options.systemAccount, ...listed.flatMap((each) => [...(each?.keys() ?? [])])])
+      host.accounts.intern(name);
+  }
+
+  #review(connection: TunnelConnection, before: TunnelOptions): void {
+    const { accepted, dialed, relay, region } = connection;
+    const { options } = this;
+    if (region !== "" && !this.regions.has(region)) return accepted.close("Configuration Changed");
+    if (dialed?.side === "wan") {
+      dialed.egress.pendingMax = pendingMaxOf(options, region);
+      dialed.egress.lanes!.configure(this.#linkTo(region));
+    }
+    const { login } = accepted;
+    if (relay === null || login === null || accepted.closing !== null) return;
+    const [old, next] = [before, options].map(({ rules }) => configuredRules(rules, region));
+    if (!isDeepStrictEqual(old, next) && !relay.reviewRules()) return accepted.close("Configuration Changed");
+    const { password } = before.logins.get(login.asked.gateway) ?? before;
+    this.host.logins.passwords.repeat(accepted, before.verifyAndMap ? null : password, (check) => {
+      const refusal = refusalAt(connection, login, check);
+      if (refusal === null || refusal === "waits") return;
+      accepted.refuse(refusal.reason, `Closed after the reload: ${refusal.why}`, refusal.answer);
+    });
+  }
+
+  // ---- called by connections and destinations ----
+
+  /** A nats-server takes its next URL at once only if a port refuses it. So the port of a region is closed
+   *  while the region does not answer. */
+  reachabilityChanged({ name, side, state }: Destination): void {
+    const port = side === "wan" ? this.options.ports.get(name) : undefined;
+    if (port !== undefined) this.host.world.setAccepting?.(port, state === "connected");
+  }
+
+  /** Returns our own dial that has this address as its end of the socket. */
+  dialOf({ ip, port }: Address): Dial | undefined {
+    return this.#dialed.values().find(({ local }) => local.port === port && local.ip === ip)?.dial;
+  }
+
+  /** A nats-server has one connection to a region. The backlog of its earlier one would arrive behind newer
+   *  messages, so it is dropped. */
+  identified(connection: TunnelConnection): void {
+    const { accepted, region, direction } = connection;
+    const others = this.connectionsOf(region, direction).filter((other) => other !== connection);
+    const owner = ownerOf(accepted.login!);
+    for (const other of others) {
+      const isOver = other.accepted.closing !== null || other.accepted.disconnectedAt !== NEVER;
+      if (isOver && ownerOf(other.accepted.login!) === owner) other.abort("Duplicate Remote Gateway");
+    }
+    if (others.length < REGION_CONNECTIONS_MAX) return;
+    accepted.refuse("Maximum Connections Exceeded", `maximum connections exceeded for "${region}"`);
+  }
+
+  /** A socket has ended that never had messages, and is not counted. */
+  forget(session: Session): void {
+    this.host.sessions.delete(session.id);
+    if (session instanceof DialedSession) this.#dialed.delete(session);
+  }
+
+  ended(connection: TunnelConnection, now: Millis): void {
+    const { accepted, dialed, ready, region, relay, destination } = connection;
+    this.connections.delete(connection);
+    if (dialed !== null) destination.release(dialed.dial);
+    if (ready) {
+      const { closing, lastError } = dialed!.lastError === "" ? accepted : dialed!;
+      const why = lastError === "" ? `${closing}` : `${closing}: ${lastError}`;
+      const fields = { ...accepted.fields, peer: region, reason: closing! };
+      this.host.world.log.info(
+        `${accepted.name} - Gateway connection closed: ${why} - Remote: "${region}"`,
+        fields,
+      );
+      this.regions.get(region)?.history.pushOver({ at: now, what: "closed", why });
+      this.onEnded(connection, now);
+    }
+    relay?.clear();
+  }
+}

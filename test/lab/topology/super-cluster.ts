@@ -1,0 +1,255 @@
+// A super-cluster of real nats-servers whose gateways pass through tunnels. A region `east` has the servers
+// `east-1`, `east-2`, … and the tunnels `gw-1.east`, `gw-2.east`, …
+//
+//   east-1 ──▶ gw-1.east ═══▶ gw-2.west ──▶ west-3
+
+import { join } from "node:path";
+import type { NatsConnection } from "@nats-io/transport-node";
+import { Authority } from "../certificates.ts";
+import { LinkTap } from "../faults/link-tap.ts";
+import { commandFor, type JsonObject, type Kind, type Member } from "../member.ts";
+import { gatewaysLinked } from "../monitoring/gatewayz.ts";
+import { freePort, freePorts, loopback, type Ports } from "../ports.ts";
+import type { Site } from "../wan/wan.ts";
+import { accountsOf } from "./description.ts";
+import { type ClientOptions, World } from "./world.ts";
+
+const GATEWAY_LOGIN = { user: "gateway", password: "gateway-pass" };
+
+export interface SuperClusterLayout {
+  /** east and west if absent. */
+  readonly regions?: readonly string[];
+  /** The nats-servers of each region; 1 if absent. */
+  readonly servers?: number;
+  /** The tunnels of each region; 1 if absent. With 0, the region's nats-servers dial by themselves. */
+  readonly tunnels?: number | ((region: string) => number);
+  /** The newest release if absent. */
+  readonly kind?: Kind | ((region: string) => Kind);
+  /** Mutual TLS and GATEWAY_LOGIN on all gateway connections. */
+  readonly isSecure?: boolean;
+  /** One JetStream over all regions. */
+  readonly jetstream?: boolean;
+  /** Besides SYS, with users as in `accountsOf`; APP if absent. */
+  readonly accounts?: readonly string[];
+  /** Added to the top level of the nats-servers. An `operator` replaces the accounts. */
+  readonly top?: (region: string, index: number, ports: Ports) => JsonObject;
+  /** As the lines of gateways name it; SYS if absent. */
+  readonly systemAccount?: string;
+  /** Added to the gateway block of the tunnels, and to their entry of another region. */
+  readonly gateway?: JsonObject;
+  readonly entry?: (region: string, other: string) => JsonObject;
+  /** Puts a tap before the `listen` of each tunnel. */
+  readonly isTapped?: boolean;
+  /** The regions run in these sites of a packet network. */
+  readonly sites?: Readonly<Record<string, Site>>;
+}
+
+interface TunnelPlace {
+  readonly host: string;
+  readonly ports: Ports;
+  /** By other region. */
+  readonly tunnelPorts: ReadonlyMap<string, number>;
+  readonly tap: LinkTap | null;
+}
+
+export class SuperCluster {
+  readonly world = new World();
+  readonly regions: readonly string[];
+  readonly #servers = new Map<string, readonly Ports[]>();
+  readonly #tunnels = new Map<string, readonly TunnelPlace[]>();
+  readonly #security = new Map<string, JsonObject>();
+
+  /** Starts every server, and waits until each nats-server is connected to each other region. */
+  static async up(layout: SuperClusterLayout = {}): Promise<SuperCluster> {
+    const cluster = new SuperCluster(layout);
+    try {
+      await cluster.start();
+      await cluster.linked();
+    } catch (error) {
+      await cluster[Symbol.asyncDispose]();
+      throw error;
+    }
+    return cluster;
+  }
+
+  /** Starts nothing. */
+  constructor(private readonly layout: SuperClusterLayout = {}) {
+    const { regions = ["east", "west"], servers = 1, kind = "2.15", isSecure, sites } = layout;
+    this.regions = regions;
+    const authority = isSecure ? new Authority(this.world.dir, "gateways") : null;
+    for (const region of regions) {
+      this.#servers.set(region, Array.from({ length: servers }, freePorts));
+      this.#tunnels.set(region, this.#placesOf(region));
+      const names = `IP:127.0.0.1,IP:127.0.0.2,IP:127.0.0.3,DNS:${sites?.[region]?.hostName ?? "localhost"}`;
+      const tls = authority?.tls(region, { names });
+      this.#security.set(region, tls === undefined ? {} : { tls, authorization: GATEWAY_LOGIN });
+    }
+    for (const region of regions) {
+      for (const [at, ports] of this.#servers.get(region)!.entries()) {
+        const line = typeof kind === "function" ? kind(region) : kind;
+        this.#add(region, `${region}-${at + 1}`, line, this.#serverKeys(region, at), ports);
+      }
+      for (const [at, place] of this.#tunnels.get(region)!.entries())
+        this.#add(region, `gw-${at + 1}.${region}`, "isthmus", this.#tunnelKeys(region, place), place.ports);
+    }
+  }
+
+  async start(): Promise<void> {
+    for (const region of this.regions) {
+      const members = [...this.servers(region), ...this.tunnels(region)];
+      await this.layout.sites?.[region]?.forward(
+        members.flatMap(({ ports }) => [ports.client, ports.monitor]),
+      );
+    }
+    await this.world.startAll(this.servers());
+    await this.world.startAll(this.tunnels());
+  }
+
+  /** Waits until both ends list the connection of every running nats-server to every other region. */
+  async linked(withinMillis = 30_000): Promise<void> {
+    for (const from of this.regions)
+      for (const to of this.regions.filter((other) => other !== from))
+        await gatewaysLinked(from, this.servers(from), to, this.servers(to), withinMillis);
+  }
+
+  /** The nats-servers of a region, or all. */
+  servers(region?: string): Member[] {
+    if (region === undefined) return this.regions.flatMap((each) => this.servers(each));
+    return this.#servers.get(region)!.map((_, at) => this.world.member(`${region}-${at + 1}`));
+  }
+
+  /** The tunnels of a region, or all. */
+  tunnels(region?: string): Member[] {
+    if (region === undefined) return this.regions.flatMap((each) => this.tunnels(each));
+    return this.#tunnels.get(region)!.map((_, at) => this.world.member(`gw-${at + 1}.${region}`));
+  }
+
+  /** The taps before the tunnels of a region, or all. */
+  taps(region?: string): LinkTap[] {
+    if (region === undefined) return this.regions.flatMap((each) => this.taps(each));
+    return this.#tunnels.get(region)!.flatMap(({ tap }) => tap ?? []);
+  }
+
+  /** The port on which the first tunnel of a region takes the connections to another one. */
+  tunnelPort(region: string, other: string): number {
+    return this.#tunnels.get(region)![0]!.tunnelPorts.get(other)!;
+  }
+
+  /** A client of the region's first server, in the first account by default. */
+  client(region: string, { index = 0, ...options }: ClientOptions = {}): Promise<NatsConnection> {
+    const account = this.layout.accounts?.[0] ?? "APP";
+    return this.world.client(`${region}-${index + 1}`, { account, ...options });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const tap of this.taps()) tap.close();
+    await this.world.close();
+  }
+
+  #add(region: string, name: string, kind: Kind, keys: JsonObject, ports: Ports): void {
+    const member = this.world.add(
+      name,
+      kind,
+      kind === "isthmus" ? { ...keys, listen: undefined } : keys,
+      ports,
+    );
+    const site = this.layout.sites?.[region];
+    if (site !== undefined) member.command = [...site.enter, ...commandFor(kind)];
+  }
+
+  /** As in a deployment, the tunnels of a region have one port and their own hosts. Taps and sites have only
+   *  one address, so there each tunnel has its own ports. */
+  #placesOf(region: string): TunnelPlace[] {
+    const { tunnels = 1, isTapped, sites } = this.layout;
+    const others = this.regions.filter((other) => other !== region);
+    const newPorts = () => new Map(others.map((other) => [other, freePort()]));
+    const shared = isTapped || sites !== undefined ? null : newPorts();
+    return Array.from({ length: typeof tunnels === "number" ? tunnels : tunnels(region) }, (_, at) => {
+      const ports = freePorts();
+      const host = shared === null ? "127.0.0.1" : `127.0.0.${at + 1}`;
+      return {
+        host,
+        ports,
+        tunnelPorts: shared ?? newPorts(),
+        tap: isTapped ? new LinkTap(ports.gateway) : null,
+      };
+    });
+  }
+
+  /** Where other regions reach a region, as `host:port`: at its tunnels, or else at its nats-servers. */
+  #addressesOf(region: string): string[] {
+    const site = this.layout.sites?.[region]?.hostName;
+    const tunnels = this.#tunnels.get(region)!;
+    if (tunnels.length === 0)
+      return this.#servers.get(region)!.map(({ gateway }) => `${site ?? "127.0.0.1"}:${gateway}`);
+    return tunnels.map(({ host, ports, tap }) => `${site ?? host}:${tap?.port ?? ports.gateway}`);
+  }
+
+  #serverKeys(region: string, index: number): JsonObject {
+    const { accounts = ["APP"], jetstream, sites } = this.layout;
+    const [all, tunnels] = [this.#servers.get(region)!, this.#tunnels.get(region)!];
+    const ports = all[index]!;
+    const addressesOf = (other: string): string[] =>
+      tunnels.length === 0
+        ? this.#addressesOf(other)
+        : tunnels.slice(0, all.length).map(({ host, tunnelPorts }) => `${host}:${tunnelPorts.get(other)}`);
+    const own = this.#addressesOf(region);
+    const gateway = {
+      name: region,
+      listen: `${sites?.[region]?.listenHost ?? "127.0.0.1"}:${ports.gateway}`,
+      advertise: own[index % own.length]!,
+      gateways: this.regions
+        .filter((other) => other !== region)
+        .map((name) => ({ name, urls: addressesOf(name).map(urlOf) })),
+      ...this.#security.get(region),
+    };
+    const routes = all.map(({ route }) => `nats-route://${loopback(route)}`);
+    const users = Object.entries(accountsOf(accounts)).map(([name, keys]) => [
+      name,
+      jetstream ? { ...(keys as JsonObject), jetstream: "enabled" } : keys,
+    ]);
+    const top = this.layout.top?.(region, index, ports) ?? {};
+    const logins = {
+      accounts: { ...accountsOf(["SYS"]), ...Object.fromEntries(users) },
+      system_account: "SYS",
+    };
+    const store_dir = join(this.world.dir, `${region}-${index + 1}.store`);
+    return {
+      gateway,
+      ...(all.length > 1 || jetstream
+        ? { cluster: { name: region, listen: loopback(ports.route), routes } }
+        : {}),
+      ...(jetstream ? { jetstream: { store_dir, max_mem: 1e9, max_file: 4e9 } } : {}),
+      ...(top["operator"] === undefined ? logins : {}),
+      ...top,
+    };
+  }
+
+  #tunnelKeys(region: string, { host, ports, tunnelPorts }: TunnelPlace): JsonObject {
+    const { systemAccount = "SYS", sites, gateway, entry } = this.layout;
+    const entryOf = (name: string): JsonObject => ({
+      name,
+      urls: this.#addressesOf(name).map(urlOf),
+      ...(name === region ? {} : { tunnel_port: tunnelPorts.get(name)!, ...entry?.(region, name) }),
+    });
+    return {
+      admin: join(this.world.dir, `${ports.monitor}.sock`),
+      gateway: {
+        name: region,
+        listen: `${sites?.[region]?.listenHost ?? host}:${ports.gateway}`,
+        tunnel: {
+          urls: this.#servers.get(region)!.map((each) => urlOf(loopback(each.gateway))),
+          system_account: systemAccount,
+          ...(sites === undefined ? {} : { hosts: [host] }),
+        },
+        gateways: this.regions.map(entryOf),
+        ...this.#security.get(region),
+        ...gateway,
+      },
+    };
+  }
+}
+
+function urlOf(address: string): string {
+  return `nats://${address}`;
+}
