@@ -1,7 +1,7 @@
 // Drives the core with real sockets and timers. Opens listeners and outbound connections, and flushes all
 // output at the end of each event loop turn.
 
-import { after, type Clock, type Millis } from "../lib/clock.ts";
+import type { Clock, Millis } from "../lib/clock.ts";
 import { configuredFor } from "../lib/region-name.ts";
 import { type PortOwner, type Staged, takePort } from "../lib/staged.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
@@ -26,21 +26,13 @@ import { ResumableLinks } from "./resumable-links.ts";
 import { dialRoute } from "./route-dialer.ts";
 import type { LeafDialTarget, ServerCore } from "./server-core.ts";
 import { ServerLinks } from "./server-links.ts";
+import { Ticker, type TickerHost } from "./ticker.ts";
 import { TlsContext, type TlsDetails } from "./tls/context.ts";
 import { SYSTEM_TLS } from "./tls/options.ts";
 import { type ListenerKind, listenerTls, type TlsPolicy, type TlsSettings } from "./tls/settings.ts";
 import { TunnelPorts } from "./tunnel-ports.ts";
 import { dialWebSocket } from "./websocket-dialer.ts";
 import { WebSocketListener, type WebSocketOptions } from "./websocket-listener.ts";
-
-/** Interval of the timer that checks deadlines, in milliseconds. */
-const TICK_MILLIS = 100;
-
-/** A timer that is later than this is run before any input: the process was stopped, or the machine slept. */
-const LATE_MILLIS = 250;
-/** So much of a tick's own time does not make the next one late. Otherwise a server with little CPU time
- *  would run a tick before each read. Both together stay well below REPLACEABLE_MILLIS. */
-const SLOW_TICK_MILLIS = 750;
 
 /** If more connections than this have output in a turn, all of it is slow: each write takes 10 to 30 µs. */
 const QUICK_LINKS_MAX = 1_024;
@@ -58,7 +50,7 @@ const LEAF_DIALS_MAX = 2;
 /** An open listener that accepts connections once `use` is called. */
 export type StagedListener = Staged & { readonly port: number };
 
-export class Driver implements TurnHost {
+export class Driver implements TurnHost, TickerHost {
   readonly #links = new Map<Egress, Link>();
   readonly #listeners = new Map<ListenerKind, Listener>();
   #webSocket: WebSocketListener | null = null;
@@ -75,9 +67,7 @@ export class Driver implements TurnHost {
   readonly tunnelPorts = new TunnelPorts(this);
   readonly descriptors = new Descriptors();
   readonly #serverLinks: ServerLinks;
-  #cancelTick = (): void => {};
-  #tickedAt: Millis = Number.POSITIVE_INFINITY;
-  #lateAt: Millis = Number.POSITIVE_INFINITY;
+  readonly #ticker: Ticker;
   #turnPlanned = false;
 
   #core!: ServerCore;
@@ -92,6 +82,7 @@ export class Driver implements TurnHost {
     this.outputBudget = new OutputBudget(clock);
     this.resumableLinks = new ResumableLinks(this);
     this.#serverLinks = new ServerLinks(sockets, clock);
+    this.#ticker = new Ticker(clock, this);
   }
 
   get core(): ServerCore {
@@ -221,29 +212,16 @@ export class Driver implements TurnHost {
     return this.#links.get(session.egress)?.tls ?? null;
   }
 
-  /** Starts the core and its timer. `everyTick` shares that timer: each further one would wake an idle
-   *  process. */
+  /** Starts the core and its timer, which `everyTick` shares. */
   start(everyTick: (now: Millis) => void = () => {}): void {
     this.core.start(this.clock.now());
-    this.#planTick(everyTick);
+    this.#ticker.start(everyTick);
     this.turn();
   }
 
-  #planTick(everyTick: (now: Millis) => void): void {
-    this.#cancelTick = after(this.clock, TICK_MILLIS, () => {
-      this.#planTick(everyTick);
-      this.#tick();
-      this.turn();
-      everyTick(this.#tickedAt);
-    });
-  }
-
-  /** Checks the deadlines once more after this time, which is shorter than the timer's interval. */
+  /** See Ticker.wakeIn(). */
   wakeIn(millis: Millis): void {
-    after(this.clock, millis, () => {
-      this.#tick();
-      this.turn();
-    });
+    this.#ticker.wakeIn(millis);
   }
 
   /** Like Bun.sleep, but on time also while busy sockets are read. */
@@ -255,19 +233,19 @@ export class Driver implements TurnHost {
     this.directReader.dueTimes.delete(at);
   }
 
-  #tick(): void {
-    this.#tickedAt = this.clock.now();
-    this.#lateAt = this.#tickedAt + SLOW_TICK_MILLIS + LATE_MILLIS;
-    this.resumableLinks.tick(this.#tickedAt);
-    this.#serverLinks.tick(this.#tickedAt);
-    this.core.tick(this.#tickedAt, this.#dueSessions.take(this.core.sessions.values(), this.#tickedAt));
-    this.#lateAt = Math.min(this.#lateAt, this.clock.now() + LATE_MILLIS);
+  tick(now: Millis): void {
+    this.resumableLinks.tick(now);
+    this.#serverLinks.tick(now);
+    this.core.tick(now, this.#dueSessions.take(this.core.sessions.values(), now));
   }
 
-  /** Call it before bytes are read or flushed. If the process was stopped, another server may have taken over
-   *  from this one, which must notice that before it passes on what has waited. */
+  get isAtRest(): boolean {
+    return !this.#dueSessions.hasPendingOutput && this.core.isSettled;
+  }
+
+  /** See Ticker.tickIfLate(). */
   wake(): void {
-    if (this.clock.now() > this.#lateAt) this.#tick();
+    this.#ticker.tickIfLate();
   }
 
   /** Closes all listeners. */
@@ -284,7 +262,7 @@ export class Driver implements TurnHost {
     this.turn();
     const until = this.clock.now() + graceMillis;
     while (this.#links.size > 0 && this.clock.now() < until) await Bun.sleep(5);
-    this.#cancelTick();
+    this.#ticker.stop();
     for (const link of this.#links.values()) link.close("Server Shutdown");
     this.directReader.close();
   }

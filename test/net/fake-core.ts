@@ -104,6 +104,7 @@ export class FakeCore implements ServerCore {
   onGateway: Script = () => {};
   onRoute: Script = () => {};
   readonly arena = new Arena(4 * 1024 * 1024);
+  isSettled = false;
   readonly cleanup = { step: () => false };
 
   acceptLeaf(remote: Address, _now: Millis, transport: SessionTransport): FakeSession {
@@ -144,7 +145,7 @@ export class FakeCore implements ServerCore {
   };
 
   start(): void {}
-  tick(): void {}
+  tick(_now: number, _sessions: Iterable<Session>): void {}
 
   stop(): void {
     for (const session of this.sessions) session.close("Server Shutdown");
