@@ -54,7 +54,10 @@ export class Fencing {
     else if (session.ready && rivals.length > 0) this.#fenceAgain(hub, rivals, now);
     if (!session.ready && (fence.term !== term || fence.latest.running > 0)) return;
     if (!session.ready && this.host.awaitsImports(session, now)) return;
-    const takesOver = !session.ready && (replaced !== null || hub.wasClaimed);
+    // A server that has given up a switchover replaces its successor on a connection that forwards already.
+    const takesOver = session.ready
+      ? replaced !== null && hub.term !== term
+      : replaced !== null || hub.wasClaimed;
     this.#withhold(
       hub,
       takesOver || rivals.some(isCredible) ? now + FORGET_MILLIS : fence.withholdsUntil,
@@ -81,7 +84,7 @@ export class Fencing {
     fence.withholdsUntil = until;
     if (hub.claims.some((claim) => isCredible(claim) && this.election.mayBePeer(claim.gateway, now)))
       fence.peerClaimedAt = now;
-    if (now < until) session.withhold(Echo.Api | Echo.Names);
+    if (now < until) session.withhold(Echo.Api | Echo.Names | Echo.Groups);
     else session.withhold(now < fence.peerClaimedAt + FORGET_MILLIS ? Echo.Names : 0);
   }
 

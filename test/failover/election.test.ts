@@ -138,6 +138,14 @@ describe("a standby", () => {
     expect(scene.pass(300).fromRegion.received()).toEqual(["RS+ $G $JS.edge.API.INFO"]);
   });
 
+  test("rule 11: does not send regions the queue groups that the cluster may have from the old server", () => {
+    const scene = Scene.standby([presenceOf(), "jobs q 1", "own q 1"]);
+    scene.forget().hub.send(`LS- ${presenceOf()}`);
+    scene.link!.disconnect();
+    expect(interestIn(scene.pass(900).fromRegion.received())).toEqual(["RS+ $G here", "RS+ $G own q 1"]);
+    expect(scene.pass(300).fromRegion.received()).toEqual(["RS+ $G jobs q 1"]);
+  });
+
   test("claims a region that the active server is missing only when that region has answered it", () => {
     const scene = Scene.standby().pass(3_000);
     scene.toRegion.readableBytes = 0;

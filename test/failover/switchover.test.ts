@@ -113,6 +113,8 @@ test("the leaving server does not send those groups back to the regions, unless 
   scene.says = null;
   scene.link!.disconnect();
   scene.pass(100).logins();
+  // The cluster may still have the group from the successor. A region's jobs would then be lost here.
+  expect(interestIn(scene.pass(500).fromRegion.received())).not.toContain("RS+ $G jobs q 1");
   expect(interestIn(scene.pass(1_500).fromRegion.received())).toContain("RS+ $G jobs q 1");
 });
 
