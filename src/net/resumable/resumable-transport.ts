@@ -273,8 +273,9 @@ export class ResumableTransport implements Transport, Carried {
 
   #feed(input: Uint8Array): void {
     const link = this.#link;
+    if (link === null) return; // A late tick has closed it since the read. The peer sends this input again.
     // Instead of the first frame, the peer sent a line that says why it refuses the login.
-    if (this.#isUnanswered && input[0] === MINUS && link !== null) {
+    if (this.#isUnanswered && input[0] === MINUS) {
       link.input = this.events.data;
       return this.events.data(input);
     }

@@ -152,6 +152,23 @@ test("a peer that is silent while it owes an acknowledgement is left after ten s
   expect(first.isClosed).toBe(true);
 });
 
+test("input of a connection that was closed just before it is read does not end the link", () => {
+  const { time, dialer, acceptor, first, move } = connected();
+  const read = spyOn(first.far, "data").mockImplementation(() => {});
+  dialer.write(Buffer.from("late"));
+  first.move();
+  const input = read.mock.calls.map(([bytes]) => bytes);
+  read.mockRestore();
+  // A process that was stalled checks its deadlines between the read and the handling of the input.
+  first.far.close("Stale Connection");
+  for (const bytes of input) first.far.data(bytes);
+  const next = new Connection(time, acceptor.transport);
+  dialer.transport.ask(next.near);
+  move(next);
+  expect([input.length, acceptor.events]).toEqual([1, ["paused: Stale Connection", "resumed"]]);
+  expect(`${acceptor.received}`).toBe("late");
+});
+
 test("a peer is not silent while we do not read", () => {
   const { dialer, move } = connected();
   dialer.write(Buffer.from("x"));
