@@ -61,6 +61,9 @@ export class DialAttempt {
       opened(socket);
     };
     this.tryAddresses(place, timeoutMillis + (tls?.context.timeoutMillis ?? 0), (hostname, unreached) => {
+      // Without a route, Bun calls connectError before it returns. Our caller cannot take a failure yet, so
+      // it gets that of the promise.
+      let hasReturned = false;
       const connecting = this.driver.sockets.connect({
         hostname,
         port: place.port,
@@ -80,9 +83,12 @@ export class DialAttempt {
             if (refusal === null) ready(socket);
             else this.fail(`TLS handshake error: ${refusal}`);
           },
-          connectError: (_socket, error) => unreached(error),
+          connectError: (_socket, error) => {
+            if (hasReturned) unreached(error);
+          },
         },
       });
+      hasReturned = true;
       connecting.catch(unreached);
     });
   }

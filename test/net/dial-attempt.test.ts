@@ -1,9 +1,11 @@
 // Which address of a host name is dialed, and what becomes of a dial that takes too long.
 
 import { afterEach, describe, expect, test } from "bun:test";
+import { DialAttempt } from "../../src/net/dial-attempt.ts";
 import { Driver } from "../../src/net/driver.ts";
 import { type Sockets, SYSTEM_SOCKETS } from "../../src/net/link/sockets.ts";
 import { TlsContext } from "../../src/net/tls/context.ts";
+import { Outage } from "../../src/sessions/common/outage.ts";
 import { until } from "../lab/wait.ts";
 import { TestServer } from "../support/test-server.ts";
 import { ALL_CLEAR, Rig } from "./fake-core.ts";
@@ -72,6 +74,16 @@ describe.each(["nats", "ws"] as const)("a %s:// URL with a host name", (scheme) 
     const { reached } = dialer(listen(THREE).port, async () => [ONE, TWO, THREE]);
     expect(await reached()).toBe(THREE);
   });
+});
+
+test("an address without a route is reported after the call that dials it, and not inside", async () => {
+  const { driver } = rigWith({});
+  const failures: string[] = [];
+  const attempt = new DialAttempt(driver, { outage: new Outage() }, (why) => failures.push(why));
+  // The system refuses TCP to this address without sending a packet.
+  attempt.connect({ host: "255.255.255.255", port: 1 }, null, 60_000, () => {});
+  expect(failures).toEqual([]);
+  await until("the dial fails", () => failures.length === 1);
 });
 
 test.each(["region", "hub", "route"])(
