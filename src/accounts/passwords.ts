@@ -25,7 +25,15 @@ interface Login {
   readonly password: string | null;
 }
 
-/** Returns the user and password to send to a server: those of its URL, or else our own. */
+/** Whether a configured password is a bcrypt hash. */
+export function isHash(password: string): boolean {
+  return /^\$2[abxy]\$/.test(password);
+}
+
+/** Returns the user and password to send to a server: those of its URL, or else our own. A hash is left out:
+ *  no server accepts it, and its receiver could guess the password offline. */
 export function loginFor(url: Login, own: Login): readonly [user: string | null, password: string | null] {
-  return url.user === null ? [own.user, own.password && currentOf(own.password)] : [url.user, url.password];
+  if (url.user !== null) return [url.user, url.password];
+  const password = own.password && currentOf(own.password);
+  return [own.user, password !== null && isHash(password) ? null : password];
 }

@@ -1,9 +1,7 @@
 // Password check: in constant time for plain text, on another thread for bcrypt hashes.
 
 import { createHash, timingSafeEqual } from "node:crypto";
-import { allOf } from "../accounts/passwords.ts";
-
-const BCRYPT = /^\$2[abxy]\$/;
+import { allOf, isHash } from "../accounts/passwords.ts";
 
 /** Maximum number of concurrent hash computations: leaves one core for messages. */
 export const PASSWORD_THREADS = Math.max(1, navigator.hardwareConcurrency - 1);
@@ -22,7 +20,7 @@ export function passwordMatches(given: string, wanted: string): boolean | (() =>
 }
 
 function matches(given: string, wanted: string): boolean | (() => Promise<boolean>) {
-  if (BCRYPT.test(wanted)) {
+  if (isHash(wanted)) {
     const hash = wanted.replace(/^\$2[axy]\$/, "$2b$");
     // An invalid hash matches nothing.
     return () => Bun.password.verify(given, hash, "bcrypt").catch(() => false);
