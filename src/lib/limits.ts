@@ -81,6 +81,11 @@ export const GATEWAY_NAME_LENGTH_MAX = 256;
  *  a restart its old one may look open for 45 s. Further ones are refused. */
 export const REGION_CONNECTIONS_MAX = 200;
 
+/** Maximum number of connections on one port of a tunnel for which it has dialed, and whose login is not
+ *  accepted yet: in all, and from one IP address. Further ones wait. */
+export const TUNNEL_LOGINS_MAX = 256;
+export const TUNNEL_ADDRESS_LOGINS_MAX = 16;
+
 /** Maximum number of names, inbound connections and URLs of all regions that are not listed, together. */
 export const IMPLICIT_REMOTE_MAX = 100;
 export const IMPLICIT_CONNECTIONS_MAX = 1_000;

@@ -49,6 +49,11 @@ export class AcceptedSession extends TunnelSession {
     return this.connection.dialed;
   }
 
+  /** Interest must be able to wait for a broken link: a nats-server closes a connection that is not read. */
+  get unsortedBytesMax(): number {
+    return this.egress.pendingMax;
+  }
+
   override get deadline(): Millis {
     return this.closing === null ? Math.min(this.handshake.deadline, this.silentAt) : NEVER;
   }

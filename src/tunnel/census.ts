@@ -85,8 +85,12 @@ export class Census {
     const { options } = this.tunnel;
     const own = this.ownDialers();
     if (options.ownUrls.length === 1 || this.#missing([own]).length === 0) return this.#counted([own], now);
+    const mine = this.#login();
+    const logins = new Map(options.ownUrls.map((url) => [url, loginFor(url, mine)]));
+    const lacksPassword = logins.values().some(([user, pass]) => user !== null && pass === null);
+    if (lacksPassword && !options.verifyAndMap) return this.#counted(null, now);
     const lineFor = (url: ServerUrl): string => {
-      const [user, pass] = loginFor(url, options);
+      const [user, pass] = logins.get(url)!;
       const login = user === null ? {} : { user, pass };
       const fields = { gateway: options.identity.gateway, ...login, [TUNNEL_FIELD]: "census" };
       return lineOf("CONNECT", new Map(), fields);
@@ -96,6 +100,14 @@ export class Census {
       // A tunnel that does not answer may have the missing servers.
       this.#counted(lists.length === options.ownUrls.length ? [...lists, this.ownDialers()] : null, at);
     });
+  }
+
+  /** The tunnels of this region accept the login of its nats-servers. Our own password may be a hash. */
+  #login(): Pick<ServerUrl, "user" | "password"> {
+    const { connections, options } = this.tunnel;
+    const own = connections.values().find(({ direction, ready }) => direction === "outbound" && ready);
+    const asked = own?.accepted.login?.asked;
+    return asked === undefined ? options : { user: asked.user, password: asked.pass };
   }
 
   /** Returns the servers that none of these tunnels has, with the region. Regions that are down are left

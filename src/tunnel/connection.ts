@@ -25,7 +25,7 @@ import type { Tunnel } from "./tunnel.ts";
 
 /** Time before the other side is dialed. A tunnel that resumes a link has sent its CONNECT by then, and the
  *  check of a load balancer has left. Neither should reach a nats-server. */
-const DIAL_DELAY_MILLIS: Millis = 20;
+export const DIAL_DELAY_MILLIS: Millis = 20;
 
 /** Maximum time for which a connection waits for one of the login slots. */
 const SLOT_WAIT_MILLIS: Millis = 5_000;
@@ -57,7 +57,6 @@ export class TunnelConnection {
     this.region = direction === "outbound" ? destination.name : "";
     this.accepted = new AcceptedSession(socket, this);
     this.#dialsAt = socket.now + DIAL_DELAY_MILLIS;
-    tunnel.host.world.wakeIn?.(DIAL_DELAY_MILLIS + 1);
   }
 
   /** The socket that crosses the WAN. */
@@ -72,21 +71,22 @@ export class TunnelConnection {
   tick(now: Millis): void {
     if (now >= this.#closedAt + DRAIN_MILLIS) this.abort("Slow Consumer (Write Deadline)");
     if (now < this.#dialsAt) return;
-    const { tunnel, accepted } = this;
-    const own = tunnel.dialOf(accepted.remote);
-    if (own !== undefined) return accepted.close("Wrong Gateway", "it is this tunnel itself");
-    if (tunnel.loginSlots.take(accepted, now)) {
-      this.#dialsAt = NEVER;
-      const greeted = (session: DialedSession, at: Millis): void => this.#greeted(session, at);
-      this.#cancelDial = this.destination.reach({ greeted, failed: (why) => this.#unreached(why) }, now);
-    } else if (now >= this.#dialsAt + SLOT_WAIT_MILLIS)
-      accepted.refuse(
-        "Maximum Connections Exceeded",
-        "maximum connections exceeded: too many are logging in",
-      );
+    const why = "maximum connections exceeded: too many are logging in";
+    if (this.destination.loginSlots.take(this.accepted, now)) this.#dial(now);
+    else if (now >= this.#dialsAt + SLOT_WAIT_MILLIS)
+      this.accepted.refuse("Maximum Connections Exceeded", why);
   }
 
   // ---- the handshake ----
+
+  #dial(now: Millis): void {
+    const { tunnel, accepted, destination } = this;
+    if (tunnel.hasDialedFrom(accepted.remote))
+      return accepted.close("Wrong Gateway", "it is this tunnel itself");
+    this.#dialsAt = NEVER;
+    const greeted = (session: DialedSession, at: Millis): void => this.#greeted(session, at);
+    this.#cancelDial = destination.reach({ greeted, failed: (why) => this.#unreached(why) }, now);
+  }
 
   #greeted(dialed: DialedSession, now: Millis): void {
     const { accepted } = this;
@@ -117,7 +117,6 @@ export class TunnelConnection {
   dropOpposite(): void {
     const { dialed } = this;
     this.#stopDialing();
-    this.tunnel.loginSlots.release(this.accepted);
     this.dialed = null;
     if (dialed === null) return;
     dialed.connection = null;
@@ -134,7 +133,6 @@ export class TunnelConnection {
     const { tunnel, accepted, direction } = this;
     if (direction === "inbound") this.region = accepted.login!.asked.gateway;
     const budget = tunnel.budgets.of(this.region);
-    tunnel.loginSlots.release(accepted);
     this.wan!.region = this.region;
     this.relay = new Relay(this, accepted, this.dialed!, budget);
     if (direction === "inbound") accepted.arriving = new UnfinishedMessage(budget);
@@ -169,6 +167,7 @@ export class TunnelConnection {
     const { accepted, direction, region } = this;
     const dialed = this.dialed!;
     this.destination.refusal = null;
+    this.destination.loginSlots.release(accepted);
     const way = `${direction === "outbound" ? "Outbound" : "Inbound"} gateway connection`;
     const ends = `"${accepted.serverName || accepted.serverId}" to "${dialed.serverName || dialed.serverId}"`;
     accepted.log.info(`${accepted.name} - ${way} from ${ends} registered`, {
@@ -183,14 +182,27 @@ export class TunnelConnection {
   closing(first: TunnelSession): void {
     if (this.#closedAt !== NEVER) return;
     const now = this.tunnel.host.now();
-    const { dialed } = this;
+    const { accepted, dialed, relay } = this;
+    const { opposite, closing, lastError, peerError } = first;
     this.#closedAt = now;
     this.#stopDialing();
-    const isRefused = dialed?.isOpen === true && !dialed.confirmed && dialed.lastError !== "";
-    if (isRefused) this.destination.refused(dialed, now);
-    const { opposite, closing, lastError } = first;
+    if (first === dialed && dialed.isOpen && !dialed.confirmed && lastError !== "")
+      this.destination.refused(dialed, now);
+    // Nothing of a peer passes before its login.
+    if (first === accepted && relay === null && peerError !== null) {
+      this.#logRejection(peerError);
+      return opposite?.close(closing!);
+    }
     const isOurs = closing === "Not Resumed" || closing === "Over Budget";
-    opposite?.close(closing!, isOurs ? `tunnel: ${lastError || closing}` : null);
+    opposite?.close(closing!, isOurs ? `tunnel: ${lastError || closing}` : peerError);
+  }
+
+  /** A nats-server answers our INFO with -ERR if it has dialed this port for another region. */
+  #logRejection(text: string): void {
+    const { accepted, direction, destination, region } = this;
+    const key = direction === "inbound" ? "gateway.listen" : `gateway.gateways[${region}].tunnel_port`;
+    const why = `${key} leads to "${destination.name}", but the peer answers: ${text}`;
+    accepted.log.error(`${accepted.name} - ${why}`, { ...accepted.fields, reason: accepted.closing! });
   }
 
   #stopDialing(): void {

@@ -11,6 +11,7 @@ import { urlKey } from "../sessions/gateway/options.ts";
 import type { Side } from "./addresses.ts";
 import { Dial, type DialEvents, type DialFailure } from "./dial.ts";
 import type { DialedSession } from "./dialed-session.ts";
+import { LoginSlots } from "./login-slots.ts";
 import type { Tunnel } from "./tunnel.ts";
 
 /** For this time after a failure, a URL is tried last. */
@@ -22,6 +23,7 @@ export class Destination extends ResumableRemote<never> {
   urlsOfItsTunnels: readonly string[] = [];
   /** Why the last login there was refused; null if it was accepted. */
   refusal: (DialFailure & { readonly since: Millis }) | null = null;
+  readonly loginSlots = new LoginSlots();
   #urls: readonly ServerUrl[] = [];
   /** By `urlKey`. */
   readonly #failedAt = new Map<string, Millis>();
@@ -107,6 +109,7 @@ export class Destination extends ResumableRemote<never> {
   }
 
   tick(now: Millis): void {
+    this.loginSlots.tick(now);
     if (now < this.nextAt || this.#cancelProbe !== null) return;
     this.nextAt = NEVER;
     const greeted = (session: DialedSession): void => {
@@ -133,11 +136,10 @@ export class Destination extends ResumableRemote<never> {
     this.lastError = "";
     this.history.pushOver({ at: now, what: "connected", why: "" });
     this.enter("connected");
-    this.tunnel.reachabilityChanged(this);
+    this.tunnel.reviewPort(this);
   }
 
   #unreached({ reason, why }: DialFailure, now: Millis): void {
-    const wasWaiting = this.state === "waiting" && this.outage.attempts > 0;
     this.reason = reason;
     this.lastError = `no URL in ${this.key} works: ${why}`;
     const which = this.outage.failed(reason, now);
@@ -149,7 +151,7 @@ export class Destination extends ResumableRemote<never> {
     // A wrong name or certificate usually lasts until a configuration changes.
     const slower = reason === "Wrong Gateway" ? pauseFactor(this.outage.attempts) : 1;
     this.enter("waiting", now + REDIAL_MILLIS * slower);
-    if (!wasWaiting) this.tunnel.reachabilityChanged(this);
+    this.tunnel.reviewPort(this);
   }
 
   /** A connection has ended before the peer accepted its login. */

@@ -31,6 +31,8 @@ const GREETING_MILLIS = { cluster: 2_000, wan: 8_000 } as const;
 
 export class DialedSession extends TunnelSession {
   readonly kind = Kind.GatewayOutbound;
+  /** Further messages wait at their sender, where urgent ones can still overtake. */
+  readonly unsortedBytesMax = 4 * 1024 * 1024;
   /** null: the socket is not part of a connection, or not yet. */
   connection: TunnelConnection | null = null;
   /** The peer's first INFO; null before. */

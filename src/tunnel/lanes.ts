@@ -12,12 +12,15 @@ const RAFT_PRIORITY = 1_002;
 const RAFT = ["$NRG.>"];
 
 /** Requests to JetStream's API in any account, their responses, and what the servers ask each other to answer
- *  them. A stream that catches up in another region uses `$JSC.SYNC` and `$JSC.R`, which are left out.
- *  Source: jetstream_api.go, jetstream_cluster.go of nats-server. */
+ *  them. Source: jetstream_api.go, jetstream_cluster.go of nats-server. */
 const API = ["$JS.API.>", "_R_.>", "$SYS.JSC.>", "$JSC.SI.>", "$JSC.CI.>", "$JSC.ARU.>"];
 
+/** The messages of a stream that catches up in another region. In the lane of the rest of the system account,
+ *  they would keep the servers' heartbeats and requests waiting. */
+const CATCH_UP = ["$JSC.R.>"];
+
 /** Their names, which no configured lane may have. */
-export const TUNNEL_LANES = ["raft", "jetstream-api", "system", "account-raft"] as const;
+export const TUNNEL_LANES = ["raft", "jetstream-api", "catch-up", "system", "account-raft"] as const;
 
 export function withTunnelLanes(link: LinkOptions, systemAccount: string): LinkOptions {
   const lane = (name: (typeof TUNNEL_LANES)[number], keys: Partial<LaneOptions>): LaneOptions => ({
@@ -30,6 +33,7 @@ export function withTunnelLanes(link: LinkOptions, systemAccount: string): LinkO
   const lanes = [
     lane("raft", { subjects: RAFT, priority: RAFT_PRIORITY }),
     lane("jetstream-api", { subjects: API, priority: API_PRIORITY }),
+    lane("catch-up", { subjects: CATCH_UP }),
     lane("system", {}),
     // With `cluster_traffic: owner`, an account replicates its streams itself, within its own share.
     lane("account-raft", { subjects: RAFT, accounts: null }),

@@ -1,11 +1,8 @@
-// Limits the dials that peers cause before their login. The acceptor of a gateway connection speaks first, so
-// a tunnel must dial the other side before it can learn who has connected.
+// Limits the dials of one destination that peers cause before their login. The acceptor of a gateway connection
+// speaks first, so a tunnel must dial the other side before it can learn who has connected.
 
 import type { Millis } from "../lib/clock.ts";
-
-/** Maximum number of such dials, in all and for one IP address. Further connections wait. */
-const SLOTS_MAX = 256;
-const ADDRESS_SLOTS_MAX = 16;
+import { TUNNEL_ADDRESS_LOGINS_MAX, TUNNEL_LOGINS_MAX } from "../lib/limits.ts";
 
 /** A connection that ends without a login keeps its slot for this time, which limits the rate of dials. */
 const HELD_MILLIS: Millis = 1_000;
@@ -18,21 +15,29 @@ interface Holder {
 export class LoginSlots {
   /** When each took its slot. */
   readonly #holders = new Map<Holder, Millis>();
+  /** The number of slots by IP address. */
+  readonly #counts = new Map<string, number>();
 
   /** Returns false if the connection must wait. */
   take(holder: Holder, now: Millis): boolean {
-    let sameAddress = 0;
-    for (const [other, at] of this.#holders) {
-      if (other.ended && now - at >= HELD_MILLIS) this.#holders.delete(other);
-      else if (other.remote.ip === holder.remote.ip) sameAddress++;
-    }
-    if (this.#holders.size >= SLOTS_MAX || sameAddress >= ADDRESS_SLOTS_MAX) return false;
+    const count = this.#counts.get(holder.remote.ip) ?? 0;
+    if (this.#holders.size >= TUNNEL_LOGINS_MAX || count >= TUNNEL_ADDRESS_LOGINS_MAX) return false;
     this.#holders.set(holder, now);
+    this.#counts.set(holder.remote.ip, count + 1);
     return true;
   }
 
-  /** The connection has logged in. */
+  /** The destination has accepted the login. The tunnel's own check is not enough: it may have no password. */
   release(holder: Holder): void {
-    this.#holders.delete(holder);
+    if (!this.#holders.delete(holder)) return;
+    const { ip } = holder.remote;
+    const count = this.#counts.get(ip)! - 1;
+    if (count === 0) this.#counts.delete(ip);
+    else this.#counts.set(ip, count);
+  }
+
+  tick(now: Millis): void {
+    for (const [holder, at] of this.#holders)
+      if (holder.ended && now - at >= HELD_MILLIS) this.release(holder);
   }
 }

@@ -14,10 +14,6 @@ import type { TunnelOptions } from "./options.ts";
 /** So many messages or interest lines count as one line towards the limit of a turn: they are only copied. */
 const COPIED_LINES = 256;
 
-/** A socket is not read while this many bytes of its lines wait for the other side outside the lanes. They
- *  then wait at their sender, where urgent messages can still overtake. */
-const UNSORTED_BYTES_MAX = 4 * 1024 * 1024;
-
 /** The two nats-servers notice a dead peer by their own PINGs, at least four a minute. A tunnel sends none,
  *  and ends a connection after this silence, in case both servers are gone. */
 const SILENT_MILLIS: Millis = 300_000;
@@ -28,8 +24,12 @@ export abstract class TunnelSession extends ProtocolSession {
   serverId = "";
   serverName = "";
   version = "";
+  /** The text of the -ERR with which the peer has closed; null for none. */
+  peerError: string | null = null;
   /** The other socket of the connection; null while there is none. */
   abstract readonly opposite: TunnelSession | null;
+  /** The other socket is not read while more bytes than this wait for this one outside the lanes. */
+  abstract readonly unsortedBytesMax: number;
 
   constructor(
     connection: Connection,
@@ -45,8 +45,9 @@ export abstract class TunnelSession extends ProtocolSession {
   }
 
   override get awaitsRoom(): boolean {
-    const waiting = this.opposite?.egress.bytesBeforeLines ?? 0;
-    return super.awaitsRoom || (this.closing === null && waiting > UNSORTED_BYTES_MAX);
+    const { opposite } = this;
+    const isFull = opposite !== null && opposite.egress.bytesBeforeLines > opposite.unsortedBytesMax;
+    return super.awaitsRoom || (this.closing === null && isFull);
   }
 
   protected override readLines(now: Millis): void {
@@ -73,13 +74,11 @@ export abstract class TunnelSession extends ProtocolSession {
     return aliveAt(this, this.core.now()) + SILENT_MILLIS;
   }
 
-  /** The peer has sent the -ERR in the frame. The other side gets it too. */
+  /** The peer has sent the -ERR in the frame. */
   protected closeForError(): void {
     const text = this.errorText.replace(/^'(.*)'$/, "$1");
-    const reason = reasonOfError(text) ?? "Client Closed";
-    this.lastError = text;
-    this.opposite?.close(reason, text);
-    this.close(reason);
+    this.lastError = this.peerError = text;
+    this.close(reasonOfError(text) ?? "Client Closed");
   }
 
   /** A PING or PONG of the peer passes. The other socket's round trip is measured on the way. */

@@ -17,13 +17,12 @@ import { configuredRules } from "../sessions/gateway/rules.ts";
 import type { LinkOptions } from "../wan/lanes/options.ts";
 import { refusalAt } from "./admission.ts";
 import { Census } from "./census.ts";
-import { TunnelConnection } from "./connection.ts";
+import { DIAL_DELAY_MILLIS, TunnelConnection } from "./connection.ts";
 import { Destination } from "./destination.ts";
 import type { Dial } from "./dial.ts";
 import { DialedSession } from "./dialed-session.ts";
 import type { TunnelHost } from "./host.ts";
 import { withTunnelLanes } from "./lanes.ts";
-import { LoginSlots } from "./login-slots.ts";
 import type { TunnelOptions } from "./options.ts";
 import { RateShares } from "./rate-shares.ts";
 import { Sightings } from "./sightings.ts";
@@ -44,13 +43,13 @@ export class Tunnel {
   readonly unlisted: Sightings;
   readonly census: Census;
   readonly budgets: RegionBudgets;
-  readonly loginSlots = new LoginSlots();
   /** Called for each connection that was ready and has ended, while it still has its counts. */
   onEnded: (connection: TunnelConnection, now: Millis) => void = () => {};
   readonly #rateShares = new RateShares();
   /** Sockets that we have dialed, and that belong to no connection yet. */
   readonly #dialed = new Set<DialedSession>();
   #isStarted = false;
+  #wakesAt: Millis = Number.NEGATIVE_INFINITY;
 
   constructor(
     readonly host: TunnelHost,
@@ -79,9 +78,18 @@ export class Tunnel {
     const direction = port === undefined ? "inbound" : "outbound";
     const connection = new TunnelConnection(this, direction, region ?? this.cluster, socket);
     this.connections.add(connection);
+    this.#planTick(now);
     // A reload has removed the port during the TLS handshake.
     if (port !== undefined && region === undefined) connection.accepted.close("Configuration Changed");
     return host.opened(connection.accepted);
+  }
+
+  /** New connections dial sooner than the usual tick comes. They share one timer, since each tick visits all
+   *  connections. */
+  #planTick(now: Millis): void {
+    if (now < this.#wakesAt) return;
+    this.#wakesAt = now + DIAL_DELAY_MILLIS;
+    this.host.world.wakeIn?.(DIAL_DELAY_MILLIS + 1);
   }
 
   /** A socket that a Dial has asked for is open. `local` is our end of it. */
@@ -123,15 +131,19 @@ export class Tunnel {
 
   get deadline(): Millis {
     if (!this.#isStarted) return NEVER;
-    const connections = this.connections.values().map(({ deadline }) => deadline);
-    return Math.min(this.census.deadline, ...connections, ...this.#destinations.map(({ nextAt }) => nextAt));
+    let earliest = Math.min(this.census.deadline, ...this.#destinations.map(({ nextAt }) => nextAt));
+    for (const { deadline } of this.connections) earliest = Math.min(earliest, deadline);
+    return earliest;
   }
 
   /** Call it at `deadline`, and several times a second. */
   tick(now: Millis): void {
     if (!this.#isStarted) return;
-    for (const connection of this.connections) connection.tick(now);
     for (const destination of this.#destinations) destination.tick(now);
+    for (const connection of this.connections) {
+      connection.tick(now);
+      if (now - connection.accepted.startedAt < DIAL_DELAY_MILLIS) this.#planTick(now);
+    }
     for (const session of this.#dialed) if (session.connection !== null) this.#dialed.delete(session);
     for (const region of this.regions.keys()) this.#divideRate(region, now);
     this.census.tick(now);
@@ -176,6 +188,7 @@ export class Tunnel {
     this.budgets.reconfigure();
     this.#applyOptions();
     for (const connection of this.connections) this.#review(connection, before);
+    for (const region of this.regions.keys()) this.#divideRate(region, this.host.now());
   }
 
   #applyOptions(): void {
@@ -190,7 +203,7 @@ export class Tunnel {
       const region = regions.get(name) ?? new Destination(this, name, "wan");
       regions.set(name, region);
       region.urls = urls;
-      if (region.outage.attempts > 0) this.reachabilityChanged(region);
+      this.reviewPort(region);
     }
     // Their rules must be found however many accounts a peer invents.
     const listed = [options.rules.others, ...options.rules.remotes.values()].map((rules) => rules?.accounts);
@@ -222,14 +235,14 @@ export class Tunnel {
 
   /** A nats-server takes its next URL at once only if a port refuses it. So the port of a region is closed
    *  while the region does not answer. */
-  reachabilityChanged({ name, side, state }: Destination): void {
+  reviewPort({ name, side, outage }: Destination): void {
     const port = side === "wan" ? this.options.ports.get(name) : undefined;
-    if (port !== undefined) this.host.world.setAccepting?.(port, state === "connected");
+    if (port !== undefined) this.host.world.setAccepting?.(port, outage.attempts === 0);
   }
 
-  /** Returns our own dial that has this address as its end of the socket. */
-  dialOf({ ip, port }: Address): Dial | undefined {
-    return this.#dialed.values().find(({ local }) => local.port === port && local.ip === ip)?.dial;
+  /** Whether one of our own dials has this address as its end of the socket. */
+  hasDialedFrom({ ip, port }: Address): boolean {
+    return this.#dialed.values().some(({ local }) => local.port === port && local.ip === ip);
   }
 
   /** A nats-server has one connection to a region. The backlog of its earlier one would arrive behind newer

@@ -1,5 +1,6 @@
 // An Isthmus server in the simulated world: the real core and the real driver in a simulated process.
 
+import { allOf } from "../../src/accounts/passwords.ts";
 import { Log } from "../../src/lib/log.ts";
 import { makeServerId, type Random } from "../../src/lib/random.ts";
 import { NoErrors } from "../../src/lib/unexpected.ts";
@@ -45,13 +46,14 @@ export abstract class SimulatedServer {
       dialLeaf: (request) => driver.dialLeaf(request),
       dialRoute: (remote) => driver.dialRoute(remote),
       flushLarge: (leastBytes) => driver.flushLarge(leastBytes),
+      setAccepting: (port, isAccepting) => driver.tunnelPorts.setAccepting(port, isAccepting),
       wakeIn: (millis) => driver.wakeIn(millis),
-      passwordMatches: (given, wanted) => given === wanted,
+      passwordMatches: (given, wanted) => allOf(wanted).includes(given),
     });
     driver.core = core;
     process.arena = core.arena;
     driver.listen("client", host, CLIENT_PORT);
-    if (core.gateways !== null) driver.listen("gateway", host, GATEWAY_PORT);
+    if (core.gateways !== null || core.tunnel !== null) driver.listen("gateway", host, GATEWAY_PORT);
     if (core.acceptsLeafs) driver.listen("leaf", host, LEAF_PORT);
     if (core.options.route != null) driver.listen("route", host, ROUTE_PORT);
     this.core = core;

@@ -11,6 +11,9 @@ export interface StreamPath {
   readonly rate: number;
   readonly window: number;
   readonly stalledUntil: Millis;
+  /** Takes all that fits, and reports room only when half of the window is free. Otherwise the writes to a full
+   *  window become ever smaller, and megabytes take minutes. */
+  readonly isForBulk?: boolean;
 }
 
 interface Chunk {
@@ -45,7 +48,8 @@ export class Stream {
   take(buf: Uint8Array, from: number, length: number): number {
     if (this.#finished !== null) return -1;
     let taken = Math.min(length, Math.max(0, this.path.window - this.#queuedBytes));
-    if (taken > 1 && below(this.random, PARTIAL_ONE_IN) === 0) taken = 1 + below(this.random, taken);
+    if (taken > 1 && !this.path.isForBulk && below(this.random, PARTIAL_ONE_IN) === 0)
+      taken = 1 + below(this.random, taken);
     if (taken < length) this.#wantsDrain = true;
     const chunkMax = Math.max(this.chunkMax, taken / WRITE_CHUNKS);
     for (let at = 0; at < taken; ) {
@@ -141,7 +145,7 @@ export class Stream {
   }
 
   #drainSoon(): void {
-    if (!this.#wantsDrain) return;
+    if (!this.#wantsDrain || (this.path.isForBulk && this.#queuedBytes > this.path.window / 2)) return;
     this.#wantsDrain = false;
     this.clock.after(0, () => this.ears.drained());
   }

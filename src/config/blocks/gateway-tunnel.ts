@@ -65,6 +65,20 @@ export function checkTunnel(settings: Settings, gateway: GatewaySettings, locati
   checkLanes(gateway.link, [...HERE, "link"], locations);
   for (const [at, entry] of entries) checkEntry(gateway, entry, [...HERE, "gateways", at], locations);
   checkOwnUrls(gateway, locations);
+  checkClusterLogin(gateway, locations);
+}
+
+/** The login in a URL replaces that of the peer, whose password only the tunnel can check then. */
+function checkClusterLogin(
+  { name, tunnel, authorization, gateways = [] }: GatewaySettings,
+  locations: Locations,
+): void {
+  if (authorization?.user !== undefined || !tunnel?.urls?.some(({ user }) => user !== null)) return;
+  const regions = gateways.filter((entry) => entry.name !== name && entry.name !== ALL_OTHERS);
+  if (regions.every((entry) => entry.authorization?.user !== undefined)) return;
+  const why =
+    "would log in peers whose password nobody checks; remove the login, or write gateway.authorization";
+  locations.onValue([...HERE, "tunnel", "urls"], why);
 }
 
 function checkEntry(gateway: GatewaySettings, entry: RemoteSettings, path: Path, locations: Locations): void {

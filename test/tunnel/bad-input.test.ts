@@ -1,0 +1,255 @@
+// Peers that flood a tunnel, or send what no nats-server does.
+
+import { describe, expect, spyOn, test } from "bun:test";
+import fc from "fast-check";
+import { REGION_CONNECTIONS_MAX, UNKNOWN_LINE_BYTES } from "../../src/lib/limits.ts";
+import { connectLine, infoLine } from "../lab/raw/raw-gateway.ts";
+import { GATEWAY_PORT } from "../simulation/server.ts";
+import { LOGIN, message, type Peer, TUNNEL_PORT, Tunneled } from "./tunneled.ts";
+
+const EAST = { gateway: "east", ...LOGIN };
+
+/** Each of `count` connections to west's tunnel answers the greeting with this text, and is opened again 50 ms
+ *  later. */
+function flood(world: Tunneled, from: string, count: number, answer: string): void {
+  const dial = (): void =>
+    world.dial(from, "gw.west", GATEWAY_PORT, (peer) => {
+      peer.onLine = () => {
+        if (peer.lines.length > 1 || answer === "") return;
+        peer.send(answer);
+        world.clock.after(50, () => peer.end.terminate());
+        world.clock.after(50, dial);
+      };
+    });
+  for (let i = 0; i < count; i++) dial();
+}
+
+/** A nats-server of east at west's tunnel, whose region has no tunnels to send it to. */
+function direct(world: Tunneled, serverId = "ID") {
+  return world.connect({ serverId }, "gw.west", GATEWAY_PORT);
+}
+
+describe("before the login", () => {
+  const wrong = { ...EAST, pass: "guess" };
+  const unchecked = { gateway: { authorization: undefined } };
+
+  test.each([
+    ["silence", "", {}],
+    ["a wrong password", connectLine(wrong), {}],
+    ["a password that only the cluster checks", connectLine(wrong) + infoLine(wrong), unchecked],
+    ["a request to resume", `CONNECT {"gateway":"east","isthmus_tunnel":"resume"}\r\n`, unchecked],
+  ])("one address causes 16 dials of the cluster a second, and others connect: %s", (_, answer, keys) => {
+    const world = new Tunneled({}, keys);
+    const before = world.accepted.west.length;
+    flood(world, "attacker", 100, answer);
+    world.pass(2_900);
+    expect(world.accepted.west.length - before).toBeWithin(16, 3 * 16 + 1);
+    expect(world.connect().dialer.got("PING").length).toBe(1);
+  });
+
+  test("many addresses cause 256 dials, and our own cluster still reaches other regions", () => {
+    const world = new Tunneled();
+    const before = world.accepted.west.length;
+    for (let address = 0; address < 40; address++) flood(world, `attacker-${address}`, 16, "");
+    world.pass(1_000);
+    expect(world.accepted.west.length - before).toBe(256);
+    const own = world.open("west", "gw.west", TUNNEL_PORT)!;
+    world.pass(300);
+    expect(own.got("INFO").length).toBe(1);
+    world.pass(10_000);
+    expect(world.west.tunnel.connections.size).toBe(0);
+  });
+
+  test("a flood of connections does not cause a tick for each", () => {
+    const world = new Tunneled();
+    const tick = spyOn(world.west.tunnel, "tick");
+    flood(world, "attacker", 500, "");
+    world.pass(200);
+    expect(tick.mock.calls.length).toBeLessThan(10);
+  });
+
+  test.each([
+    ["an endless line", `CONNECT ${"x".repeat(2 * UNKNOWN_LINE_BYTES)}`],
+    ["a message", "RMSG APP a 60000000\r\n"],
+    ["interest", "RS+ APP a\r\n"],
+    ["an INFO", infoLine(EAST)],
+    ["an error", "-ERR 'chosen by the peer'\r\n"],
+    ["the CONNECT of a client", `CONNECT {"user":"gateway","pass":"${LOGIN.pass}"}\r\n`],
+  ])("%s closes the connection, and no byte reaches the cluster", (_, text) => {
+    const world = new Tunneled();
+    const peer = world.open("attacker", "gw.west", GATEWAY_PORT)!;
+    world.pass(100);
+    peer.send(text);
+    world.pass(100);
+    const acceptor = world.accepted.west.at(-1)!;
+    expect([peer.isClosed, acceptor.isClosed, acceptor.lines]).toEqual([true, true, []]);
+  });
+});
+
+describe("after the login", () => {
+  test.each([
+    ["interest from the dialer", "dialer", "A- APP\r\n"],
+    ["a second CONNECT", "dialer", connectLine({ ...EAST, gateway: "north" })],
+    ["an endless INFO", "dialer", `INFO ${"x".repeat(2_000_000)}`],
+    ["a size that is no number", "dialer", "RMSG APP a 99999999999999999999\r\n"],
+    ["a message from the acceptor", "acceptor", message("APP a")],
+    ["an endless INFO of the acceptor", "acceptor", `INFO ${"x".repeat(2_000_000)}`],
+  ] as const)("%s closes only its own connection, and does not pass", (_, sender, text) => {
+    const world = new Tunneled();
+    const [other, ends] = [world.connect({ serverId: "other" }), world.connect()];
+    const receiver = sender === "dialer" ? ends.acceptor : ends.dialer;
+    const before = receiver.lines.length;
+    ends[sender].send(text);
+    other.dialer.send(message("APP a"));
+    world.pass(500);
+    expect([ends.dialer.isClosed, ends.acceptor.isClosed]).toEqual([true, true]);
+    expect(receiver.lines.slice(before)).toEqual([]);
+    expect(other.acceptor.messages).toEqual(["APP a"]);
+  });
+
+  test("a message over the region's budget is skipped without being stored, and the next one passes", () => {
+    const world = new Tunneled({}, { gateway: { budget: { memory: "32MB" }, max_pending: "4MB" } });
+    const { dialer, acceptor } = direct(world);
+    dialer.send(message("APP large", 8_000_000) + message("APP small"));
+    world.pass(1_000);
+    expect(acceptor.messages).toEqual(["APP small"]);
+  });
+
+  test("invented accounts and queue groups stay within the budget, open no rule, and are freed", () => {
+    const gateway = { budget: { memory: "32MB" }, max_pending: "4MB" };
+    const world = new Tunneled({}, { gateway, entry: { accounts: { APP: { deny: ["secret"] } } } });
+    const { accounts } = world.west.core;
+    const before = accounts.count;
+    const { dialer, acceptor } = direct(world);
+    const { tables } = world.west.tunnel.budgets.of("east");
+    for (let i = 0; i < 20_000; i++) dialer.send(message(`INVENTED${i} a`, 1));
+    for (let i = 0; i < 20_000; i++) acceptor.send(`RS+ APP jobs group${i} 1\r\n`);
+    world.pass(500);
+    dialer.send(message("APP secret") + message("APP public") + message("SYS a"));
+    world.pass(500);
+    expect(acceptor.messages).toEqual(["APP public", "SYS a"]);
+    expect(dialer.got("RS+").length).toBe(20_000);
+    expect(tables.used).toBeWithin(tables.max / 2, tables.max + 1);
+    expect(accounts.count).toBeLessThan(6_000);
+    dialer.end.terminate();
+    world.pass(500);
+    expect(tables.used).toBe(0);
+    // The table keeps the last name that lost its users.
+    expect(accounts.count).toBeLessThanOrEqual(before + 1);
+  });
+
+  test("a region that does not read its interest is closed over its budget, and holds up no other connection", () => {
+    const world = new Tunneled({}, { gateway: { budget: { memory: "32MB" }, max_pending: "8MB" } });
+    const reading = direct(world, "reading");
+    const deaf = ["a", "b", "c"].map((id) => direct(world, id));
+    for (const { dialer, acceptor } of deaf) {
+      dialer.end.pause();
+      acceptor.send(`RS+ APP ${"a".repeat(10_000)}\r\n`.repeat(1_000));
+    }
+    reading.dialer.send(message("APP a"));
+    world.pass(1_000);
+    expect(reading.acceptor.messages).toEqual(["APP a"]);
+    expect(world.log).toContain("Over Budget");
+    world.pass(11_000);
+    expect(world.west.tunnel.connectionsOf("east", "inbound").length).toBe(1);
+  });
+
+  test("a region has a limited number of connections", () => {
+    const world = new Tunneled();
+    const dialers = Array.from(
+      { length: REGION_CONNECTIONS_MAX + 1 },
+      (_, i) => direct(world, `ID${i}`).dialer,
+    );
+    expect(dialers.map(({ isClosed }) => isClosed).indexOf(true)).toBe(REGION_CONNECTIONS_MAX);
+  });
+
+  test("lines in any spelling pass the lanes, or close their own connection", () => {
+    const world = new Tunneled({ gateway: { link: { compression: "off" } } });
+    const blank = fc.constantFrom(" ", " ", " ", "  ", "\t", " \r ");
+    const word = fc.constantFrom("APP", "SYS", "a.b", "$NRG.R", "_GR_.", "+", "|", "0", "2", "é", "\0", "{}");
+    const line = fc
+      .tuple(
+        fc.constantFrom("RMSG", "rmsg", "HMSG", "hMsG", "PING", "INFO"),
+        fc.array(fc.tuple(blank, word), { minLength: 1, maxLength: 6 }),
+        fc.constantFrom(" 2", " 0 2", " 2 2", " 002", ` ${"0".repeat(400)}2`, " 2 "),
+        fc.constantFrom("\r\n", "\n"),
+      )
+      .map(([verb, words, sizes, end]) => `${verb}${words.flat().join("")}${sizes}${end}xx\r\n`);
+    const property = fc.property(line, (text) => {
+      const { dialer, acceptor } = world.connect();
+      world.wan.rate = 1_000;
+      dialer.send(message("APP bulk", 10_000).repeat(20) + text + message("LAST a"));
+      world.pass(500);
+      world.wan.rate = 100_000;
+      expect(dialer.isClosed || acceptor.messages.includes("LAST a")).toBe(true);
+      expect(acceptor.messages.filter((each) => each === "APP bulk").length).toBe(20);
+      dialer.end.terminate();
+    });
+    fc.assert(property, { numRuns: 50 });
+  });
+});
+
+describe("passwords", () => {
+  /** Everything that the processes have sent to each host, and logged. */
+  function tapped(world: Tunneled): Map<string, string> {
+    const sent = new Map<string, string>();
+    world.network.watch = (connection, { from, to }) =>
+      connection.onLine.push((towards, { verb, rest }) => {
+        const key = `${towards === "dialer" ? from : to} ${verb}`;
+        sent.set(key, (sent.get(key) ?? "") + rest);
+      });
+    return sent;
+  }
+
+  test("a password is only in the CONNECT to the next server, and in no answer or log line", () => {
+    const plain = { gateway: { link: { compression: "off", resume: false } } };
+    const world = new Tunneled(plain, plain);
+    const sent = tapped(world);
+    world.connect();
+    world.connect({ pass: `${LOGIN.pass}-mistyped` });
+    const peers: Peer[] = [TUNNEL_PORT, GATEWAY_PORT].map((port) => world.open("east", "gw.east", port)!);
+    world.pass(200);
+    for (const peer of peers) peer.send(`CONNECT {"pass":"${LOGIN.pass}",}\r\n`);
+    world.pass(200);
+    const places = [...sent].filter(([, text]) => text.includes(LOGIN.pass)).map(([place]) => place);
+    expect(places).toEqual(["gw.east CONNECT", "gw.west CONNECT", "west CONNECT"]);
+    expect(world.log).not.toContain(LOGIN.pass);
+  });
+
+  test("the hash of a password is never sent, and the tunnels of a region still ask each other", () => {
+    const hash = "$2a$04$abcdefghijklmnopqrstuu";
+    const urls = (...hosts: string[]) => hosts.map((host) => `nats://${host}:${GATEWAY_PORT}`);
+    const gateways = [
+      { name: "west", urls: urls("gw.west", "other.west") },
+      { name: "east", urls: urls("gw.east"), tunnel_port: TUNNEL_PORT },
+    ];
+    const authorization = { user: LOGIN.user, password: hash, other_password: LOGIN.pass };
+    const world = new Tunneled({}, { gateway: { authorization, gateways } });
+    world.network.listen("other.west", GATEWAY_PORT, () => {});
+    const sent = tapped(world);
+    world.pass(12_000);
+    expect([...sent.keys()]).not.toContain("other.west CONNECT");
+    const own = world.open("west", "gw.west", TUNNEL_PORT)!;
+    world.pass(200);
+    const second = { gateway: "west", serverId: "second", ...LOGIN };
+    own.send(connectLine(second) + infoLine(second));
+    world.pass(6_000);
+    expect(sent.get("other.west CONNECT")).toContain(LOGIN.pass);
+    expect([...sent.values()].join()).not.toContain(hash);
+  });
+
+  test("a region's own login is replaced by that of the cluster, which the region never learns", () => {
+    const own = { user: "east", pass: "of-east" };
+    const world = new Tunneled({}, { entry: { authorization: { user: own.user, password: own.pass } } });
+    const { dialer, acceptor } = world.connect(own, "gw.west", GATEWAY_PORT);
+    expect(JSON.parse(acceptor.got("CONNECT")[0]!)).toMatchObject(LOGIN);
+    expect(JSON.stringify(dialer.lines)).not.toContain(LOGIN.pass);
+    expect(direct(world).dialer.got("-ERR")).toEqual(["'Authorization Violation'"]);
+  });
+
+  test("the login in a URL of the cluster is not given to peers whose password nobody checks", () => {
+    const tunnel = { urls: [`nats://${LOGIN.user}:${LOGIN.pass}@west:7223`] };
+    const start = () => void new Tunneled({}, { gateway: { tunnel, authorization: undefined } });
+    expect(start).toThrow(/gateway\.tunnel\.urls.*write gateway\.authorization/s);
+  });
+});

@@ -1,0 +1,108 @@
+// What a tunnel changes in the lines that pass: addresses, and what its rules deny.
+
+import { describe, expect, test } from "bun:test";
+import { infoLine } from "../lab/raw/raw-gateway.ts";
+import { message, type Peer, TUNNEL_PORT, Tunneled } from "./tunneled.ts";
+
+function addresses(peer: Peer): unknown[] {
+  return peer.got("INFO").map((text) => {
+    const { gateway, gateway_urls, gateway_url } = JSON.parse(text);
+    return [gateway, ...gateway_urls, ...(gateway_url === undefined ? [] : [gateway_url])].join(" ");
+  });
+}
+
+function interest({ lines }: Peer): string[] {
+  return lines.filter(({ verb }) => verb.startsWith("RS")).map(({ verb, rest }) => `${verb} ${rest}`);
+}
+
+describe("addresses", () => {
+  const gossip = (gateway: string) => infoLine({ gateway, urls: ["around:1"] }, { gateway_cmd: 1 });
+  const listing = (...names: string[]) => ({
+    gateway: {
+      gateways: names.map((name, at) => ({ name, url: `nats://gw.${name}:7222`, tunnel_port: 7301 + at })),
+    },
+  });
+
+  test("each INFO names the tunnels of the nats-server that reads it, also a later one and gossip", () => {
+    const world = new Tunneled(listing("west", "north"), listing("east", "north"));
+    const { dialer, acceptor } = world.connect();
+    acceptor.send(infoLine({ gateway: "west", urls: ["new:1"] }, { gateway_url: "new:1" }) + gossip("north"));
+    world.pass(100);
+    expect(addresses(dialer)).toEqual([
+      "west gw.east:7301",
+      "west gw.east:7301 gw.east:7301",
+      "north gw.east:7302",
+    ]);
+    expect(addresses(acceptor)).toEqual(["east gw.west:7301"]);
+    expect(JSON.stringify([dialer.lines, acceptor.lines])).not.toContain("isthmus");
+  });
+
+  test("gossip about a region without an entry is left out and listed, until a reload adds it", () => {
+    const world = new Tunneled({}, listing("east", "north"));
+    const { dialer, acceptor } = world.connect();
+    acceptor.send(gossip("north"));
+    world.pass(100);
+    expect(addresses(dialer)).toEqual(["west gw.east:7301"]);
+    expect(world.east.tunnel.unlisted.all).toMatchObject([{ name: "north" }]);
+    expect(world.log).toContain('Region "north" has no entry in gateway.gateways');
+    world.east.reload(listing("west", "north"));
+    world.pass(200);
+    expect(world.east.tunnel.unlisted.all).toEqual([]);
+  });
+
+  test("a port that was closed for a region that is down opens when a reload gives it to another region", () => {
+    const world = new Tunneled(listing("north", "west"));
+    expect(world.open("east", "gw.east", TUNNEL_PORT)).toBeNull();
+    world.east.reload(listing("west", "north"));
+    expect(world.open("east", "gw.east", TUNNEL_PORT + 1)).toBeNull();
+    expect(world.open("east", "gw.east", TUNNEL_PORT)).not.toBeNull();
+  });
+});
+
+describe.each(["sending", "receiving"])("rules at the %s tunnel", (side) => {
+  function filtered(entry: Record<string, unknown>) {
+    const world = side === "sending" ? new Tunneled({ entry }) : new Tunneled({}, { entry });
+    return { world, tunnel: side === "sending" ? world.east : world.west, ...world.connect() };
+  }
+
+  test("deny and accounts drop messages, also behind a routing prefix, but none of the system account", () => {
+    const { world, dialer, acceptor } = filtered({ deny: ["secret.>"], accounts: { APP: {} } });
+    const denied = ["APP secret.a", "APP _GR_.abcdef.ghijkl.secret.a", "OTHER public"];
+    dialer.send([...denied, "APP public", "SYS secret.a"].map((words) => message(words)).join(""));
+    world.pass(100);
+    expect(acceptor.messages).toEqual(["APP public", "SYS secret.a"]);
+  });
+
+  test("denied interest is withheld, and a job that a wider queue group attracts is counted", () => {
+    const { world, tunnel, dialer, acceptor } = filtered({ deny: ["secret.>"] });
+    acceptor.send(
+      "RS+ APP secret.a\r\nRS+ APP secret.* workers 1\r\nRS+ APP *.a workers 1\r\nRS- APP secret.a\r\n",
+    );
+    dialer.send(message("APP secret.a | workers"));
+    world.pass(100);
+    expect(interest(dialer)).toEqual(["RS+ APP *.a workers 1"]);
+    const [connection] = tunnel.tunnel.connections;
+    const counts = [...connection!.relay!.accounts.all.values()];
+    expect(counts).toMatchObject([{ deniedJobs: 1, deniedInterest: 1 }]);
+  });
+
+  test("a reload sends the interest that is allowed now, and withdraws the queue groups that are not", () => {
+    const { world, tunnel, dialer, acceptor } = filtered({ deny: ["old.>"] });
+    acceptor.send(
+      "RS+ APP old.a\r\nRS+ APP old.b q 1\r\nRS+ APP old.c\r\nRS- APP old.c\r\nRS+ APP new.a q 1\r\n",
+    );
+    world.pass(100);
+    tunnel.reload({ entry: { deny: ["new.>"] } });
+    acceptor.send("RS- APP new.a q\r\nRS- APP old.a\r\n");
+    dialer.send(message("APP old.a") + message("APP new.a"));
+    world.pass(100);
+    expect(interest(dialer)).toEqual([
+      "RS+ APP new.a q 1",
+      "RS+ APP old.a",
+      "RS+ APP old.b q 1",
+      "RS- APP new.a q",
+      "RS- APP old.a",
+    ]);
+    expect(acceptor.messages).toEqual(["APP old.a"]);
+  });
+});
