@@ -42,15 +42,15 @@ export async function delayLine(roundTripMillis: number): Promise<Network> {
   };
 }
 
-export function proxy(roundTripMillis: number): Network {
+/** `bytesPerSecond` limits each connection by itself. */
+export function proxy(roundTripMillis: number, bytesPerSecond = Number.POSITIVE_INFINITY): Network {
   const taps: LinkTap[] = [];
   return {
     kind: "proxy",
     enter: [],
     listenHost: "127.0.0.1",
     across(port) {
-      const tap = new LinkTap(port);
-      tap.delay(roundTripMillis / 2);
+      const tap = new LinkTap(port, { delayMillis: roundTripMillis / 2, bytesPerSecond });
       tap.dialerAt = () => "anybody";
       taps.push(tap);
       return { host: "127.0.0.1", port: tap.port };

@@ -1,6 +1,7 @@
 // What can happen to the packets between a site and the rest of a WAN, in both directions. Each function
 // begins a fault and returns its repair.
 
+import type { Member } from "../member.ts";
 import type { Conditions } from "../wan/uplink.ts";
 import type { Site } from "../wan/wan.ts";
 import type { Repair } from "./faults.ts";
@@ -28,6 +29,37 @@ export function mtuBlackHole(site: Site, mtuBytes = 1_400): Repair {
 /** The firewall forgets all connections, and drops their packets or answers with a reset. New ones pass. */
 export function forget(site: Site, how: "drop" | "reset"): Repair {
   return changed(site, { forgotten: how });
+}
+
+/** The firewall resets all connections, and each new one before its handshake is over. */
+export function resetAll(site: Site): Repair {
+  forget(site, "reset");
+  const timer = setInterval(() => forget(site, "reset"), 10);
+  return () => clearInterval(timer);
+}
+
+/** The host of one process falls silent: no packet leaves any of its sockets, not even to its own site. */
+export function silence(site: Site, { process }: Member): Repair {
+  process.signal("SIGSTOP");
+  const rules = portsOf(site, process.pid).map((port) => `pref 1 ipproto tcp sport ${port} blackhole`);
+  const ip = (command: string): string => site.run("ip", "rule", ...command.split(" "));
+  // The rule for local addresses comes first, unless it is moved.
+  for (const command of ["add pref 2 lookup local", "del pref 0", ...rules.map((rule) => `add ${rule}`)])
+    ip(command);
+  return () => {
+    for (const command of [...rules.map((rule) => `del ${rule}`), "add pref 0 lookup local", "del pref 2"])
+      ip(command);
+    process.signal("SIGCONT");
+  };
+}
+
+/** The local ports of the TCP sockets of a process. */
+export function portsOf(site: Site, pid: number): number[] {
+  const lines = site.run("ss", "-Htanp").split("\n");
+  const ports = lines.flatMap((line) =>
+    line.includes(`pid=${pid},`) ? Number(/:(\d+) /.exec(line)![1]) : [],
+  );
+  return [...new Set(ports)];
 }
 
 /** The firewall drops attempts to connect to the site. */

@@ -6,6 +6,9 @@ import { monitor } from "./endpoints.ts";
 
 export interface GatewayConnection {
   readonly cid: number;
+  /** The peer's port, and its server id. */
+  readonly port: number;
+  readonly name?: string;
   readonly rtt?: string;
   readonly in_msgs: number;
   readonly out_msgs: number;

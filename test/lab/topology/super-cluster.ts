@@ -3,12 +3,14 @@
 //
 //   east-1 ──▶ gw-1.east ═══▶ gw-2.west ──▶ west-3
 
+import { isIP } from "node:net";
 import { join } from "node:path";
 import type { NatsConnection } from "@nats-io/transport-node";
 import { Authority } from "../certificates.ts";
 import { LinkTap } from "../faults/link-tap.ts";
 import { commandFor, type JsonObject, type Kind, type Member } from "../member.ts";
 import { gatewaysLinked } from "../monitoring/gatewayz.ts";
+import type { Network } from "../network.ts";
 import { freePort, freePorts, loopback, type Ports } from "../ports.ts";
 import type { Site } from "../wan/wan.ts";
 import { accountsOf } from "./description.ts";
@@ -42,6 +44,10 @@ export interface SuperClusterLayout {
   readonly isTapped?: boolean;
   /** The regions run in these sites of a packet network. */
   readonly sites?: Readonly<Record<string, Site>>;
+  /** Or all regions run in this network, and reach each other across it. */
+  readonly network?: Network;
+  /** Runs the tunnels, in place of the lab's Isthmus. */
+  readonly tunnelCommand?: readonly string[];
 }
 
 interface TunnelPlace {
@@ -58,6 +64,8 @@ export class SuperCluster {
   readonly #servers = new Map<string, readonly Ports[]>();
   readonly #tunnels = new Map<string, readonly TunnelPlace[]>();
   readonly #security = new Map<string, JsonObject>();
+  /** By gateway port: its `host:port` across the network. */
+  readonly #across = new Map<number, string>();
 
   /** Starts every server, and waits until each nats-server is connected to each other region. */
   static async up(layout: SuperClusterLayout = {}): Promise<SuperCluster> {
@@ -74,13 +82,15 @@ export class SuperCluster {
 
   /** Starts nothing. */
   constructor(private readonly layout: SuperClusterLayout = {}) {
-    const { regions = ["east", "west"], servers = 1, kind = "2.15", isSecure, sites } = layout;
+    const { regions = ["east", "west"], servers = 1, kind = "2.15", isSecure } = layout;
     this.regions = regions;
     const authority = isSecure ? new Authority(this.world.dir, "gateways") : null;
     for (const region of regions) {
       this.#servers.set(region, Array.from({ length: servers }, freePorts));
       this.#tunnels.set(region, this.#placesOf(region));
-      const names = `IP:127.0.0.1,IP:127.0.0.2,IP:127.0.0.3,DNS:${sites?.[region]?.hostName ?? "localhost"}`;
+      const outer = this.#addressesOf(region).map((address) => address.split(":")[0]!);
+      const hosts = ["127.0.0.1", "127.0.0.2", "127.0.0.3", "localhost", this.#hostOf(region), ...outer];
+      const names = [...new Set(hosts)].map((host) => `${isIP(host) ? "IP" : "DNS"}:${host}`).join();
       const tls = authority?.tls(region, { names });
       this.#security.set(region, tls === undefined ? {} : { tls, authorization: GATEWAY_LOGIN });
     }
@@ -153,20 +163,26 @@ export class SuperCluster {
       kind === "isthmus" ? { ...keys, listen: undefined } : keys,
       ports,
     );
-    const site = this.layout.sites?.[region];
-    if (site !== undefined) member.command = [...site.enter, ...commandFor(kind)];
+    const { sites, network, tunnelCommand } = this.layout;
+    const command = (kind === "isthmus" && tunnelCommand) || commandFor(kind);
+    member.command = [...((sites?.[region] ?? network)?.enter ?? []), ...command];
   }
 
-  /** As in a deployment, the tunnels of a region have one port and their own hosts. Taps and sites have only
-   *  one address, so there each tunnel has its own ports. */
+  /** The address on which the gateways of a region listen. */
+  #hostOf(region: string): string {
+    return (this.layout.sites?.[region] ?? this.layout.network)?.listenHost ?? "127.0.0.1";
+  }
+
+  /** As in a deployment, the tunnels of a region have one port and their own hosts. Taps and networks have
+   *  only one address, so there each tunnel has its own ports. */
   #placesOf(region: string): TunnelPlace[] {
-    const { tunnels = 1, isTapped, sites } = this.layout;
+    const { tunnels = 1, isTapped, sites, network } = this.layout;
     const others = this.regions.filter((other) => other !== region);
     const newPorts = () => new Map(others.map((other) => [other, freePort()]));
-    const shared = isTapped || sites !== undefined ? null : newPorts();
+    const shared = isTapped || sites || network ? null : newPorts();
     return Array.from({ length: typeof tunnels === "number" ? tunnels : tunnels(region) }, (_, at) => {
       const ports = freePorts();
-      const host = shared === null ? "127.0.0.1" : `127.0.0.${at + 1}`;
+      const host = shared === null ? this.#hostOf(region) : `127.0.0.${at + 1}`;
       return {
         host,
         ports,
@@ -178,15 +194,22 @@ export class SuperCluster {
 
   /** Where other regions reach a region, as `host:port`: at its tunnels, or else at its nats-servers. */
   #addressesOf(region: string): string[] {
-    const site = this.layout.sites?.[region]?.hostName;
+    const { sites, network } = this.layout;
+    const outer = (host: string, port: number): string => {
+      if (network === undefined) return `${sites?.[region]?.hostName ?? host}:${port}`;
+      return this.#across.getOrInsertComputed(port, () => {
+        const address = network.across(port);
+        return `${address.host}:${address.port}`;
+      });
+    };
     const tunnels = this.#tunnels.get(region)!;
     if (tunnels.length === 0)
-      return this.#servers.get(region)!.map(({ gateway }) => `${site ?? "127.0.0.1"}:${gateway}`);
-    return tunnels.map(({ host, ports, tap }) => `${site ?? host}:${tap?.port ?? ports.gateway}`);
+      return this.#servers.get(region)!.map(({ gateway }) => outer("127.0.0.1", gateway));
+    return tunnels.map(({ host, ports, tap }) => outer(host, tap?.port ?? ports.gateway));
   }
 
   #serverKeys(region: string, index: number): JsonObject {
-    const { accounts = ["APP"], jetstream, sites } = this.layout;
+    const { accounts = ["APP"], jetstream } = this.layout;
     const [all, tunnels] = [this.#servers.get(region)!, this.#tunnels.get(region)!];
     const ports = all[index]!;
     const addressesOf = (other: string): string[] =>
@@ -196,7 +219,7 @@ export class SuperCluster {
     const own = this.#addressesOf(region);
     const gateway = {
       name: region,
-      listen: `${sites?.[region]?.listenHost ?? "127.0.0.1"}:${ports.gateway}`,
+      listen: `${this.#hostOf(region)}:${ports.gateway}`,
       advertise: own[index % own.length]!,
       gateways: this.regions
         .filter((other) => other !== region)
@@ -226,7 +249,7 @@ export class SuperCluster {
   }
 
   #tunnelKeys(region: string, { host, ports, tunnelPorts }: TunnelPlace): JsonObject {
-    const { systemAccount = "SYS", sites, gateway, entry } = this.layout;
+    const { systemAccount = "SYS", sites, network, gateway, entry } = this.layout;
     const entryOf = (name: string): JsonObject => ({
       name,
       urls: this.#addressesOf(name).map(urlOf),
@@ -236,11 +259,11 @@ export class SuperCluster {
       admin: join(this.world.dir, `${ports.monitor}.sock`),
       gateway: {
         name: region,
-        listen: `${sites?.[region]?.listenHost ?? host}:${ports.gateway}`,
+        listen: `${host}:${ports.gateway}`,
         tunnel: {
-          urls: this.#servers.get(region)!.map((each) => urlOf(loopback(each.gateway))),
+          urls: this.#servers.get(region)!.map((each) => urlOf(`${this.#hostOf(region)}:${each.gateway}`)),
           system_account: systemAccount,
-          ...(sites === undefined ? {} : { hosts: [host] }),
+          ...(sites || network ? { hosts: [host] } : {}),
         },
         gateways: this.regions.map(entryOf),
         ...this.#security.get(region),
