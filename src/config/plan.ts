@@ -32,7 +32,6 @@ export interface AppliedPlan {
 /** Keys that need a restart, and whose value may come from another key or a file. The value in use counts. */
 const IN_USE: Readonly<Record<string, (configuration: Configuration) => unknown>> = {
   "cluster.name": ({ clusterName }) => clusterName ?? undefined,
-  "gateway.tunnel": ({ gateway }) => (gateway?.tunnel ? true : undefined),
   system_account: ({ accounts }) => accounts.systemAccount,
   operator: ({ accounts }) => accounts.operator?.trust.operators,
 };

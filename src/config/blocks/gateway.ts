@@ -92,7 +92,9 @@ export const GATEWAY = block(
       BUDGET,
       "What each region may use of this server. Regions that are not listed pool their budgets.",
     ),
-    tunnel: key(TUNNEL, "Makes this server a tunnel for the gateways of its cluster (default: it is none)."),
+    tunnel: key(TUNNEL, "Makes this server a tunnel for the gateways of its cluster (default: it is none).", {
+      restart: true,
+    }),
     gateways: key(
       list(
         REMOTE,
