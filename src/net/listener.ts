@@ -228,7 +228,8 @@ export class Listener implements PortOwner {
     const { session } = link;
     const { log } = this.driver.core.world;
     const name = session?.name ?? (this.kind === "gateway" ? ip : `${ip}:${port}`);
-    const line = `${name} - TLS${LOG_NAMES[this.kind]} handshake error: ${why}`;
+    const hint = this.kind === "gateway" ? " (see gateway.tls on both sides)" : "";
+    const line = `${name} - TLS${LOG_NAMES[this.kind]} handshake error: ${why}${hint}`;
     if (session !== null) session.lastError = `TLS handshake error: ${why}`;
     const kind = this.kind === "websocket" ? "client" : this.kind;
     const fields = { kind, peer: `${ip}:${port}`, reason: "TLS Handshake Failure" };
