@@ -13,7 +13,7 @@ const RAFT = ["$NRG.>"];
 
 /** Requests to JetStream's API in any account, their responses, and what the servers ask each other to answer
  *  them. Source: jetstream_api.go, jetstream_cluster.go of nats-server. */
-const API = ["$JS.API.>", "_R_.>", "$SYS.JSC.>", "$JSC.SI.>", "$JSC.CI.>", "$JSC.ARU.>"];
+const API = ["$JS.API.>", "_R_.>", "$SYS._INBOX.>", "$SYS.JSC.>", "$JSC.SI.>", "$JSC.CI.>", "$JSC.ARU.>"];
 
 /** The messages of a stream that catches up in another region. In the lane of the rest of the system account,
  *  they would keep the servers' heartbeats and requests waiting. */

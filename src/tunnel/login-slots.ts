@@ -1,5 +1,5 @@
-// Limits the dials of one destination that peers cause before their login. The acceptor of a gateway connection
-// speaks first, so a tunnel must dial the other side before it can learn who has connected.
+// Limits the dials of one destination that peers cause before their login. The acceptor of a gateway
+// connection speaks first, so a tunnel must dial the other side before it can learn who has connected.
 
 import type { Millis } from "../lib/clock.ts";
 import { TUNNEL_ADDRESS_LOGINS_MAX, TUNNEL_LOGINS_MAX } from "../lib/limits.ts";
@@ -27,7 +27,7 @@ export class LoginSlots {
     return true;
   }
 
-  /** The destination has accepted the login. The tunnel's own check is not enough: it may have no password. */
+  /** The destination has accepted the login. Our own check is not enough: we may have no password. */
   release(holder: Holder): void {
     if (!this.#holders.delete(holder)) return;
     const { ip } = holder.remote;

@@ -11,8 +11,8 @@ export interface StreamPath {
   readonly rate: number;
   readonly window: number;
   readonly stalledUntil: Millis;
-  /** Takes all that fits, and reports room only when half of the window is free. Otherwise the writes to a full
-   *  window become ever smaller, and megabytes take minutes. */
+  /** Takes all that fits, and reports room only when half of the window is free. Otherwise the writes to a
+   *  full window become ever smaller, and megabytes take minutes. */
   readonly isForBulk?: boolean;
 }
 

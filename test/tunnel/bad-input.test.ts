@@ -9,8 +9,8 @@ import { LOGIN, message, type Peer, TUNNEL_PORT, Tunneled } from "./tunneled.ts"
 
 const EAST = { gateway: "east", ...LOGIN };
 
-/** Each of `count` connections to west's tunnel answers the greeting with this text, and is opened again 50 ms
- *  later. */
+/** Each of `count` connections to west's tunnel answers the greeting with this text, and is opened again
+ *  50 ms later. */
 function flood(world: Tunneled, from: string, count: number, answer: string): void {
   const dial = (): void =>
     world.dial(from, "gw.west", GATEWAY_PORT, (peer) => {

@@ -38,7 +38,7 @@ describe("without configuration", () => {
     const { world, dialer, acceptor } = fullLink();
     dialer.send(message("SYS $JSC.R.abc").repeat(4_000));
     world.pass(500);
-    dialer.send(message("SYS $SYS.SERVER.ID.STATSZ") + message("SYS $SYS._INBOX.abc.def"));
+    dialer.send(message("SYS $SYS.SERVER.ID.STATSZ") + message("SYS $SYS.REQ.SERVER.PING"));
     world.pass(300);
     expect(count(acceptor.messages, "SYS $SYS.")).toBe(2);
   });

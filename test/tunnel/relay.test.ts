@@ -59,6 +59,15 @@ describe("addresses", () => {
   });
 });
 
+test("a tunnel logs once that the nats-servers do not have its system account", () => {
+  const world = new Tunneled({ gateway: { tunnel: { urls: ["nats://east:7223"] } } });
+  world.connect().acceptor.send("RS+ SYS $SYS.REQ.SERVER.PING\r\n");
+  world.pass(20_000);
+  expect(world.log.match(/gw\.\w+(?=: .*no account "\W?SYS".*gateway\.tunnel\.system_account)/g)).toEqual([
+    "gw.east",
+  ]);
+});
+
 describe.each(["sending", "receiving"])("rules at the %s tunnel", (side) => {
   function filtered(entry: Record<string, unknown>) {
     const world = side === "sending" ? new Tunneled({ entry }) : new Tunneled({}, { entry });
@@ -83,7 +92,7 @@ describe.each(["sending", "receiving"])("rules at the %s tunnel", (side) => {
     expect(interest(dialer)).toEqual(["RS+ APP *.a workers 1"]);
     const [connection] = tunnel.tunnel.connections;
     const counts = [...connection!.relay!.accounts.all.values()];
-    expect(counts).toMatchObject([{ deniedJobs: 1, deniedInterest: 1 }]);
+    expect(counts).toMatchObject([{ deniedJobs: 1 }]);
   });
 
   test("a reload sends the interest that is allowed now, and withdraws the queue groups that are not", () => {

@@ -15,7 +15,7 @@ import { GATEWAY_PORT, SimulatedServer } from "../simulation/server.ts";
 import { World } from "../simulation/world.ts";
 
 export const TUNNEL_PORT = 7301;
-export const CLUSTER_PORT = 7223;
+const CLUSTER_PORT = 7223;
 export const LOGIN = { user: "gateway", pass: "s3cr3t-word" } as const;
 
 type Keys = Readonly<Record<string, unknown>>;
@@ -68,7 +68,7 @@ export class Peer {
   }
 }
 
-export class SimulatedTunnel extends SimulatedServer {
+class SimulatedTunnel extends SimulatedServer {
   constructor(
     world: World,
     host: string,

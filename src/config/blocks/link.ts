@@ -79,7 +79,7 @@ const RATE = { min: 64 * 1024, max: 2 * 1024 ** 3 };
 
 const MAX_RATE = key(
   size(RATE),
-  "Maximum bytes per second that each connection sends, after compression. Linux only (default: no limit).",
+  "Maximum compressed bytes per second of a connection; in a tunnel, of all to a region. Linux only (default: no limit).",
 );
 
 const PRICE_MAX = 1_000_000;
