@@ -133,6 +133,55 @@ export const MUTATIONS: readonly Mutation[] = [
     to: "true",
     tests: ["test/interop/delivery/old-releases.test.ts", "2.8"],
   },
+  {
+    what: "a tunnel passes the addresses in a later INFO, so nats-servers learn a way around it",
+    file: "src/tunnel/relay.ts",
+    from: "if (hasNoAddresses(fields))",
+    to: "if (true)",
+    tests: ["test/interop/tunnel/restarts.test.ts", "knows only the tunnels"],
+  },
+  {
+    what: "the responses of JetStream's API do not go first in a tunnel",
+    file: "src/tunnel/lanes.ts",
+    from: '"_R_.>",',
+    to: "",
+    tests: ["test/interop/tunnel/full-link.test.ts", "pass a flood"],
+  },
+  {
+    what: "a stream that moves goes before all accounts",
+    file: "src/tunnel/lanes.ts",
+    from: "subjects: CATCH_UP",
+    to: "subjects: CATCH_UP, priority: API_PRIORITY",
+    tests: ["test/interop/tunnel/full-link.test.ts", "stream of SHOP"],
+  },
+  {
+    what: "a tunnel drops messages of the system account",
+    file: "src/tunnel/lanes.ts",
+    from: "isLossless: true,",
+    to: "",
+    tests: ["test/tunnel/lanes.test.ts", "system account loses nothing"],
+  },
+  {
+    what: "a tunnel passes the interest in denied subjects",
+    file: "src/tunnel/interest-filter.ts",
+    from: "if (!isWithheld && frame.queuesTo === frame.queuesFrom) return true;",
+    to: "if (frame.queuesTo === frame.queuesFrom) return true;",
+    tests: ["test/tunnel/relay.test.ts", "is withheld"],
+  },
+  {
+    what: "each connection of a tunnel gets the whole max_rate",
+    file: "src/tunnel/rate-shares.ts",
+    from: "const equal = rateMax / outputs.length;",
+    to: "rateMax *= outputs.length;\n    const equal = rateMax / outputs.length;",
+    tests: ["test/interop/tunnel/restarts.test.ts", "max_rate"],
+  },
+  {
+    what: "a failed login frees its slot at once, so peers make a tunnel dial without bound",
+    file: "src/tunnel/login-slots.ts",
+    from: " && now - at >= HELD_MILLIS",
+    to: "",
+    tests: ["test/tunnel/bad-input.test.ts", "one address"],
+  },
 ];
 
 /** How often the mutation's text stands in its file: it can be applied if that is once. */

@@ -1,0 +1,160 @@
+// One JetStream over two regions whose link is full. The limits of the tunnels are scaled down with the
+// transfers. Each region has one nats-server, so that all accounts share one connection.
+
+import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { AckPolicy, jetstream, jetstreamManager } from "@nats-io/jetstream";
+import type { NatsConnection } from "@nats-io/transport-node";
+import { guardProcesses } from "../../lab/process.ts";
+import { seededBytes } from "../../lab/seed.ts";
+import { describeUnless } from "../../lab/skip.ts";
+import { accountsOf } from "../../lab/topology/description.ts";
+import { SuperCluster } from "../../lab/topology/super-cluster.ts";
+import { collect, reaches, serve } from "../../lab/traffic/messages.ts";
+import { until } from "../../lab/wait.ts";
+import { connectionIds, whyNoTunnels } from "./checks.ts";
+
+setDefaultTimeout(90_000);
+guardProcesses();
+
+const BYTES_PER_SECOND = 1_000_000;
+/** Noise, since nats-server compresses a stream that catches up. */
+const CHUNK = seededBytes(10_000);
+const PATIENT = { timeout: 20_000 };
+
+/** FLOOD may take the whole link. The last lane would drop almost all that has to wait, and applies to every
+ *  account that has no lane before it. */
+const LANES = [
+  { name: "flood", accounts: ["FLOOD"], priority: 1_000 },
+  { name: "tenants", accounts: ["SHOP", "PAY"] },
+  { name: "rest", priority: -1, max_age: "1ms", max_pending: "64KB" },
+];
+
+describeUnless(whyNoTunnels(), "a full link between tunnels", () => {
+  let cluster: SuperCluster;
+  let ids: string[];
+  const ends = (account: string) =>
+    Promise.all([cluster.client("east", { account }), cluster.client("west", { account })]);
+
+  beforeAll(async () => {
+    const streams = (account: string, jetstream: string | { cluster_traffic: string }) => ({
+      [account]: { ...(accountsOf([account])[account] as object), jetstream },
+    });
+    const accounts = {
+      ...accountsOf(["SYS", "FLOOD"]),
+      ...streams("SHOP", "enabled"),
+      ...streams("PAY", "enabled"),
+      ...streams("OWNER", { cluster_traffic: "owner" }),
+    };
+    const link = { compression: "off", max_age: "500ms", lanes: LANES };
+    const gateway = { link, max_pending: "1MB" };
+    cluster = new SuperCluster({
+      jetstream: true,
+      isSecure: true,
+      isTapped: true,
+      top: () => ({ accounts }),
+      gateway,
+    });
+    for (const tap of cluster.taps()) {
+      tap.dialerAt = () => "tunnel";
+      tap.throttle("forth", BYTES_PER_SECOND);
+    }
+    await cluster.start();
+    await cluster.linked();
+    const manager = await jetstreamManager((await ends("PAY"))[0], { checkAPI: false, timeout: 1_000 });
+    for (const region of cluster.regions) {
+      const config = { name: `READY_${region}`, placement: { cluster: region, tags: [] } };
+      await until("JetStream has a leader", () => manager.streams.add(config), 60_000);
+    }
+    ids = await connectionIds(cluster.servers());
+  });
+  afterEach(async () => {
+    await cluster.world.closeClients();
+    expect(await connectionIds(cluster.servers())).toEqual(ids);
+  });
+  afterAll(() => cluster?.[Symbol.asyncDispose]());
+
+  async function addStream(client: NatsConnection, name: string, region: string) {
+    const manager = await jetstreamManager(client, PATIENT);
+    await manager.streams.add({ name, subjects: [name], placement: { cluster: region, tags: [] } });
+    return manager;
+  }
+
+  /** Publishes without waiting, as the upload of an object does. Resolves with the acknowledgements. */
+  function upload(client: NatsConnection, stream: string, count: number) {
+    const streams = jetstream(client, PATIENT);
+    return Promise.all(Array.from({ length: count }, () => streams.publish(stream, CHUNK)));
+  }
+
+  test("Raft and JetStream's API pass a flood that has the highest priority of a user", async () => {
+    const [east, west] = await ends("FLOOD");
+    const events = await Promise.all([collect(east, "from.west"), collect(west, "from.east")]);
+    await Promise.all([reaches(east, west), reaches(west, east)]);
+    let sent = 0;
+    const begun = performance.now();
+    const flood = setInterval(() => {
+      const dueBytes = 2 * BYTES_PER_SECOND * (0.5 + (performance.now() - begun) / 1_000);
+      for (; sent * CHUNK.length < dueBytes; sent++) {
+        east.publish("from.east", CHUNK);
+        west.publish("from.west", CHUNK);
+      }
+    }, 50);
+    try {
+      await Promise.all(events.map((each) => each.has(100, 30_000)));
+      for (const [at, client] of (await ends("PAY")).entries())
+        for (const region of cluster.regions) {
+          const manager = await addStream(client, `API_${at}_${region}`, region);
+          await manager.consumers.add(`API_${at}_${region}`, {
+            durable_name: "C",
+            ack_policy: AckPolicy.Explicit,
+          });
+          const listed = (await manager.streams.list().next()).map(({ config }) => config.name);
+          expect(listed).toEqual(expect.arrayContaining(["READY_east", "READY_west"]));
+        }
+    } finally {
+      clearInterval(flood);
+    }
+    await reaches(east, west, 30_000);
+    // The surplus of events has aged.
+    expect(events[1].count).toBeLessThan(sent);
+  });
+
+  test("an upload of more than three times max_pending succeeds, and another account has its share", async () => {
+    const [shop] = await ends("SHOP");
+    const [pay, service] = await ends("PAY");
+    const manager = await addStream(shop, "UPLOAD", "west");
+    const stored = async () => (await manager.streams.info("UPLOAD")).state.messages;
+    await serve(service, "price");
+    await reaches(pay, service);
+    const uploading = upload(shop, "UPLOAD", 450);
+    await shop.flush();
+    await pay.request("price", "tea", PATIENT);
+    // Without lanes, the request would have arrived behind the whole upload.
+    expect(await stored()).toBeLessThan(400);
+    expect((await uploading).map(({ seq }) => seq)).toEqual(Array.from({ length: 450 }, (_, i) => i + 1));
+  });
+
+  test.each(["SHOP", "OWNER"])(
+    "a stream of %s moves whole, and does not go before others",
+    async (account) => {
+      const [east, west] = await ends(account);
+      const [pay, service] = await ends("PAY");
+      const manager = await addStream(east, "MOVES", "east");
+      await upload(east, "MOVES", 250);
+      const received = await collect(service, "share");
+      await reaches(pay, service);
+      const [tap] = cluster.taps("west");
+      const before = tap!.bytes("forth");
+      await manager.streams.update("MOVES", { placement: { cluster: "west", tags: [] } });
+      await until("the stream is on its way", () => tap!.bytes("forth") > before + 10 * CHUNK.length, 30_000);
+      for (let i = 0; i < 10; i++) pay.publish("share", CHUNK, { reply: "never.dropped" });
+      await received.has(10, 30_000);
+      expect(tap!.bytes("forth") - before).toBeLessThan(200 * CHUNK.length);
+      const moved = await jetstreamManager(west, PATIENT);
+      const hasMoved = async () => {
+        const { cluster, state } = await moved.streams.info("MOVES");
+        return cluster?.name === "west" && (cluster.replicas ?? []).length === 0 && state.messages === 250;
+      };
+      await until("the stream has moved", hasMoved, 60_000);
+    },
+  );
+});
