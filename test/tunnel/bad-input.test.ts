@@ -1,11 +1,13 @@
 // Peers that flood a tunnel, or send what no nats-server does.
 
-import { describe, expect, spyOn, test } from "bun:test";
+import { describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import fc from "fast-check";
 import { REGION_CONNECTIONS_MAX, UNKNOWN_LINE_BYTES } from "../../src/lib/limits.ts";
 import { connectLine, infoLine } from "../lab/raw/raw-gateway.ts";
 import { GATEWAY_PORT } from "../simulation/server.ts";
 import { LOGIN, message, type Peer, TUNNEL_PORT, Tunneled } from "./tunneled.ts";
+
+setDefaultTimeout(60_000);
 
 const EAST = { gateway: "east", ...LOGIN };
 

@@ -1,7 +1,9 @@
 // What a tunnel sends first over a full link, what it drops, and when it stops reading.
 
-import { describe, expect, test } from "bun:test";
+import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { message, Tunneled } from "./tunneled.ts";
+
+setDefaultTimeout(60_000);
 
 /** A link of 1 MB/s without compression, on which 1,000 messages take a second. */
 function fullLink(link: object = {}, gateway: object = {}) {

@@ -21,10 +21,10 @@ const BYTES_PER_SECOND = 1_000_000;
 const CHUNK = seededBytes(10_000);
 const PATIENT = { timeout: 20_000 };
 
-/** FLOOD may take the whole link. The last lane would drop almost all that has to wait, and applies to every
- *  account that has no lane before it. */
+/** FLOOD may take the whole link, and its lane never runs empty by age. The last lane would drop almost all
+ *  that has to wait, and applies to every account that has no lane before it. */
 const LANES = [
-  { name: "flood", accounts: ["FLOOD"], priority: 1_000 },
+  { name: "flood", accounts: ["FLOOD"], priority: 1_000, max_age: 0 },
   { name: "tenants", accounts: ["SHOP", "PAY"] },
   { name: "rest", priority: -1, max_age: "1ms", max_pending: "64KB" },
 ];
@@ -107,14 +107,16 @@ describeUnless(whyNoTunnels(), "a full link between tunnels", () => {
             durable_name: "C",
             ack_policy: AckPolicy.Explicit,
           });
-          const listed = (await manager.streams.list().next()).map(({ config }) => config.name);
-          expect(listed).toEqual(expect.arrayContaining(["READY_east", "READY_west"]));
+          // The meta leader leaves out the streams whose servers do not answer within 4 s.
+          const listed = async () => (await manager.streams.list().next()).map(({ config }) => config.name);
+          const hasBoth = (names: string[]) => names.includes("READY_east") && names.includes("READY_west");
+          await until("the streams of both regions are listed", () => listed().then(hasBoth), 30_000);
         }
     } finally {
       clearInterval(flood);
     }
     await reaches(east, west, 30_000);
-    // The surplus of events has aged.
+    // The link was full: the surplus of events is dropped.
     expect(events[1].count).toBeLessThan(sent);
   });
 
