@@ -14,12 +14,14 @@ import { run as reload } from "./reload/reload.ts";
 import { run as rest } from "./rest/rest.ts";
 import { run as sidecar } from "./sidecar/sidecar.ts";
 import { run as transition } from "./transition/transition.ts";
+import { run as tunnel } from "./tunnel/tunnel.ts";
 
 type Suite = readonly [run: (options: SuiteOptions) => Promise<Report>, summary: string];
 
 export const SUITES: Readonly<Record<string, Suite>> = {
   transition: [transition, "accounts that switch to interest-only, with and without live traffic"],
   sidecar: [sidecar, "the whole path between two clusters, as it is deployed"],
+  tunnel: [tunnel, "a super-cluster with and without tunnels: full link, outages, cost; needs root"],
   forward: [forward, "one hop between a gateway and clients or leaf nodes"],
   link: [link, "a slow, metered or interrupted link between two regions"],
   bulk: [bulk, "objects, mirrors and other transfers of JetStream over a full link; needs root"],
@@ -31,7 +33,7 @@ export const SUITES: Readonly<Record<string, Suite>> = {
 };
 
 /** The suites of the first screen, in its order. */
-export const FIRST_SUITES = ["transition", "sidecar", "forward"];
+export const FIRST_SUITES = ["transition", "sidecar", "tunnel", "forward"];
 
 /** A suite that cannot run is reported as a failure, and the others go on. Throws for an unknown name. */
 export async function runSuites(names: readonly string[], options: SuiteOptions): Promise<WholeReport> {

@@ -47,7 +47,7 @@ export interface SummaryRow {
   readonly p99Micros?: Both<number | null>;
   /** For one message, line or transition. */
   readonly cpuMicros?: Both<number | null>;
-  /** nats-server ÷ Isthmus, of the CPU time; without that, of p99. */
+  /** nats-server ÷ Isthmus, of the CPU time; without that, of p99. Without both, the inverse for the rate. */
   readonly ratio: number | null;
   /** The generator or the machine has limited the rate of a system. */
   readonly isLimited?: Both<boolean>;

@@ -14,8 +14,8 @@ export const HEAD = [
 ] as const;
 
 export const LEGEND = [
-  "CPU: for one message, line or transition. ratio: nats-server ÷ Isthmus of CPU (live traffic: p99);",
-  "above 1 Isthmus is better. * The generator or the machine limited this rate, not the server.",
+  "CPU: for one message, line or transition. ratio: of CPU, else of p99, else of the rate; above 1",
+  "Isthmus is better. * The generator or the machine limited this rate, not the server.",
 ];
 
 const NAME_COLUMNS = 44;

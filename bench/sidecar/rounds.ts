@@ -9,7 +9,7 @@ import { Worker } from "../lib/worker.ts";
 import type { Round } from "./load.ts";
 import type { Question } from "./load-process.ts";
 import { MIXES, type Mix, type Traffic, type Variant } from "./mixes.ts";
-import { type Middle, type Path, startPath } from "./path.ts";
+import { type Middle, type Path, type Plan, startPath } from "./path.ts";
 import { byRegion } from "./regions.ts";
 
 export interface Method {
@@ -47,11 +47,12 @@ export class Rounds {
   private constructor(
     private readonly variant: Variant,
     private readonly network: Network,
+    private readonly pathOf: (plan: Plan) => Promise<Path>,
   ) {}
 
-  static async start(variant: Variant, middles: readonly Middle[]): Promise<Rounds> {
+  static async start(variant: Variant, middles: readonly Middle[], pathOf = startPath): Promise<Rounds> {
     const network = await openNetwork(variant.roundTripMillis);
-    const rounds = new Rounds(variant, network);
+    const rounds = new Rounds(variant, network, pathOf);
     try {
       const starts = middles.map((middle) => rounds.#startSide(middle));
       await Promise.allSettled(starts);
@@ -98,7 +99,7 @@ export class Rounds {
     const load = new Worker<Question, unknown>(LOAD_SCRIPT, null, network.enter);
     const worlds = byRegion(() => new World());
     this.#started.push(load, worlds.east, worlds.west);
-    return { middle, load, path: await startPath({ worlds, variant, network, middle }) };
+    return { middle, load, path: await this.pathOf({ worlds, variant, network, middle }) };
   }
 
   /** Idle systems do not disturb each other. A round is longer, to include what servers do now and then. */

@@ -49,6 +49,15 @@ testUnless(
   120_000,
 );
 
+testUnless(
+  missing,
+  "mirrors and another tenant's requests cross a full link with tunnels and without",
+  async () => {
+    expectOneScreen(await bench("tunnel"), 2);
+  },
+  180_000,
+);
+
 testUnless(missing, "a suite without a matching case fails, and names its cases", async () => {
   const { report, code } = await bench("forward", "--only", "nothing");
   expect(failuresOf(report)).toEqual([expect.stringMatching(/no case has "nothing".*\n {2}client→gateway/)]);

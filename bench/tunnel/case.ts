@@ -1,0 +1,53 @@
+// What a case of the tunnel suite gets, and the rows of the table that it returns.
+
+import type { Section, SuiteOptions } from "../lib/report.ts";
+import type { Both } from "../lib/systems.ts";
+
+export interface Case {
+  readonly name: string;
+  /** The heading of its rows. */
+  readonly says: string;
+  /** Cases of one group hardly need the processor, and run at the same time. */
+  readonly group?: string;
+  measure(options: SuiteOptions): Promise<Outcome>;
+}
+
+export interface Outcome {
+  readonly rows: readonly Row[];
+  readonly summary?: Section;
+  /** Messages that the tunnels lost, duplicated or changed. */
+  readonly failures?: readonly string[];
+}
+
+/** `nats` is the figure of nats-server's own gateways, and `isthmus` that of the tunnels. */
+export interface Row extends Both<string> {
+  readonly name: string;
+  /** Absent for a figure that has no goal. */
+  readonly goal?: Goal;
+}
+
+export interface Goal {
+  readonly wanted: string;
+  readonly holds: boolean;
+}
+
+/** The goal for a count that must be 0. */
+export function none(count: number): Goal {
+  return { wanted: "0", holds: count === 0 };
+}
+
+const MEMORY_MIB_MAX = 160;
+
+/** `bytes`: the peak of the tunnel that needed most, without its backlog. */
+export function memoryRow(bytes: number): Row {
+  const mib = bytes / 2 ** 20;
+  const goal = { wanted: `≤ ${MEMORY_MIB_MAX}`, holds: mib <= MEMORY_MIB_MAX };
+  return { name: "memory of a tunnel beside its backlog, MiB", nats: "", isthmus: mib.toFixed(0), goal };
+}
+
+/** Does the same for both systems at the same time. If one fails, it waits for the other and then throws. */
+export async function together<T>(of: (system: keyof Both<T>) => Promise<T>): Promise<Both<T>> {
+  const [nats, isthmus] = [of("nats"), of("isthmus")];
+  await Promise.allSettled([nats, isthmus]);
+  return { nats: await nats, isthmus: await isthmus };
+}

@@ -1,0 +1,62 @@
+// A super-cluster whose gateways pass through tunnels, beside the same super-cluster without them: on a full
+// link, in outages, when a tunnel fails, and on a link that is not full. Each figure is judged by its goal.
+
+import { describeKind } from "../../test/lab/member.ts";
+import { whyNoWan } from "../../test/lab/wan/wan.ts";
+import { progress } from "../lib/progress.ts";
+import { type Report, type SuiteOptions, selected } from "../lib/report.ts";
+import { NATS_LINE } from "../lib/systems.ts";
+import { tableFor } from "../lib/table.ts";
+import type { Case, Outcome } from "./case.ts";
+import { COST_CASE } from "./cost.ts";
+import { FAILURE_CASES } from "./failures.ts";
+import { FULL_LINK_CASES } from "./full-link.ts";
+import { OUTAGE_CASES } from "./outages.ts";
+import { ROUND_TRIP_MILLIS, SERVER_COUNT, TUNNEL_COUNT } from "./regions.ts";
+
+/** The first one is that of a quick run. */
+const CASES: readonly Case[] = [...FULL_LINK_CASES, ...OUTAGE_CASES, ...FAILURE_CASES, COST_CASE];
+
+type Result = Outcome & Pick<Case, "name" | "says">;
+
+export async function run(options: SuiteOptions): Promise<Report> {
+  const chosen = selected(options.quick ? CASES.slice(0, 1) : CASES, options.only);
+  const results: Result[] = [];
+  for (const cases of Map.groupBy(chosen, ({ name, group }) => group ?? name).values()) {
+    progress(`tunnel: ${cases.map(({ name }) => name).join(", ")}`);
+    results.push(...(await Promise.all(cases.map((each) => resultOf(each, options)))));
+  }
+  return {
+    text: textOf(results, options.markdown),
+    figures: results.map(({ name, rows }) => ({ name, rows })),
+    summary: results.flatMap(({ summary }) => summary ?? []),
+    failures: results.flatMap(({ name, failures = [] }) => failures.map((text) => `${name}: ${text}`)),
+  };
+}
+
+async function resultOf({ name, says, measure }: Case, options: SuiteOptions): Promise<Result> {
+  const outcome = await measure(options).catch(({ message }: Error) => ({ rows: [], failures: [message] }));
+  return { name, says, ...outcome };
+}
+
+function textOf(results: readonly Result[], isMarkdown: boolean): string {
+  const lines = results.flatMap(({ says, rows }) => [
+    [isMarkdown ? `**${says}**` : says, "", "", "", ""],
+    ...rows.map(({ name, nats, isthmus, goal }) => [
+      isMarkdown ? name : `  ${name}`,
+      nats,
+      isthmus,
+      goal?.wanted ?? "",
+      goal === undefined ? "" : goal.holds ? "holds" : "MISSED",
+    ]),
+  ]);
+  const goals = results.flatMap(({ rows }) => rows.flatMap(({ goal }) => goal ?? []));
+  const why = whyNoWan();
+  return [
+    tableFor(isMarkdown)(["", "gateways", "tunnels", "goal", ""], lines, ["left", "right", "right", "right"]),
+    "",
+    `${goals.filter(({ holds }) => holds).length} of ${goals.length} goals hold.`,
+    `Each region has ${SERVER_COUNT} ${describeKind(NATS_LINE)} and ${TUNNEL_COUNT} tunnels; TLS, 20 Mbit/s, a round trip of ${ROUND_TRIP_MILLIS} ms.`,
+    ...(why === undefined ? [] : [`The WAN is a proxy, not a packet network: ${why}.`]),
+  ].join("\n");
+}
