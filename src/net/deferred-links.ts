@@ -2,6 +2,7 @@
 
 import type { Millis } from "../lib/clock.ts";
 import { HELD_BYTES_MAX } from "../lib/limits.ts";
+import { SURPLUS } from "../wan/lanes/limits.ts";
 import type { Driver } from "./driver.ts";
 import { FIRST_CHUNK_BYTES } from "./link/deferred-input.ts";
 import { INPUT_MILLIS } from "./link/input-budget.ts";
@@ -42,8 +43,10 @@ export class DeferredLinks {
   }
 
   /** Pauses a sender while the output that it caused waits for this thread. It would otherwise outrun the
-   *  compression, and make a slow consumer of a receiver that reads everything at once. */
+   *  compression, and make a slow consumer of a receiver that reads everything at once. A tunnel's socket is
+   *  read for as long as possible: the urgent messages of all accounts can only overtake in the lanes. */
   stall(sender: Link, receiver: Link): void {
+    if (sender.session?.source.hasAllAccounts === true && hasRoomInLanes(receiver)) return;
     const until = this.#stalls.get(sender)?.until ?? this.driver.clock.now() + STALL_MILLIS;
     this.#stalls.set(sender, { receiver, until });
     sender.pauseInput();
@@ -88,4 +91,11 @@ export class DeferredLinks {
     // A link that sent this much probably has more.
     else driver.directReader.add(link);
   }
+}
+
+/** Whether further events can wait without being dropped. Awaited messages pause their source themselves. */
+function hasRoomInLanes({ session }: Link): boolean {
+  if (session === null) return false;
+  const { lanes, pendingBytes, pendingMax } = session.egress;
+  return lanes !== null && pendingBytes - lanes.awaitedBytes < (pendingMax * SURPLUS) / 2;
 }

@@ -123,6 +123,18 @@ test("a publisher waits for the compression that it causes, and other clients do
   expect(publisher.isPaused).toBe(false);
 });
 
+test("a source with the messages of all accounts waits only when events are about to fill the lanes", () => {
+  const hub = new SlowServer();
+  const [source, leaf] = [hub.client(), hub.slowWrites(hub.resumable("LS+ big\r\n"))];
+  source.session.source.hasAllAccounts = true;
+  leaf.session.egress.pendingMax = 20 * PAYLOAD.length;
+  const pauses = [PUBLISH, PUBLISH, PUBLISH, PUBLISH].map((message) => {
+    source.send(message);
+    return source.isPaused;
+  });
+  expect(pauses).toEqual([false, false, true, true]);
+});
+
 test("receivers cannot stop a publisher for long", () => {
   const hub = new SlowServer();
   const [publisher, sockets] = [hub.client(), Array.from({ length: 12 }, () => hub.webSocket())];
