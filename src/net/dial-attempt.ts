@@ -47,8 +47,9 @@ export class DialAttempt {
     private readonly onFailure: (why: string) => void,
   ) {}
 
-  /** Opens a TCP connection and calls `opened`, after the handshake if there is TLS. The handshake has its
-   *  own time in addition to `timeoutMillis`. */
+  /** Opens a TCP connection and calls `opened`, after the handshake if there is TLS. A silent host costs
+   *  only `timeoutMillis`. The handshake gets that time again, and its own: a peer that gives up first tells
+   *  more about the cause. */
   connect(
     place: Place,
     tls: DialTls | null,
@@ -60,7 +61,8 @@ export class DialAttempt {
       socket.setNoDelay(true);
       opened(socket);
     };
-    this.tryAddresses(place, timeoutMillis + (tls?.context.timeoutMillis ?? 0), (hostname, unreached) => {
+    const late = (why: string): void => this.fail(dialFault(authority(place.host, place.port), why));
+    this.tryAddresses(place, timeoutMillis, (hostname, unreached) => {
       // Without a route, Bun calls connectError before it returns. Our caller cannot take a failure yet, so
       // it gets that of the promise.
       let hasReturned = false;
@@ -76,6 +78,7 @@ export class DialAttempt {
             // Bun.connect cannot be aborted: this is the first moment at which a late socket can be closed.
             if (this.#isOver) socket.terminate();
             else if (tls === null) ready(socket);
+            else this.expireAfter(timeoutMillis + tls.context.timeoutMillis, late);
           },
           handshake: (socket, success, error) => {
             if (tls === null) return;

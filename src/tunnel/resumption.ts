@@ -5,7 +5,7 @@
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { reasonOfError } from "../sessions/common/close.ts";
 import { urlKey } from "../sessions/gateway/options.ts";
-import { Dial } from "./dial.ts";
+import { Dial, type DialFailure } from "./dial.ts";
 import type { DialedSession } from "./dialed-session.ts";
 
 /** Pause between two rounds. */
@@ -14,7 +14,10 @@ const PAUSE_MILLIS: Millis = 150;
 /** The link's own URL and one other, dialed at the same moment so that both meet the same network. */
 interface Round {
   readonly dials: Dial[];
-  hasOwnFailed: boolean;
+  /** How the link's own URL has failed; null while it has not. */
+  own: "refused" | "silent" | null;
+  /** The round before found it silent, and another tunnel answering. */
+  readonly isSecondTry: boolean;
   /** The name of the other tunnel once it has answered; false once it has failed, or if there is none. */
   other: string | false | null;
 }
@@ -66,17 +69,17 @@ export class Resumption {
     this.deadline = NEVER;
   }
 
-  #beginRound(): void {
+  #beginRound(isSecondTry = false): void {
     this.cancel();
     const { destination, url } = this.session.dial;
     const others = destination.urls.filter((each) => urlKey(each) !== urlKey(url));
     const other = others[this.#rounds++ % Math.max(1, others.length)];
-    const round: Round = { dials: [], hasOwnFailed: false, other: other === undefined ? false : null };
+    const round: Round = { dials: [], own: null, isSecondTry, other: other === undefined ? false : null };
     this.#round = round;
     for (const each of other === undefined ? [url] : [url, other]) {
       const isOwn = each === url;
-      const failed = (_: unknown, now: Millis): void => {
-        if (isOwn) round.hasOwnFailed = true;
+      const failed = ({ why }: DialFailure, now: Millis): void => {
+        if (isOwn) round.own = why.endsWith("timeout") ? "silent" : "refused";
         else round.other = false;
         this.#review(round, now);
       };
@@ -99,13 +102,15 @@ export class Resumption {
     this.#review(round, now);
   }
 
-  #review({ hasOwnFailed, other }: Round, now: Millis): void {
-    if (!hasOwnFailed || other === null) return;
+  #review({ own, isSecondTry, other }: Round, now: Millis): void {
+    if (own === null || other === null) return;
     const { destination, url } = this.session.dial;
     if (other === false) {
       this.deadline = now + PAUSE_MILLIS;
       return;
     }
+    // A dial times out before TCP sends its SYN again, and one lost packet must not cost the link.
+    if (own === "silent" && !isSecondTry) return this.#beginRound(true);
     destination.avoid(url, now);
     this.#giveUp(`${urlKey(url)} does not answer, but "${other}" does`);
   }

@@ -132,20 +132,27 @@ test("a socket that opens after the time limit is closed, without a wait for its
   };
   const silent = Bun.listen({ hostname: ONE, port: 0, socket: { data() {}, close } });
   ends.push(() => silent.stop(true));
-  const tls = {
-    cert: null,
-    key: null,
-    ca: null,
-    verify: false,
-    insecure: true,
-    pinned: [],
-    timeoutMillis: 1,
-  };
   const connect: Sockets["connect"] = (options) => rig.core.failure().then(() => Bun.connect(options));
-  const rig: Rig = rigWith({ connect }, { remotes: new Map([[0, new TlsContext(tls)]]) });
-  rig.driver.dialLeaf(dialOf("tls", silent.port, { handshakeFirst: true, dialTimeoutMillis: 1 }));
+  const rig: Rig = dialWithTls(silent.port, { tcp: 1, tls: 1 }, { connect });
   expect(await rig.core.failure()).toEndWith("i/o timeout");
   await until("the late socket is closed", () => isClosed);
+});
+
+function dialWithTls(
+  port: number,
+  millis: { tcp: number; tls: number },
+  sockets: Partial<Sockets> = {},
+): Rig {
+  const tls = { cert: null, key: null, ca: null, verify: false, insecure: true, pinned: [] };
+  const context = new TlsContext({ ...tls, timeoutMillis: millis.tls });
+  const rig = rigWith(sockets, { remotes: new Map([[0, context]]) });
+  rig.driver.dialLeaf(dialOf("tls", port, { handshakeFirst: true, dialTimeoutMillis: millis.tcp }));
+  return rig;
+}
+
+test("a silent host does not get the time of the TLS handshake", async () => {
+  const rig = dialWithTls(7422, { tcp: 1, tls: 600_000 }, { connect: () => new Promise(() => {}) });
+  expect(await rig.core.failure()).toEndWith("i/o timeout");
 });
 
 test("the upgrade to a WebSocket has the time of first_info_timeout", async () => {
