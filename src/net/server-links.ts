@@ -39,7 +39,7 @@ export class ServerLinks {
     if (this.#options === null) return;
     if (session.egress.lanes !== null) link.unsentLimit = new UnsentLimit(this.#options, fd, this.clock);
     if (isChecked) link.tcp = new TcpConnection(this.#options, fd, session, now);
-    if (session.isLongDistance) this.#logAlgorithm(session);
+    if (session.prefersBbr) this.#logAlgorithm(session);
   }
 
   #logAlgorithm({ progress: { congestionControl }, log }: Session): void {

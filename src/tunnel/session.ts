@@ -44,6 +44,12 @@ export abstract class TunnelSession extends ProtocolSession {
     return this.side === "wan";
   }
 
+  /** A link has a connection for each nats-server. Several with BBR keep its buffer overflowing, and urgent
+   *  messages wait behind their retransmissions. So a tunnel keeps the system's congestion control. */
+  override get prefersBbr(): boolean {
+    return false;
+  }
+
   override get awaitsRoom(): boolean {
     const { opposite } = this;
     const isFull = opposite !== null && opposite.egress.bytesBeforeLines > opposite.unsortedBytesMax;

@@ -37,7 +37,8 @@ function linksWith(algorithm: string, isLongDistance = true) {
     const socket = { fd: 9, write: () => 0, end() {}, terminate() {} };
     const link = new Link(clock, socket);
     const log = { info: (line: string) => logged.push(line) };
-    const session = { kind: Kind.GatewayOutbound, isLongDistance, disconnectedAt: Infinity };
+    const prefersBbr = isLongDistance;
+    const session = { kind: Kind.GatewayOutbound, isLongDistance, prefersBbr, disconnectedAt: Infinity };
     link.session = { ...session, progress, keepalive, log, egress } as unknown as Session;
     links.add(link, link.session);
     return progress;

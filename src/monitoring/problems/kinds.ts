@@ -46,7 +46,8 @@ export const REMEDIES = {
   "receive window":
     "raise the third value of the sysctl net.ipv4.tcp_rmem on the other machine, unless its server is too busy to read",
   "packet loss":
-    "allow BBR: modprobe tcp_bbr, add bbr to the sysctl net.ipv4.tcp_allowed_congestion_control, and restart this server",
+    "allow BBR: modprobe tcp_bbr, add bbr to the sysctl net.ipv4.tcp_allowed_congestion_control (for a tunnel, " +
+    "set net.ipv4.tcp_congestion_control), and restart this server",
   loop: "remove one of the two paths: the leaf node connection between the clusters, or the account from the sidecars",
   "subscription refused":
     "raise max_subscriptions of the cluster, the account and the sidecar's user, or let fewer subjects cross",

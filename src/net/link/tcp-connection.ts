@@ -26,7 +26,7 @@ export class TcpConnection {
     session: Session,
     now: Millis,
   ) {
-    if (session.isLongDistance) options.setCongestionControl(fd, BBR);
+    if (session.prefersBbr) options.setCongestionControl(fd, BBR);
     this.congestionControl = session.progress.congestionControl = options.congestionControl(fd);
     this.limitRate(session);
     this.#last = options.tcpInfo(fd);

@@ -184,6 +184,10 @@ export abstract class Session {
     return this.kind !== Kind.Client && this.kind !== Kind.Route;
   }
 
+  get prefersBbr(): boolean {
+    return this.isLongDistance;
+  }
+
   /** The transport took bytes. */
   flushed(now: Millis): void {
     if (this.egress.areLinesSent) this.keepalive.flushed(now);

@@ -1,0 +1,49 @@
+// Tunnels on a packet network whose default is CUBIC.
+
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { whyNoCertificates } from "../../lab/certificates.ts";
+import { portsOf, silence } from "../../lab/faults/packet-faults.ts";
+import { whyAbsent, whyNoIsthmus } from "../../lab/member.ts";
+import { inbound } from "../../lab/monitoring/gatewayz.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { describeUnless } from "../../lab/skip.ts";
+import { SuperCluster } from "../../lab/topology/super-cluster.ts";
+import type { Sites } from "../../lab/topology/wan-world.ts";
+import { Flow } from "../../lab/traffic/flow.ts";
+import { Wan, whyNoWan } from "../../lab/wan/wan.ts";
+
+setDefaultTimeout(90_000);
+guardProcesses();
+
+const missing = whyAbsent("2.15") ?? whyNoIsthmus() ?? whyNoCertificates() ?? whyNoWan();
+
+describeUnless(missing, "tunnels on a packet network", () => {
+  const stack = new AsyncDisposableStack();
+  let cluster: SuperCluster;
+  let sites: Sites;
+  beforeAll(async () => {
+    ({ sites } = stack.use(await Wan.open(20, "east", "west")));
+    const tunnels = (region: string): number => (region === "west" ? 2 : 1);
+    cluster = stack.use(await SuperCluster.up({ sites, tunnels, isSecure: true }));
+  });
+  afterAll(() => stack.disposeAsync());
+
+  test("keep the system's congestion control", () => {
+    const sockets = sites.east.run("ss", "-tin", "dst", sites.west.listenHost);
+    expect(new Set(sockets.match(/\w+(?= wscale)/g))).toEqual(new Set(["cubic"]));
+    expect(cluster.tunnels("east")[0]!.log).not.toContain("BBR");
+  });
+
+  test("close a connection whose far host falls silent, and the nats-server gets another one", async () => {
+    const flow = await Flow.established(await cluster.client("east"), await cluster.client("west"));
+    const [used] = await inbound(cluster.servers("west")[0]!, "east");
+    const victim = cluster
+      .tunnels("west")
+      .find(({ process }) => portsOf(sites.west, process.pid).includes(used!.port))!;
+    const repair = silence(sites.west, victim);
+    stack.defer(() => void repair());
+    await cluster.tunnels("east")[0]!.process.logged(/Not Resumed: .* does not answer, but/, 60_000);
+    await flow.flows(10, 30_000);
+    await flow.stop();
+  });
+});
