@@ -38,7 +38,7 @@ export function none(count: number): Goal {
 
 const MEMORY_MIB_MAX = 160;
 
-/** `bytes`: the peak of the tunnel that needed most, without its backlog. */
+/** `bytes`: the peak resident memory of a tunnel, less the largest backlog that it has reported. */
 export function memoryRow(bytes: number): Row {
   const mib = bytes / 2 ** 20;
   const goal = { wanted: `≤ ${MEMORY_MIB_MAX}`, holds: mib <= MEMORY_MIB_MAX };

@@ -20,7 +20,7 @@ const ELECTION_MILLIS = 60_000;
 
 export const COST_CASE: Case = {
   name: "cost",
-  says: `Events on a link that is not full, with a round trip of ${VARIANTS.default.roundTripMillis} ms`,
+  says: `Events between single servers, at ${VARIANTS.default.roundTripMillis} ms without a limit`,
   measure,
 };
 
@@ -85,8 +85,8 @@ function accountsIn(region: Region): JsonObject {
 
 function rowsOf(paced: Compared, flatOut: Compared): Row[] {
   const latency = (percentile: "p50" | "p99") => ({
-    nats: figureText(paced.gateways.latency![percentile] / 1e3),
-    isthmus: figureText(paced.tunnels.latency![percentile] / 1e3),
+    nats: (paced.gateways.latency![percentile] / 1e3).toFixed(2),
+    isthmus: (paced.tunnels.latency![percentile] / 1e3).toFixed(2),
   });
   const cpuRow = (name: string, { sidecars, tunnels }: Compared): Row => ({
     name: `${name}: CPU µs a message in both`,
@@ -98,8 +98,7 @@ function rowsOf(paced: Compared, flatOut: Compared): Row[] {
   return [
     {
       name: "2,000/s: p50, ms",
-      nats: (paced.gateways.latency!.p50 / 1e3).toFixed(2),
-      isthmus: (paced.tunnels.latency!.p50 / 1e3).toFixed(2),
+      ...latency("p50"),
       goal: { wanted: `≤ +${ADDED_MILLIS_MAX}`, holds: addedMillis <= ADDED_MILLIS_MAX },
     },
     { name: "2,000/s: p99, ms", ...latency("p99") },
@@ -110,6 +109,11 @@ function rowsOf(paced: Compared, flatOut: Compared): Row[] {
       isthmus: grouped(flatOut.tunnels.perSecond),
     },
     cpuRow("flat out", flatOut),
+    {
+      name: "flat out: bytes on the WAN, % of the messages",
+      nats: `sidecars: ${figureText(flatOut.sidecars.wanShare! * 100)}`,
+      isthmus: figureText(flatOut.tunnels.wanShare! * 100),
+    },
     {
       name: "sidecars ÷ tunnels, round by round",
       nats: "",

@@ -11,7 +11,7 @@ import type { SuiteOptions } from "../lib/report.ts";
 import { type Both, both } from "../lib/systems.ts";
 import { type Case, none, type Outcome, type Row, together } from "./case.ts";
 import { type Fared, gapText, Watched } from "./connections.ts";
-import { requirePacketNetwork, startRegions } from "./regions.ts";
+import { ROUND_TRIP_MILLIS, requirePacketNetwork, startRegions } from "./regions.ts";
 
 /** A longer time without a message counts as noticed. */
 const UNNOTICED_MILLIS_MAX = 500;
@@ -26,22 +26,27 @@ interface Failure {
   readonly backMillisMax: Partial<Record<End, number>>;
 }
 
-const CLOSED = { near: 1_500, far: 1_500 };
+const STOP: Failure = { begin: (victim) => victim.stop(), backMillisMax: { near: 1_500, far: 1_500 } };
+const KILL: Failure = { ...STOP, begin: (victim) => victim.kill() };
+const SILENCE: Failure = {
+  begin: (victim, site, stack) => stack.adopt(silence(site, victim), (repair) => void repair()),
+  backMillisMax: { far: 15_000 },
+};
 
+/** A nats-server dials again after a second. The handshakes that follow depend on the distance. */
 export const FAILURE_CASES: readonly Case[] = [
-  caseOf("failure: stop", "A tunnel stops", { begin: (victim) => victim.stop(), backMillisMax: CLOSED }),
-  caseOf("failure: kill", "A tunnel is killed", { begin: (victim) => victim.kill(), backMillisMax: CLOSED }),
-  caseOf("failure: silent host", "The host of a tunnel falls silent", {
-    begin: (victim, site, stack) => stack.adopt(silence(site, victim), (repair) => void repair()),
-    backMillisMax: { far: 15_000 },
-  }),
+  ...[20, ROUND_TRIP_MILLIS].flatMap((millis) => [
+    caseOf(`failure: stop at ${millis} ms`, `A tunnel stops, at ${millis} ms`, STOP, millis),
+    caseOf(`failure: kill at ${millis} ms`, `A tunnel is killed, at ${millis} ms`, KILL, millis),
+  ]),
+  caseOf("failure: silent host", "The host of a tunnel falls silent", SILENCE, ROUND_TRIP_MILLIS),
 ];
 
-function caseOf(name: string, says: string, failure: Failure): Case {
+function caseOf(name: string, says: string, failure: Failure, roundTripMillis: number): Case {
   const measure = async (options: SuiteOptions): Promise<Outcome> => {
     requirePacketNetwork();
     await using stack = new AsyncDisposableStack();
-    const regions = await together((system) => startRegions(stack, system, options));
+    const regions = await together((system) => startRegions(stack, system, options, { roundTripMillis }));
     const fared = await together(async (system) => {
       const { cluster, sites } = regions[system];
       const { victim, ends } = await victimOf(cluster, sites!.west);
@@ -95,7 +100,7 @@ function rowsOf(fared: Both<Record<End | "others", Fared[]>>, { backMillisMax }:
     {
       name: "other connections that notice",
       ...both((system) => `${noticed[system]} of ${fared[system].others.length}`),
-      goal: none(noticed.isthmus),
+      ...(fared.isthmus.others.length > 0 ? { goal: none(noticed.isthmus) } : {}),
     },
   ];
 }

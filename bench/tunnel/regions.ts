@@ -16,6 +16,8 @@ const BUFFER_MILLIS = 50;
 export const SERVER_COUNT = 3;
 export const TUNNEL_COUNT = 2;
 
+type Layout = SuperClusterLayout & { readonly roundTripMillis?: number };
+
 export interface Regions {
   readonly cluster: SuperCluster;
   /** Null if the WAN is a proxy. */
@@ -28,7 +30,7 @@ export async function startRegions(
   stack: AsyncDisposableStack,
   system: keyof Both<unknown>,
   { isthmus: [path], env }: SuiteOptions,
-  more: SuperClusterLayout = {},
+  { roundTripMillis = ROUND_TRIP_MILLIS, ...more }: Layout = {},
 ): Promise<Regions> {
   const layout = {
     servers: SERVER_COUNT,
@@ -38,11 +40,11 @@ export async function startRegions(
     ...more,
   };
   if (whyNoWan() !== undefined) {
-    const network = proxy(ROUND_TRIP_MILLIS, LINK_BYTES_PER_SECOND / layout.servers);
+    const network = proxy(roundTripMillis, LINK_BYTES_PER_SECOND / layout.servers);
     stack.defer(() => network.close());
     return { cluster: stack.use(await SuperCluster.up({ ...layout, network })), sites: null };
   }
-  const { sites } = stack.use(await Wan.open(ROUND_TRIP_MILLIS, "east", "west"));
+  const { sites } = stack.use(await Wan.open(roundTripMillis, "east", "west"));
   narrow(sites.west, LINK_BYTES_PER_SECOND, BUFFER_MILLIS);
   return { cluster: stack.use(await SuperCluster.up({ ...layout, sites })), sites };
 }

@@ -56,7 +56,8 @@ function textOf(results: readonly Result[], isMarkdown: boolean): string {
     tableFor(isMarkdown)(["", "gateways", "tunnels", "goal", ""], lines, ["left", "right", "right", "right"]),
     "",
     `${goals.filter(({ holds }) => holds).length} of ${goals.length} goals hold.`,
-    `Each region has ${SERVER_COUNT} ${describeKind(NATS_LINE)} and ${TUNNEL_COUNT} tunnels; TLS, 20 Mbit/s, a round trip of ${ROUND_TRIP_MILLIS} ms.`,
+    `Unless a heading differs: TLS, 20 Mbit/s, a round trip of ${ROUND_TRIP_MILLIS} ms, and in each region`,
+    `${SERVER_COUNT} ${describeKind(NATS_LINE)} and ${TUNNEL_COUNT} tunnels.`,
     ...(why === undefined ? [] : [`The WAN is a proxy, not a packet network: ${why}.`]),
   ].join("\n");
 }
