@@ -162,7 +162,7 @@ function summaryOf(measured: Both<Measured>): Section {
         ratio: p99Micros.nats / p99Micros.isthmus,
       },
     ],
-    note: `Requests that ran into their timeout of ${TIMEOUT_MILLIS / 1e3} s: ${failed.isthmus} with tunnels, ${failed.nats} without.`,
+    note: `Requests that failed, and count as ${TIMEOUT_MILLIS / 1e3} s: ${failed.isthmus} with tunnels, ${failed.nats} without.`,
   };
 }
 
