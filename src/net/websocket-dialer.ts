@@ -91,6 +91,6 @@ function proxyOf(proxy: LeafProxy, tls: LeafDialTls) {
   return {
     url,
     ...(authorization === null ? {} : { headers: { "Proxy-Authorization": authorization } }),
-    ...(url.startsWith("https:") ? { tls: tls.proxy.client([new URL(url).hostname]) } : {}),
+    ...(url.startsWith("https:") ? { tls: tls.proxy.verifiedClient(new URL(url).hostname) } : {}),
   };
 }

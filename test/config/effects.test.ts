@@ -134,7 +134,7 @@ function tlsOf(configuration: Configuration) {
     remotes: [...remotes.values()].map(dialing),
     leafs: { ...leafs, context: accepting(leafs.context), remotes: [], proxies: [] },
     hubs: [...leafs.remotes.values()].map(dialing),
-    proxies: [...leafs.proxies.values()].map((proxy) => [proxy.client(["host"]), proxy.timeoutMillis]),
+    proxies: [...leafs.proxies.values()].map((proxy) => [proxy.verifiedClient("host"), proxy.timeoutMillis]),
     // The timeout of its tls block has no effect: handshake_timeout is used.
     webSocket: webSocket && [webSocket.server, pinning(webSocket)],
   };

@@ -102,14 +102,20 @@ export class TlsContext {
   /** Whether our own certificate is valid for this host name; true without one. Peers ignore the subject. */
   covers(host: string): boolean {
     const { cert } = this.#options;
-    return cert === null || new X509Certificate(cert).checkHost(host, HOST_NAMES) !== undefined;
+    return cert === null || isFor(new X509Certificate(cert), [host]);
   }
 
-  /** Options for Bun.connect, with the same certificate. Bun verifies only one name, so with two different
-   *  ones it leaves the connection open, and refusalOfServer() decides. */
+  /** Options for Bun.connect, with the same certificate. Bun verifies only one name, and accepts no wildcard
+   *  for a name of two labels. Then it leaves the connection open, and refusalOfServer() decides. */
   client([serverName, other = serverName]: ServerNames): TLSOptions {
-    const rejectUnauthorized = !this.#options.insecure && other === serverName;
-    return { ...bunOptions(this.#options), serverName, rejectUnauthorized };
+    const options = this.verifiedClient(serverName);
+    const canBunDecide = other === serverName && !TWO_LABELS.test(serverName);
+    return canBunDecide ? options : { ...options, rejectUnauthorized: false };
+  }
+
+  /** The same for a connection whose socket we do not see, so that Bun must refuse the server. */
+  verifiedClient(serverName: string): TLSOptions {
+    return { ...bunOptions(this.#options), serverName, rejectUnauthorized: !this.#options.insecure };
   }
 
   /** The same for a WebSocket. Bun shows the peer's certificate only to checkServerIdentity, which replaces
@@ -123,7 +129,10 @@ export class TlsContext {
       refusal = insecure || isFor(certificate, names) ? this.#refusalByPins(certificate) : OTHER_NAME;
       return refusal === null ? undefined : new Error(refusal);
     };
-    return { tls: { ...this.client([names[0]]), checkServerIdentity } as TLSOptions, refusal: () => refusal };
+    return {
+      tls: { ...this.verifiedClient(names[0]), checkServerIdentity } as TLSOptions,
+      refusal: () => refusal,
+    };
   }
 
   /** The names in the peer's certificate; null if there is none or it cannot be read. */
@@ -176,7 +185,7 @@ export class TlsContext {
     const { insecure } = this.#options;
     // Bun compares the name last: with this code, the authority and the dates are right.
     const hasOtherName = (error as { code?: string } | null)?.code === "ERR_TLS_CERT_ALTNAME_INVALID";
-    if (hasOtherName && other !== name && isFor(socket.getPeerX509Certificate?.(), [other]))
+    if (hasOtherName && isFor(socket.getPeerX509Certificate?.(), [name, other]))
       return this.#unpinned(socket);
     if (!success && !(insecure && isUnverifiedOnly(socket, error))) return reasonOf(error);
     if (!insecure && !socket.authorized) return error?.message ?? "certificate not verified";
@@ -205,18 +214,24 @@ const OTHER_NAME = "Hostname/IP does not match certificate's altnames";
 
 /** As in nats-server, only alternative names count. Bun also accepts the common name, in which authorities
  *  allow any text. */
-const HOST_NAMES = { subject: "never", partialWildcards: false } as const;
+const LITERALLY = { subject: "never", wildcards: false } as const;
+
+const TWO_LABELS = /^[^.]+\.[^.]+\.?$/;
 
 /** For `checkServerIdentity` of fetch, which replaces Bun's own check of the name. */
 export function checkServerName(host: string, { raw }: { readonly raw: Buffer }): Error | undefined {
   return isFor(new X509Certificate(raw), [host]) ? undefined : new Error(OTHER_NAME);
 }
 
+/** As in nats-server, a wildcard stands for the first label, whatever follows it. The TLS library would
+ *  refuse `*.nats-headless`, which names the pods of a service in Kubernetes. */
 function isFor(certificate: X509Certificate | undefined, names: ServerNames): boolean {
-  const find = (name: string) =>
-    isIP(name) === 0
-      ? certificate?.checkHost(name.replace(/\.$/, ""), HOST_NAMES)
-      : certificate?.checkIP(name);
+  const find = (name: string): string | undefined => {
+    if (isIP(name) !== 0) return certificate?.checkIP(name);
+    const host = name.replace(/\.$/, "");
+    const wildcard = host.replace(/^[^.]+\./, "*.");
+    return certificate?.checkHost(host, LITERALLY) ?? certificate?.checkHost(wildcard, LITERALLY);
+  };
   return names.some((name) => find(name) !== undefined);
 }
 
