@@ -6,7 +6,8 @@ import { monitor } from "./endpoints.ts";
 
 export interface GatewayConnection {
   readonly cid: number;
-  /** The peer's port, and its server id. */
+  /** The peer's address, and its server id. */
+  readonly ip: string;
   readonly port: number;
   readonly name?: string;
   readonly rtt?: string;

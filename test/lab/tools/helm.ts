@@ -13,3 +13,7 @@ export function findHelm(): string | undefined {
   const candidates = [process.env["HELM"], Bun.which("helm") ?? undefined, CACHED_HELM];
   return candidates.find((path) => path !== undefined && existsSync(path));
 }
+
+/** NATS's own chart with its licence, Apache-2.0: `helm package` of helm/charts/nats in
+ *  github.com/nats-io/k8s at 957650fb. No package registry has it. */
+export const NATS_CHART = join(import.meta.dir, "nats-chart-2.14.2.tgz");

@@ -1,9 +1,10 @@
 {{- define "isthmus.certificate" -}}
 {{- $isAddress := "^[0-9.]+$|:" }}
-{{- $names := list (printf "%s.%s.svc" (include "isthmus.fullname" .) .Release.Namespace) }}
+{{- $names := list (include "isthmus.serviceHost" .) }}
 {{- $addresses := list }}
 {{- range (include "isthmus.servers" . | fromJson).list }}
 {{- if regexMatch $isAddress .host }}{{ $addresses = append $addresses .host }}{{ else }}{{ $names = append $names .host }}{{ end }}
+{{- with .podHost }}{{ $names = append $names . }}{{ end }}
 {{- end }}
 apiVersion: cert-manager.io/v1
 kind: Certificate

@@ -22,7 +22,11 @@ spec:
   policyTypes: [Ingress]
   ingress:
     - ports: [{ port: gateway }]
-    - ports: [{ port: monitor }]
+    - ports:
+        - port: monitor
+        {{- range include "isthmus.tunnelPorts" . | fromYaml }}
+        - port: {{ . }}
+        {{- end }}
       from: [{ namespaceSelector: {} }]
 {{- end }}
 

@@ -13,7 +13,7 @@ spec:
       params: { only: [isthmus] }
       tlsConfig:
         ca: { secret: { name: {{ include "isthmus.tlsSecret" . }}, key: ca.crt } }
-        serverName: {{ include "isthmus.fullname" . }}.{{ .Release.Namespace }}.svc
+        serverName: {{ include "isthmus.serviceHost" . }}
 {{- end }}
 
 {{- if .Values.serviceMonitor.enabled }}
