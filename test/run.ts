@@ -29,7 +29,7 @@ const UNIT_LANES = 2;
 const REAL_LANES = 4;
 
 /** These load both cores and compare round trips meanwhile, so no other job runs beside them. */
-const ALONE = ["test/interop/attacks/exhaustion.test.ts"];
+const ALONE = ["test/interop/attacks/exhaustion.test.ts", "test/kubernetes/tunnel.test.ts"];
 
 /** A job that takes longer hangs. The timeout of a test cannot end an endless loop. */
 const JOB_MILLIS = 30 * 60_000;

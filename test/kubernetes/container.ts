@@ -1,17 +1,15 @@
 // The container of a pod as a plain process, with a network, a root folder, volumes and a user of its own.
 
-import { chmodSync, chownSync, mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
+import { chmodSync, chownSync, mkdirSync, mkdtempSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ConfigMap, Container, Pod, Probe, Secret, Volume } from "kubernetes-types/core/v1";
 import { ServerProcess } from "../lab/process.ts";
+import { findNatsServer } from "../lab/tools/nats-server.ts";
 import type { ControlPlane } from "./control-plane.ts";
 
 /** Pods are joined to this bridge of the test's namespace, which has the address NODE. */
 export const BRIDGE = "pods";
 export const NODE = "10.1.0.1";
-
-/** The entry point of the image. The image has nothing else but the C library. */
-const ENTRYPOINT = "/usr/bin/isthmus";
 
 export interface Machine {
   readonly api: ControlPlane;
@@ -26,23 +24,41 @@ export class PodContainer {
   readonly address = `10.1.0.${++PodContainer.#count}`;
   readonly spec: Container;
   process: ServerProcess | undefined;
+  readonly #root: string;
 
   constructor(
     private readonly machine: Machine,
     private readonly pod: Pod,
   ) {
     this.spec = pod.spec!.containers[0]!;
+    this.#root = mkdtempSync(join(machine.dir, "root-"));
+    chmodSync(this.#root, 0o755);
+    for (const folder of ["usr/bin", "etc", "proc", "dev", "lib", "lib64"])
+      mkdirSync(join(this.#root, folder), { recursive: true });
   }
 
+  /** Stands in for DNS: the container resolves the machine's hosts, and the names of these pods. */
+  resolve(pods: Iterable<PodContainer>): void {
+    const lines = Object.entries(this.machine.hosts).map(([name, address]) => `${address} ${name}\n`);
+    for (const { address, pod } of pods) {
+      const { namespace } = pod.metadata!;
+      const name = `${pod.spec!.hostname}.${pod.spec!.subdomain}`;
+      const short = namespace === this.pod.metadata!.namespace ? name : "";
+      lines.push(`${address} ${name}.${namespace}.svc ${short}\n`);
+    }
+    const file = join(this.#root, "etc/hosts");
+    writeFileSync(`${file}.new`, lines.join(""));
+    renameSync(`${file}.new`, file);
+  }
+
+  /** An image has nothing but its entry point and the C library. */
   async start(): Promise<void> {
-    const { dir, executable, hosts } = this.machine;
-    const root = mkdtempSync(join(dir, "root-"));
-    chmodSync(root, 0o755);
-    for (const folder of ["usr/bin", "etc", "proc", "dev", "lib", "lib64"])
-      mkdirSync(join(root, folder), { recursive: true });
-    writeFileSync(join(root, ENTRYPOINT), "");
-    const names = Object.entries(hosts).map(([name, address]) => `${address} ${name}\n`);
-    writeFileSync(join(root, "etc/hosts"), names.join(""));
+    const { dir } = this.machine;
+    const root = this.#root;
+    const isNats = this.spec.image!.startsWith("nats:");
+    const executable = isNats ? findNatsServer("2.15")!.path : this.machine.executable;
+    const entryPoint = `/usr/bin/${isNats ? "nats-server" : "isthmus"}`;
+    writeFileSync(join(root, entryPoint), "");
     const mounts = [];
     for (const { name, mountPath } of this.spec.volumeMounts ?? []) {
       const volume = this.pod.spec!.volumes!.find((each) => each.name === name)!;
@@ -53,7 +69,7 @@ export class PodContainer {
       `ip link add eth0 type veth peer name ${outside} netns ${process.pid}`,
       `nsenter -t ${process.pid} -n ip link set ${outside} master ${BRIDGE} up`,
       `ip address add ${this.address}/16 dev eth0; ip link set eth0 up; ip link set lo up`,
-      `mount --bind ${root} ${root}; mount --bind ${executable} ${root}${ENTRYPOINT}`,
+      `mount --bind ${root} ${root}; mount --bind ${executable} ${root}${entryPoint}`,
       `for each in proc dev lib lib64; do [ ! -e /$each ] || mount --rbind /$each ${root}/$each; done`,
       ...mounts,
       this.spec.securityContext?.readOnlyRootFilesystem ? `mount -o remount,bind,ro ${root}` : "",
@@ -61,12 +77,12 @@ export class PodContainer {
     ];
     const [user, group] = this.#ids;
     const variables = this.#variables;
-    const args = [...(this.spec.command ?? [ENTRYPOINT]), ...(this.spec.args ?? [])];
+    const args = [...(this.spec.command ?? [entryPoint]), ...(this.spec.args ?? [])];
     const command = [
       ...["unshare", "--net", "--mount", "sh", "-ec", script.join("\n"), "sh"],
       ...Object.entries(variables).map(([name, value]) => `${name}=${value}`),
       ...[Bun.which("unshare")!, `--root=${root}`, `--setuid=${user}`, `--setgid=${group}`],
-      ...args.map((arg) => arg.replace(/\$\((\w+)\)/g, (whole, name) => variables[name] ?? whole)),
+      ...args.map((arg) => expand(arg, variables)),
     ];
     const { namespace, name } = this.pod.metadata!;
     const launch = { name: `${namespace}/${name}`, command, cwd: dir, ready: /^started$/m };
@@ -102,19 +118,34 @@ export class PodContainer {
   }
 
   get #variables(): Record<string, string> {
-    const entries = (this.spec.env ?? []).map(({ name, value = "", valueFrom }) => {
-      if (valueFrom === undefined) return [name, value];
-      if (valueFrom.fieldRef?.fieldPath === "metadata.name") return [name, this.pod.metadata!.name];
-      throw new Error(`the stand-in for the kubelet cannot find the value of ${name}`);
-    });
-    return Object.fromEntries(entries);
+    const variables: Record<string, string> = {};
+    for (const { name, value = "", valueFrom } of this.spec.env ?? []) {
+      if (valueFrom === undefined) variables[name] = expand(value, variables);
+      else if (valueFrom.fieldRef?.fieldPath === "metadata.name") variables[name] = this.pod.metadata!.name!;
+      else throw new Error(`the stand-in for the kubelet cannot find the value of ${name}`);
+    }
+    return variables;
   }
 
   /** Writes the files of a volume, once. Returns the commands that mount it. */
-  async #fill({ configMap, secret, emptyDir }: Volume, folder: string): Promise<string[]> {
+  async #fill(volume: Volume, folder: string): Promise<string[]> {
+    const { configMap, secret, emptyDir, persistentVolumeClaim, projected } = volume;
     mkdirSync(folder, { recursive: true });
+    // The token of the service account, which no container reads.
+    if (projected !== undefined) return [];
     if (emptyDir !== undefined)
-      return [`mount -t tmpfs -o size=${String(emptyDir.sizeLimit).replace(/i$/, "")} tmpfs ${folder}`];
+      return [
+        `mount -t tmpfs -o size=${String(emptyDir.sizeLimit ?? "1Mi").replace(/i$/, "")} tmpfs ${folder}`,
+      ];
+    if (persistentVolumeClaim !== undefined) {
+      const kept = join(
+        this.machine.dir,
+        "claims",
+        this.pod.metadata!.namespace!,
+        persistentVolumeClaim.claimName,
+      );
+      return [`mkdir -p ${kept}; mount --bind ${kept} ${folder}`];
+    }
     const object = secret === undefined ? `configmaps/${configMap!.name}` : `secrets/${secret.secretName}`;
     const path = `/api/v1/namespaces/${this.pod.metadata!.namespace}/${object}`;
     const { data = {} } = await this.machine.api.request<ConfigMap | Secret>("GET", path);
@@ -128,4 +159,9 @@ export class PodContainer {
     }
     return [];
   }
+}
+
+/** Replaces each `$(NAME)`. */
+function expand(text: string, variables: Readonly<Record<string, string>>): string {
+  return text.replace(/\$\((\w+)\)/g, (whole, name) => variables[name] ?? whole);
 }

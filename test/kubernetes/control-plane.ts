@@ -13,7 +13,7 @@ import { until } from "../lab/wait.ts";
 const SERVER = "https://127.0.0.1:6443";
 const ETCD = "http://127.0.0.1:2379";
 const TOKEN = "token-of-the-test";
-const CONTROLLERS = ["statefulset", "endpointslice", "serviceaccount", "disruption"];
+const CONTROLLERS = ["statefulset", "endpointslice", "serviceaccount", "disruption", "garbagecollector"];
 const START_MILLIS = 180_000;
 
 export class ControlPlane {

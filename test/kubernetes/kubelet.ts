@@ -1,5 +1,6 @@
 // Stands in for the scheduler and the kubelet: runs each pod, probes it, reports its status, and stops it.
-// Unlike them it restarts no container, updates no volume, and applies no limits and no seccomp profile.
+// Unlike them it restarts no container, updates no volume, runs no hook, and applies no limits and no
+// seccomp profile.
 
 import type { Pod, Probe } from "kubernetes-types/core/v1";
 import { until } from "../lab/wait.ts";
@@ -33,6 +34,7 @@ export class Kubelet {
     const container = new PodContainer(this.machine, pod);
     this.all.set(uid, container);
     this.containers.set(`${namespace}/${name}`, container);
+    for (const each of this.containers.values()) each.resolve(this.containers.values());
     await api.request("POST", "/api/v1/nodes", { metadata: { name: uid } });
     await api.request("POST", `${pathOf(pod)}/binding`, { metadata: { name }, target: { name: uid } });
     await container.start();
@@ -83,6 +85,7 @@ function pathOf({ metadata }: Pod): string {
 /** Probes while the container runs. Yields true for each success after none, and false when the failures in a
  *  row reach their threshold. */
 async function* results(container: PodContainer, probe: Probe): AsyncGenerator<boolean> {
+  await Bun.sleep((probe.initialDelaySeconds ?? 0) * 1_000);
   for (let failures = -1; container.process!.running; await Bun.sleep(probe.periodSeconds! * 1_000)) {
     const before = failures;
     failures = (await container.passes(probe)) ? 0 : Math.max(0, failures) + 1;

@@ -5,7 +5,7 @@ import type { Service } from "kubernetes-types/core/v1";
 import type { EndpointSlice } from "kubernetes-types/discovery/v1";
 import type { Machine } from "./container.ts";
 
-const HOST_NAME = "external-dns.alpha.kubernetes.io/hostname";
+export const HOST_NAME = "external-dns.alpha.kubernetes.io/hostname";
 
 interface Balancer {
   readonly server: Server;

@@ -2,79 +2,42 @@
 // upgraded and rolled back under traffic. `bun run test kubernetes` runs it in a private network namespace.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
-import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
-import { whyNoCertificates } from "../lab/certificates.ts";
 import { startWithFile } from "../lab/member.ts";
 import { guardProcesses, type ServerProcess } from "../lab/process.ts";
 import { describeUnless } from "../lab/skip.ts";
-import { findHelm } from "../lab/tools/helm.ts";
-import { whyNoKubernetes } from "../lab/tools/kubernetes.ts";
-import { findNatsServer, REPO_ROOT, whyMissing } from "../lab/tools/nats-server.ts";
+import { findNatsServer } from "../lab/tools/nats-server.ts";
 import { underTraffic } from "../lab/traffic/flow.ts";
 import { until } from "../lab/wait.ts";
-import { BRIDGE, NODE } from "./container.ts";
-import { ControlPlane } from "./control-plane.ts";
-import { Kubelet } from "./kubelet.ts";
-import { LoadBalancers } from "./load-balancers.ts";
+import { CHART, Cluster, whyNoCluster } from "./cluster.ts";
 
 setDefaultTimeout(400_000);
 
-const CHART = join(REPO_ROOT, "packaging/helm/isthmus");
 const REGIONS = ["east", "west"];
-const SYNC_MILLIS = 250;
 const gatewayHosts = (region: string) => [0, 1].map((at) => `gw-${at}.${region}.example.com`);
-const NAMES = REGIONS.flatMap((region) => [`nats.${region}`, ...gatewayHosts(region)]);
-const HOSTS = Object.fromEntries(NAMES.map((name, at) => [name, `10.1.1.${at + 1}`]));
 
-const why =
-  process.env["ISTHMUS_TEST_OWN_NETWORK"] === undefined
-    ? "it needs root, unshare and ip, and runs by `bun run test kubernetes`"
-    : (whyNoKubernetes() ??
-      whyNoCertificates() ??
-      whyMissing("2.15") ??
-      (findHelm() ? undefined : "no helm"));
-
-const dir = mkdtempSync(join(tmpdir(), "isthmus-kubernetes-"));
-const api = new ControlPlane(dir);
-const machine = { api, dir, executable: process.env["ISTHMUS_TEST_EXECUTABLE"] ?? "", hosts: HOSTS };
-const kubelet = new Kubelet(machine);
-const balancers = new LoadBalancers(machine);
+const cluster = new Cluster(REGIONS.flatMap((region) => [`nats.${region}`, ...gatewayHosts(region)]));
+const { api, dir, kubelet, balancers } = cluster;
 const natsServers: ServerProcess[] = [];
 const clients: NatsConnection[] = [];
-let isOver = false;
-let syncing: Promise<void> | undefined;
 
 afterAll(async () => {
-  isOver = true;
-  await syncing;
-  balancers.close();
   await Promise.all(clients.map((client) => client.close()));
-  await Promise.all([kubelet.close(), ...natsServers.map((server) => server.kill())]);
-  await api.close();
-  rmSync(dir, { recursive: true });
+  await Promise.all(natsServers.map((server) => server.kill()));
+  await cluster.close();
 });
 guardProcesses();
-
-async function sync(): Promise<void> {
-  for (; !isOver; await Bun.sleep(SYNC_MILLIS)) await Promise.all([kubelet.sync(), balancers.sync()]);
-}
 
 /** What a region has before the chart: a namespace, secrets and a nats-server. */
 async function prepare(region: string): Promise<void> {
   const labels = { "pod-security.kubernetes.io/enforce": "restricted" };
   await api.request("POST", "/api/v1/namespaces", { metadata: { name: region, labels } });
-  await Bun.$`${REPO_ROOT}/packaging/certificates.sh ${dir}/tls ${[region, ...gatewayHosts(region)].join()}`;
-  const files = ["tls.crt", "tls.key", "ca.crt"].map((name) => [
-    name,
-    readFileSync(`${dir}/tls/${region}/${name}`, "utf8"),
-  ]);
-  const secrets = { gateway: Object.fromEntries(files), nats: { right: "secret", wrong: "guessed" } };
-  for (const [name, stringData] of Object.entries(secrets))
-    await api.request("POST", `/api/v1/namespaces/${region}/secrets`, { metadata: { name }, stringData });
-  const host = HOSTS[`nats.${region}`]!;
+  await cluster.certify(region, "gateway", gatewayHosts(region));
+  const secret = { metadata: { name: "nats" }, stringData: { right: "secret", wrong: "guessed" } };
+  await api.request("POST", `/api/v1/namespaces/${region}/secrets`, secret);
+  const host = cluster.hosts[`nats.${region}`]!;
   const users = [{ user: "app", password: "secret" }];
   const file = join(dir, `${region}.conf`);
   writeFileSync(
@@ -101,21 +64,7 @@ function deploy(region: string, { round = 0, password = "right", timeout = "3m" 
     secretNames: ["nats"],
     container: { image: { registry: "registry.example.com" }, env: { ROUND: String(round) } },
   };
-  const file = join(dir, `${region}.json`);
-  writeFileSync(file, JSON.stringify(values));
-  return api.helm(
-    "upgrade",
-    "--install",
-    "isthmus",
-    CHART,
-    "-n",
-    region,
-    "-f",
-    file,
-    "--wait",
-    "--timeout",
-    timeout,
-  );
+  return cluster.deploy(region, "isthmus", CHART, [values], timeout);
 }
 
 const eastPods = () => [0, 1].map((at) => kubelet.containers.get(`east/isthmus-${at}`)!);
@@ -139,15 +88,10 @@ async function losesNothing(act: () => Promise<unknown>): Promise<boolean[]> {
   return eastPods().map((pod, at) => pod !== before[at]);
 }
 
-describeUnless(why, "the chart", () => {
+describeUnless(whyNoCluster(), "the chart", () => {
   beforeAll(async () => {
-    chmodSync(dir, 0o755);
-    await Bun.$`ip link set lo up && ip link add ${BRIDGE} address 02:00:00:00:00:01 up type bridge`;
-    for (const address of [NODE, ...Object.values(HOSTS)])
-      await Bun.$`ip address add ${address}/16 dev ${BRIDGE}`;
-    await api.start(NODE);
+    await cluster.start();
     for (const region of REGIONS) await prepare(region);
-    syncing = sync();
   });
 
   test("installs under the pod security standard restricted, before the other region exists", async () => {

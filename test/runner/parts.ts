@@ -79,7 +79,10 @@ const PARTS: Readonly<Record<string, () => Part>> = {
   old: () => ({ unit: [], real: filesIn("test/interop").map(oldJob), tools: [] }),
   kubernetes: () => ({
     unit: [],
-    real: [{ ...inOwnNetwork(testJob("test/kubernetes/")), words: "kubernetes" }],
+    real: filesIn("test/kubernetes").map((file) => ({
+      ...inOwnNetwork(testJob(file)),
+      words: `kubernetes ${file}`,
+    })),
     tools: ["2.15", "helm", "kubernetes"],
   }),
   systemd: () => ({

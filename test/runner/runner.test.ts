@@ -172,7 +172,7 @@ test("a whole run and the parts that run by name have each test file in exactly 
 });
 
 test("the command that reproduces a failure runs the same job", () => {
-  for (const name of ["all", "old", "sim", "systemd"]) {
+  for (const name of ["all", "old", "sim", "kubernetes", "systemd"]) {
     const { unit, real } = partOf([name]);
     for (const job of [unit.at(0), unit.at(-1), real.at(0)].filter((each) => each !== undefined)) {
       const again = partOf(job.words.split(" "));
