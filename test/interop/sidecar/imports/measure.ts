@@ -5,7 +5,7 @@ import type { NatsConnection } from "@nats-io/transport-node";
 import { problemsAt } from "../../../lab/monitoring/endpoints.ts";
 import { seededId } from "../../../lab/seed.ts";
 import { until } from "../../../lab/wait.ts";
-import { accountsOf, type Regions } from "./regions.ts";
+import { accountsOf, type Layout, type Regions } from "./regions.ts";
 import { COUNT, type Shape } from "./shapes.ts";
 
 const WAIT_MILLIS = 40_000;
@@ -13,6 +13,11 @@ const WAIT_MILLIS = 40_000;
 const LATE_MILLIS = 500;
 
 type Expected = NonNullable<Shape["sidecars"]>;
+
+/** Regions with the accounts of some shapes. Without sidecars, the counts of gateways are expected. */
+export interface Measurable extends Pick<Regions, "shapes" | "client" | "sidecars"> {
+  readonly layout: Pick<Layout, "regions" | "sidecars">;
+}
 
 export interface Measured {
   readonly counts: readonly number[];
@@ -28,7 +33,7 @@ export function expectCounts({ counts, expected }: Measured): void {
 }
 
 /** Runs all shapes at once. A third region gets a copy of each subscriber in west that does not respond. */
-export async function measure(regions: Regions): Promise<Measured[]> {
+export async function measure(regions: Measurable): Promise<Measured[]> {
   const runs = await Promise.all(regions.shapes.map((shape, id) => subscribe(regions, shape, id)));
   await interestIsKnown(regions);
   await Promise.all(runs.map(({ prepare }) => prepare()));
@@ -41,7 +46,7 @@ export async function measure(regions: Regions): Promise<Measured[]> {
   return runs.map(({ counts, expected }) => ({ counts: [...counts], expected }));
 }
 
-async function subscribe(regions: Regions, shape: Shape, id: number) {
+async function subscribe(regions: Measurable, shape: Shape, id: number) {
   const client = (region: string, letter: string) => regions.client(region, letter + id);
   const counts: number[] = shape.mirror === undefined ? [] : [0];
   const expected = [...((regions.layout.sidecars > 0 && shape.sidecars) || shape.gateways)];
@@ -81,7 +86,7 @@ async function subscribe(regions: Regions, shape: Shape, id: number) {
 }
 
 /** Waits until a later subscription of each account is known in all regions. */
-export async function interestIsKnown(regions: Regions): Promise<void> {
+export async function interestIsKnown(regions: Measurable): Promise<void> {
   const { shapes, layout } = regions;
   const importsAll = (account: string): boolean =>
     shapes[Number(account.slice(1))]!.imports.some(({ by, subject }) => by === account[0] && subject === ">");
@@ -110,7 +115,7 @@ export async function interestIsKnown(regions: Regions): Promise<void> {
 }
 
 /** Fills a stream, mirrors it, and returns the number of messages in the mirror. */
-async function mirrored(regions: Regions, { origin, isOwn }: NonNullable<Shape["mirror"]>, id: number) {
+async function mirrored(regions: Measurable, { origin, isOwn }: NonNullable<Shape["mirror"]>, id: number) {
   const owner = await regions.client(origin, (isOwn ? "B" : "A") + id);
   const copier = await regions.client("east", `B${id}`);
   const config = { name: "EV", subjects: ["ev.>"], storage: "memory" };

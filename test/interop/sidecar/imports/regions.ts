@@ -170,25 +170,40 @@ export class Regions {
     ]);
   }
 
-  /** Returns the settings of each region's nats-servers. The regions have the same keys. */
+  /** Returns the settings of each region's nats-servers. */
   async #signAccounts(): Promise<JsonObject[]> {
     const operator = await Operator.create(this.#dir);
     const { publish, subscribe } = INSPECTOR_PERMISSIONS;
     const permissions = { pub: { allow: publish }, sub: { allow: subscribe } };
     this.#credentials.set("SYS", await operator.credentialsFile(operator.system, "inspect", { permissions }));
-    const keys = new Map<string, AccountKeys>();
-    for (const name of accountsOf(this.shapes)) {
-      keys.set(name, await operator.account(name));
-      this.#credentials.set(name, await operator.credentialsFile(keys.get(name)!, "user"));
-    }
-    const tops: JsonObject[] = [];
-    for (const region of this.layout.regions) {
-      for (const [name, account] of keys)
-        await operator.renew(account, claimsOf(trafficOf(this.shapes, name, region), region, keys));
-      tops.push(operator.config());
-    }
+    const { keys, tops } = await signedAccounts(operator, this.shapes, this.layout.regions);
+    for (const [name, account] of keys)
+      this.#credentials.set(name, await operator.credentialsFile(account, "user"));
     return tops;
   }
+}
+
+/** The same accounts as `accountsBlock`, under an operator. Returns their keys by name, which all regions
+ *  share, and the settings of each region's nats-servers. */
+export async function signedAccounts(
+  operator: Operator,
+  shapes: readonly Shape[],
+  regions: readonly string[],
+) {
+  const keys = new Map<string, AccountKeys>();
+  for (const name of accountsOf(shapes)) keys.set(name, await operator.account(name));
+  const tops: JsonObject[] = [];
+  // Signatures are dear, and most accounts are the same in all regions.
+  const signed = new Map<string, JsonObject>();
+  for (const region of regions) {
+    for (const [name, account] of keys) {
+      const claims = claimsOf(trafficOf(shapes, name, region), region, keys);
+      if (!Bun.deepEquals(claims, signed.get(name))) await operator.renew(account, claims);
+      signed.set(name, claims);
+    }
+    tops.push(operator.config());
+  }
+  return { keys, tops };
 }
 
 interface Traffic {
