@@ -17,6 +17,7 @@ export interface Mutation {
 }
 
 const DELIVERY = "test/interop/delivery/delivery.test.ts";
+const SAME_BYTES = "test/interop/tunnel/same-bytes.test.ts";
 
 export const MUTATIONS: readonly Mutation[] = [
   {
@@ -181,6 +182,27 @@ export const MUTATIONS: readonly Mutation[] = [
     from: " && now - at >= HELD_MILLIS",
     to: "",
     tests: ["test/tunnel/bad-input.test.ts", "one address"],
+  },
+  {
+    what: "a tunnel changes one bit of each large message",
+    file: "src/tunnel/copy.ts",
+    from: "egress.to = at;",
+    to: "egress.to = at; if (frame.size > 500_000) target[at - 9]! ^= 1;",
+    tests: [SAME_BYTES, "large messages"],
+  },
+  {
+    what: "a tunnel loses the end of a plain subscription while there is a queue group",
+    file: "src/tunnel/interest-filter.ts",
+    from: "if (entry === undefined) return true;",
+    to: "if (entry === undefined) return false;",
+    tests: [SAME_BYTES, "odd subjects"],
+  },
+  {
+    what: "a tunnel removes the protocol level from INFO",
+    file: "src/tunnel/addresses.ts",
+    from: "name.startsWith(OWN_PREFIX)",
+    to: 'name.startsWith(OWN_PREFIX) || name === "proto"',
+    tests: [SAME_BYTES, "handshake"],
   },
 ];
 
