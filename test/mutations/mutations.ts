@@ -184,10 +184,10 @@ export const MUTATIONS: readonly Mutation[] = [
     tests: ["test/tunnel/bad-input.test.ts", "one address"],
   },
   {
-    what: "a tunnel changes one bit of each large message",
+    what: "a tunnel changes one byte of each large message",
     file: "src/tunnel/copy.ts",
     from: "egress.to = at;",
-    to: "egress.to = at; if (frame.size > 500_000) target[at - 9]! ^= 1;",
+    to: "egress.to = at; if (frame.size > 500_000) target[at - 9]!++;",
     tests: [SAME_BYTES, "large messages"],
   },
   {

@@ -80,11 +80,12 @@ export function coreCases(_: Setup, deployment: () => Deployment): void {
 }
 
 export function toolCases(setup: Setup, deployment: () => Deployment): void {
-  test("nats server list shows each nats-server with its cluster and two gateways, and no tunnel", async () => {
+  test("nats server list shows each nats-server with its cluster and two gateways", async () => {
     const names = deployment()
       .cluster.servers()
       .map(({ name }) => name);
-    const table = rows(await deployment().tool("east", "SYS", "server", "list"));
+    // With their number, the tool waits for all servers.
+    const table = rows(await deployment().tool("east", "SYS", "server", "list", `${names.length}`));
     const header = table.find(([first]) => first === "Name")!;
     const listed = table
       .filter((row) => row.length === header.length && row !== header && row[0] !== "")

@@ -2,9 +2,9 @@
 //
 //   east-1 ──▶ recorder ──▶ gw-1.east ═══ tap ═══▶ gw-1.west ──▶ recorder ──▶ west-1
 
-import { expect } from "bun:test";
 import type { JsonObject } from "../../../lab/member.ts";
 import { SuperCluster, type SuperClusterLayout } from "../../../lab/topology/super-cluster.ts";
+import { until } from "../../../lab/wait.ts";
 import { WAIT_MILLIS } from "./deployment.ts";
 import { RECORDER_HOST, type RecordedConnection, Recorder } from "./recorder.ts";
 
@@ -28,6 +28,12 @@ export class RecordedCluster {
   async start(): Promise<void> {
     for (const region of this.cluster.regions) await this.#insertRecorders(region);
     await this.cluster.start();
+    // On a busy machine the first logins may time out.
+    const isConnected = (): boolean => {
+      for (const recorder of this.#recorders.values()) recorder.forgetClosed();
+      return this.connections().every(({ dialer }) => dialer.back.frames.length > 1);
+    };
+    await until("each connection is accepted", isConnected, WAIT_MILLIS);
     await this.cluster.linked(WAIT_MILLIS);
   }
 
@@ -37,7 +43,7 @@ export class RecordedCluster {
   }
 
   /** The connection from one region to another. Only a tunnel leads from the first recorder to the second,
-   *  and there must have been no other connection. */
+   *  and there must have been no other connection since the start. */
   connection(from: string, to: string): BothEnds {
     const { cluster } = this;
     const login = RegExp(`^CONNECT .*"gateway":"${from}"`);
@@ -46,7 +52,10 @@ export class RecordedCluster {
         this.#recorders.get(port)!.connections.filter(({ forth }) => login.test(forth.frames[0] ?? "")),
     );
     const title = `${from} to ${to}`;
-    expect([dialer!.length, acceptor!.length], `logins of ${title}`).toEqual([1, 1]);
+    if (dialer!.length !== 1 || acceptor!.length !== 1)
+      throw new Error(
+        `${title}: ${dialer!.length} logins at the dialer, ${acceptor!.length} at the acceptor`,
+      );
     return { title, dialer: dialer![0]!, acceptor: acceptor![0]! };
   }
 

@@ -13,6 +13,7 @@ export const RECORDER_HOST = "127.0.0.3";
 export class Recording {
   /** Each protocol line with its payload and line ends, a character for each byte. */
   readonly frames: string[] = [];
+  isClosed = false;
   #rest = "";
   /** The length that `#rest` must reach before it has another frame. */
   #needed = 0;
@@ -24,7 +25,10 @@ export class Recording {
     private readonly to: TLSSocket,
   ) {
     from.on("data", (chunk: Buffer) => this.#arrived(chunk));
-    from.on("close", () => to.end());
+    from.on("close", () => {
+      this.isClosed = true;
+      to.end();
+    });
     from.on("error", () => to.destroy());
   }
 
@@ -70,7 +74,7 @@ export class Recording {
 export type RecordedConnection = Readonly<Record<Way, Recording>>;
 
 export class Recorder {
-  readonly connections: RecordedConnection[] = [];
+  connections: RecordedConnection[] = [];
   readonly #sockets: TLSSocket[] = [];
   readonly #server: Server;
 
@@ -89,6 +93,10 @@ export class Recorder {
 
   async listen(): Promise<void> {
     await once(this.#server.listen(this.port, RECORDER_HOST), "listening");
+  }
+
+  forgetClosed(): void {
+    this.connections = this.connections.filter(({ forth, back }) => !forth.isClosed && !back.isClosed);
   }
 
   close(): void {

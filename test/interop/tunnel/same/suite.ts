@@ -7,6 +7,7 @@ import { describeKind, HAS_STAND_IN } from "../../../lab/member.ts";
 import { describeUnless, whyNoLinux } from "../../../lab/skip.ts";
 import { whyNoNatsCli } from "../../../lab/tools/nats-cli.ts";
 import { describeWith } from "../../../lab/topology/sides.ts";
+import { until } from "../../../lab/wait.ts";
 import { expectCounts, type Measured, measure } from "../../sidecar/imports/measure.ts";
 import { SHAPES } from "../../sidecar/imports/shapes.ts";
 import { coreCases, toolCases } from "./core.ts";
@@ -36,7 +37,7 @@ function cases(setup: Setup): void {
   beforeAll(async () => {
     deployment = await Deployment.create(setup);
     await deployment.start();
-    known = await connections();
+    known = await until("all connections pass the tunnels", connections, WAIT_MILLIS);
   });
   afterAll(() => deployment?.close());
 
