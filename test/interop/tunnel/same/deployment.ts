@@ -152,15 +152,13 @@ export class Deployment implements Measurable {
 
 /** Waits until JetStream has a leader that knows all other servers. */
 export async function hasMetaLeader(servers: readonly Member[]): Promise<void> {
-  type Jsz = { meta_cluster?: { replicas?: { offline?: boolean }[] } };
-  const isKnown = async (): Promise<boolean> => {
-    // Only the leader lists replicas.
-    const all = await Promise.all(servers.map((server) => monitor<Jsz>(server, "jsz")));
-    const replicas = all.flatMap(({ meta_cluster }) => meta_cluster?.replicas ?? []);
-    if (replicas.filter(({ offline }) => !offline).length === servers.length - 1) return true;
-    throw new Error(`it lists ${JSON.stringify(replicas)}`);
+  type Jsz = { meta_cluster?: { leader?: string; replicas?: { offline?: boolean }[] } };
+  const leads = async (server: Member): Promise<boolean> => {
+    const { leader, replicas = [] } = (await monitor<Jsz>(server, "jsz")).meta_cluster ?? {};
+    return leader === server.name && replicas.filter(({ offline }) => !offline).length === servers.length - 1;
   };
-  await until("the meta leader knows all servers", isKnown, WAIT_MILLIS);
+  const anyLeads = async () => (await Promise.all(servers.map(leads))).includes(true);
+  await until("the meta leader knows all servers", anyLeads, WAIT_MILLIS);
 }
 
 function withPasswords(owner: JsonObject): Accounts {

@@ -82,9 +82,11 @@ async function expectMove(east: NatsConnection): Promise<void> {
 
 function storeCases(deployment: () => Deployment): void {
   const tool = (region: string, line: string) => deployment().tool(region, "APP", ...line.split(" "));
+  // A busy machine may cause another election of the meta leader.
+  const add = (line: string) => until(line, () => tool("east", line), WAIT_MILLIS);
 
   test("a key-value bucket in one region is written in a second one, and read in a third one", async () => {
-    await tool("east", "kv add PRICES --cluster=west --history=5");
+    await add("kv add PRICES --cluster=west --history=5");
     await tool("east", "kv put PRICES tea 4");
     await tool("east", "kv update PRICES tea 5 1");
     expect(await tool("north", "kv update PRICES tea 6 1").catch(String)).toMatch(/wrong last sequence: 2/);
@@ -98,7 +100,7 @@ function storeCases(deployment: () => Deployment): void {
     const [original, copy] = ["original", "copy"].map((name) => join(deployment().dir, name));
     const bytes = seededBytes(6_000_000);
     await Bun.write(original!, bytes);
-    await tool("east", "object add FILES --cluster=west");
+    await add("object add FILES --cluster=west");
     await tool("east", `object put FILES ${original} --name=film --no-progress`);
     await tool("north", `object get FILES film --output=${copy} --no-progress`);
     expect(bytes.equals(await Bun.file(copy!).bytes())).toBe(true);
@@ -113,7 +115,9 @@ export async function addStream(
   config: Partial<StreamConfig> & { name: string },
 ): Promise<void> {
   const { streams } = await jetstreamManager(client, { timeout: 5_000, checkAPI: false });
-  const add = () => streams.add({ ...config, placement: { cluster: region, tags: [] } });
+  const placed = { ...config, placement: { cluster: region, tags: [] } };
+  // An attempt that has timed out may have created it, and 2.10 then refuses the next one.
+  const add = () => streams.add(placed).catch(() => streams.info(config.name));
   expect((await until(`${config.name} exists`, add, WAIT_MILLIS)).cluster?.name).toBe(region);
   if (config.subjects === undefined) return;
   // The stream refuses this message, because of its header.
