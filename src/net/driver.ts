@@ -371,6 +371,8 @@ export class Driver implements TurnHost, TickerHost {
   /** The connection of a link closed or broke. */
   linkClosed(link: Link, reason: CloseReason): void {
     const { session } = link;
+    // A tick dials it again.
+    this.#ticker.endRest();
     link.close(reason);
     this.directReader.remove(link);
     if (session === null || !link.isClosed) return;

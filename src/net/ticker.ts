@@ -25,6 +25,9 @@ export interface TickerHost {
 
 export class Ticker {
   #cancel = (): void => {};
+  #everyTick: (now: Millis) => void = () => {};
+  /** When the long interval began; null during a short one. */
+  #restsSince: Millis | null = null;
   #lateAt: Millis = Number.POSITIVE_INFINITY;
 
   constructor(
@@ -34,16 +37,30 @@ export class Ticker {
 
   /** `everyTick` runs after each regular tick. */
   start(everyTick: (now: Millis) => void): void {
-    this.#cancel = after(this.clock, this.host.isAtRest ? RESTING_TICK_MILLIS : TICK_MILLIS, () => {
+    this.#everyTick = everyTick;
+    this.#plan(TICK_MILLIS);
+  }
+
+  #plan(millis: Millis): void {
+    this.#restsSince = millis === RESTING_TICK_MILLIS ? this.clock.now() : null;
+    this.#cancel = after(this.clock, millis, () => {
       // Planned first, so that the time of this tick does not add to the interval.
-      this.start(everyTick);
+      this.#plan(this.host.isAtRest ? RESTING_TICK_MILLIS : TICK_MILLIS);
       const now = this.#tick();
       this.host.turn();
-      everyTick(now);
+      this.#everyTick(now);
     });
   }
 
+  /** Lets the next tick come as early as it would without the rest. */
+  endRest(): void {
+    if (this.#restsSince === null) return;
+    this.#cancel();
+    this.#plan(Math.max(0, this.#restsSince + TICK_MILLIS - this.clock.now()));
+  }
+
   stop(): void {
+    this.#restsSince = null;
     this.#cancel();
   }
 

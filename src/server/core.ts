@@ -193,7 +193,7 @@ export class Core extends CoreMemory implements PeerContext, RoutingHost {
   }
 
   get isSettled(): boolean {
-    return this.pair?.isSettled ?? true;
+    return this.pair?.isSettled ?? false;
   }
 
   /** In the order of their ticks. */
