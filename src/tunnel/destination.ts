@@ -17,6 +17,10 @@ import type { Tunnel } from "./tunnel.ts";
 /** For this time after a failure, a URL is tried last. */
 const AVOIDED_MILLIS: Millis = 30_000;
 
+/** A dial that fails within this time was refused, and costs little to repeat. Its URL is not avoided: in a
+ *  rolling restart, connections would go to the servers that restart next, and break again. */
+const REFUSED_MILLIS: Millis = 500;
+
 /** `state` is "connected" while the last attempt has reached it, with or without an open connection. */
 export class Destination extends ResumableRemote<never> {
   /** Where the nats-servers of that region reach us through their own tunnels; none if it has no tunnels. */
@@ -64,10 +68,12 @@ export class Destination extends ResumableRemote<never> {
   reach(events: DialEvents, now: Millis): () => void {
     const left = this.#inOrder(now);
     let dial: Dial;
+    let dialedAt = now;
     let kept: DialFailure | null = null;
     const failed = (failure: DialFailure, at: Millis): void => {
       this.release(dial);
-      this.avoid(dial.url, at);
+      if (failure.reason !== "Dial Failed" || at - dialedAt >= REFUSED_MILLIS) this.avoid(dial.url, at);
+      dialedAt = at;
       // Among the URLs may be the old port of a nats-server, whose failure says the least.
       if (kept === null || kept.reason === "Dial Failed") kept = failure;
       if (left.length > 0) return dialNext();

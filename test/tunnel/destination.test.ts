@@ -1,0 +1,19 @@
+// Which URL a tunnel dials for a new connection.
+
+import { expect, test } from "bun:test";
+import { infoLine } from "../lab/raw/raw-gateway.ts";
+import { Peer, Tunneled } from "./tunneled.ts";
+
+test("a server that has refused a dial while it restarted gets connections as soon as it is back", () => {
+  const urls = ["nats://west:7223", "nats://west:7224"];
+  const world = new Tunneled({}, { gateway: { tunnel: { urls, system_account: "SYS" } } });
+  // The second connection at the latest tries the less used URL, which refuses.
+  for (const serverId of ["E1", "E2"]) world.connect({ serverId });
+  const accepted: Peer[] = [];
+  world.network.listen("west", 7224, (end) => {
+    accepted.push(new Peer(world, end));
+    accepted.at(-1)!.send(infoLine({ gateway: "west", urls: ["west:7224"] }));
+  });
+  world.connect({ serverId: "E3" });
+  expect(accepted.flatMap((peer) => peer.got("CONNECT"))).toHaveLength(1);
+});
