@@ -30,7 +30,7 @@ getent passwd isthmus >/dev/null ||
 [ -d /run/systemd/system ] || exit 0
 systemctl daemon-reload || true
 if systemctl --quiet is-active isthmus; then
-  echo "Isthmus still runs the old version. Run 'systemctl restart isthmus', on the standby first."
+  echo "Isthmus still runs the old version. Run 'systemctl restart isthmus', on one server at a time, a standby first."
 fi
 
 %preun

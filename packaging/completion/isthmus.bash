@@ -16,7 +16,7 @@ _isthmus() {
     demo) words="-h --help" ;;
     status) words="--all --json --admin --url -h --help" ;;
     check) words="-c --config --json -h --help" ;;
-    import) words="--sidecar --region --servers -o --output -h --help" ;;
+    import) words="--sidecar --tunnel --region --servers -o --output -h --help" ;;
     plan) words="-c --config --from --json --admin -h --help" ;;
     explain) words="--reply --from --leaf --size --json --admin --url -h --help" ;;
     healthcheck) words="--ready --live --timeout --json --admin --url -h --help" ;;

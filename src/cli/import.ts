@@ -1,10 +1,12 @@
 // `isthmus import nats.conf`: converts a nats-server configuration to YAML and reports what it could not
-// convert.
+// convert. With --sidecar or --tunnel, it writes the files that put Isthmus beside that server's cluster.
 
 import { existsSync } from "node:fs";
 import { importConfiguration, loadClusterFile, writeNewFile } from "../config/load.ts";
 import type { Imported } from "../config/nats-conf/import.ts";
+import type { RegionRequest } from "../config/nats-conf/region-plan.ts";
 import { planSidecar, type SidecarRequest } from "../config/nats-conf/sidecar.ts";
+import { planTunnel } from "../config/nats-conf/tunnel.ts";
 import { GATEWAY_PORT, parseAdvertise } from "../config/schema/address.ts";
 import { type Diagnostic, formatDiagnostic } from "../config/schema/diagnostic.ts";
 import { base62, SystemRandom } from "../lib/random.ts";
@@ -26,9 +28,13 @@ const REGIONS = "east=HOST,HOST west=HOST,HOST";
 export function importFile(invocation: Invocation, out: Out): number {
   const { words, flags, environment } = invocation;
   const file = words[0]!;
-  if (flags["sidecar"] === "true") return importSidecar(file, invocation, out);
+  const [isSidecar, isTunnel] = [flags["sidecar"] === "true", flags["tunnel"] === "true"];
+  if (isSidecar && isTunnel) throw new Error("choose --sidecar or --tunnel; see docs/guide/comparison.md");
+  if (isTunnel && "region" in flags)
+    throw new Error("--tunnel takes the region from gateway.name; remove --region");
+  if (isSidecar || isTunnel) return importRegion(isTunnel ? "tunnel" : "sidecar", invocation, out);
   if (words.length > 1 || "region" in flags || "servers" in flags)
-    throw new Error("regions and servers are for --sidecar; see --help");
+    throw new Error("regions and servers are for --sidecar and --tunnel; see --help");
   const imported = importConfiguration(file, environment);
   if (flags["output"] === undefined) out.write("stdout", imported.yaml);
   else create(flags["output"], imported.yaml);
@@ -39,27 +45,34 @@ export function importFile(invocation: Invocation, out: Out): number {
   return imported.isUsable ? 0 : 1;
 }
 
-/** Writes the files for the sidecars into the folder, and each changed file of the cluster beside the old. */
-function importSidecar(file: string, invocation: Invocation, out: Out): number {
-  const { flags, environment } = invocation;
-  const plan = planSidecar(loadClusterFile(file, environment), requestOf(invocation));
+/** Writes the files for Isthmus into the folder, and each changed file of the cluster beside the old. */
+function importRegion(way: "sidecar" | "tunnel", invocation: Invocation, out: Out): number {
+  const { words, flags, environment } = invocation;
+  const cluster = loadClusterFile(words[0]!, environment);
+  const request = requestOf(invocation);
+  const plan =
+    way === "tunnel" ? planTunnel(cluster, request) : planSidecar(cluster, forSidecars(request, invocation));
   const files = [
     ...[...plan.files].map(([name, text]) => [`${flags["output"] ?? "."}/${name}`, text] as const),
     ...[...plan.changed].map(([path, text]) => [`${path}.new`, text] as const),
   ];
-  // The passwords of one run are of no use with the files of another.
+  // The passwords and ports of one run are of no use with the files of another.
   const [taken] = files.find(([path]) => existsSync(path)) ?? [];
   if (taken !== undefined) throw new Error(`${taken}: already exists`);
   for (const [path, text] of files) create(path, text);
   out.write("stderr", plan.warnings.map((diagnostic) => `${formatDiagnostic(diagnostic)}\n`).join(""));
-  out.line(`Written: ${files.map(([path]) => path).join(", ")}. Next steps, see docs/guide/sidecar.md:\n`);
+  out.line(`Written: ${files.map(([path]) => path).join(", ")}. Next steps, see docs/guide/${way}.md:\n`);
   for (const [at, step] of plan.steps.entries()) out.line(`${at + 1}. ${step}`);
   return 0;
 }
 
-function requestOf({ words, flags }: Invocation): SidecarRequest {
+function requestOf({ words, flags }: Invocation): RegionRequest {
   const regions = new Map(words.slice(1).map(regionOf));
   if (regions.size < words.length - 1) throw new Error("a region is listed twice");
+  return { regions, servers: flags["servers"]?.split(",") ?? [] };
+}
+
+function forSidecars({ regions, servers }: RegionRequest, { flags }: Invocation): SidecarRequest {
   const region = flags["region"] ?? "";
   if (!regions.has(region))
     throw new Error(
@@ -72,7 +85,7 @@ function requestOf({ words, flags }: Invocation): SidecarRequest {
     const password = base62(random, PASSWORD_CHARACTERS);
     return { password, hash: Bun.password.hashSync(password, { algorithm: "bcrypt", cost: HASH_COST }) };
   };
-  return { region, regions, servers: flags["servers"]?.split(",") ?? [], makePassword };
+  return { region, regions, servers, makePassword };
 }
 
 function regionOf(word: string) {

@@ -75,7 +75,7 @@ export function importConfiguration(file: string, environment: EnvironmentVariab
   return importNatsConf(readText(file), { file, environment, readFile });
 }
 
-/** Reads the configuration of a nats-server that is to get a sidecar. Throws ConfigurationError. */
+/** Reads the configuration of a nats-server that is to get sidecars or tunnels. Throws ConfigurationError. */
 export function loadClusterFile(file: string, environment: EnvironmentVariables): ClusterFile {
   return new ClusterFile(readText(file), { file, environment, readFile });
 }

@@ -86,7 +86,7 @@ test("a variable counts by its value, and a secret stays a variable", () => {
   expect(yaml.gateway.gateways.map(({ name }: { name: string }) => name)).toEqual(["east", "west", "*"]);
   expect(written).toContain('user: "$g"\n    password: $GW\n');
   expect(steps.join()).toContain("set $GATEWAY_NAME, $GATEWAY_HOST, $GW in");
-  expect(() => plan(conf)).toThrow(/leafnodes.port: the sidecars depend on this value; set PORT/);
+  expect(() => plan(conf)).toThrow(/leafnodes.port: Isthmus depends on this value; set PORT/);
 });
 
 test("a cluster with gateways keeps them until Isthmus takes over, and its regions are listed", () => {
@@ -179,10 +179,7 @@ test.each([
   ["leafnodes { authorization { user: edge, password: edge } }", "admits a single user"],
   ["authorization { proxy_required: true }", "without a proxy"],
   ['leafnodes { port: 1 }, authorization { token: "$2a$11$x" }', "has only a hash"],
-  [
-    "U: [{user: a, password: a}], accounts { A { users: $U } }",
-    "accounts.A.users: the sidecars need an entry",
-  ],
+  ["U: [{user: a, password: a}], accounts { A { users: $U } }", "accounts.A.users: Isthmus needs an entry"],
   ["accounts { A { users: [{user: isthmus-A, password: a}] } }", "has the user isthmus-A already"],
 ])("refused: %s", (conf, reason) => {
   expect(() => plan(conf)).toThrow(reason);

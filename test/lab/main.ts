@@ -3,6 +3,7 @@
 import { styleText } from "node:util";
 import { busyCommand } from "./scenarios/busy/command.ts";
 import { failuresCommand } from "./scenarios/failures/command.ts";
+import { migrateCommand } from "./scenarios/migrate/command.ts";
 import { pairCommand } from "./scenarios/pair/command.ts";
 import { soakCommand } from "./scenarios/soak/command.ts";
 import { machinesCommand } from "./systemd/command.ts";
@@ -11,6 +12,7 @@ const USAGE = `bun run lab SCENARIO [options]
   pair      causes each fault of a pair of sidecars, and prints what becomes of the messages
   busy      changes the roles of a pair with 1,000 accounts and a fifth of a core
   failures  causes failures between regions, and prints where an operator sees each
+  migrate   takes a running super-cluster to tunnels and back, and prints what it loses
   soak      causes random faults in five regions for an hour
   machines  boots Debian machines with systemd, one for each argument, until Ctrl-C`;
 
@@ -19,6 +21,7 @@ const SCENARIOS = new Map<string, (args: string[]) => Promise<boolean>>([
   ["pair", pairCommand],
   ["busy", busyCommand],
   ["failures", failuresCommand],
+  ["migrate", migrateCommand],
   ["soak", soakCommand],
   ["machines", machinesCommand],
 ]);

@@ -21,6 +21,7 @@ const PROGRAMS = {
   isthmus: 'printf "%s\\n" "$PASSWORD" "$QUOTED"',
   systemctl: "",
   chown: "",
+  curl: "",
 };
 
 let dir: string;
@@ -65,6 +66,31 @@ describe("install.sh", () => {
       exitCode: 0,
       stderr: "install.sh: h keeps its ./creds/two words.creds, which differs\n",
     });
+  });
+
+  test("gives a tunnel the certificate of its nats-server, whatever its path", () => {
+    for (const name of NAMES) write(`host/etc/nats/${name}`, name);
+    write("sources", NAMES.map((name, at) => `${at}.crt ${name}\n`).join(""));
+    write("east/import.sh", 'mkdir "$2" && cp sources "$2/tls.sources"');
+    for (const file of ["east/appliance.yaml", "east/tls.sources", "host/etc/isthmus/other"]) write(file);
+    expect(run("install.sh", "tunnel", "east", "nats")).toMatchObject({ exitCode: 0, stderr: "" });
+    expect(NAMES.map((_, at) => readFileSync(join(dir, `host/etc/isthmus/tls/${at}.crt`), "utf8"))).toEqual(
+      NAMES,
+    );
+  });
+
+  test("switches the files of a nats-server and back, whatever their names", () => {
+    for (const name of NAMES) write(`host/etc/nats/${name}`, "old\n");
+    write(
+      "east/import.sh",
+      'for file in "$1"/*; do echo new >"$file.new"; done; mkdir "$2"; >"$2/appliance.yaml"',
+    );
+    write("east/appliance.yaml");
+    const texts = () => NAMES.map((name) => readFileSync(join(dir, "host/etc/nats", name), "utf8"));
+    expect(run("install.sh", "switch", "east", "h")).toMatchObject({ exitCode: 0, stderr: "" });
+    expect(texts()).toEqual(NAMES.map(() => "new\n"));
+    expect(run("install.sh", "revert", "h")).toMatchObject({ exitCode: 0, stderr: "" });
+    expect(texts()).toEqual(NAMES.map(() => "old\n"));
   });
 
   test("reads the variables of the service, and runs none", () => {

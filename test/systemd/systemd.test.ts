@@ -248,3 +248,46 @@ describeUnless(why, "install.sh, with a pair:", () => {
     await eventually(standby, "journalctl -u isthmus", /is active, no longer .*: it stops/);
   });
 });
+
+describeUnless(why, "install.sh, with tunnels:", () => {
+  const REGIONS = ["east", "west"];
+  const UNIT = "[Service]\nUser=nats\nExecStart=/usr/local/bin/nats-server -c /etc/nats/nats.conf\n";
+  const hosts: Machine[] = [];
+  const script = (line: string) =>
+    machines.run("sh", "-c", `PATH=$PWD:$PATH ${join(REPO_ROOT, "packaging", line)}`);
+  const crosses = () => eventually(hosts[0]!, "nats request check ''", /hello from west/);
+
+  beforeAll(async () => {
+    await script("certificates.sh theirs east west");
+    const list = REGIONS.map((name) => `{ name: ${name}, url: "nats://${name}:7222" }`).join(", ");
+    const tls = 'cert_file: "/etc/nats/tls.crt", key_file: "/etc/nats/tls.key", ca_file: "/etc/nats/ca.crt"';
+    for (const name of REGIONS) {
+      const host = await machines.boot(name);
+      hosts.push(host);
+      await machines.run("scp", "-r", `theirs/${name}`, `root@${name}:/etc/nats`);
+      const gateway = `name: ${name}, port: 7222, tls { ${tls} }, gateways: [${list}]`;
+      await Bun.write(join(host.root, "etc/nats/nats.conf"), `http: 8222\ngateway { ${gateway} }\n`);
+      await Bun.write(join(host.root, "etc/systemd/system/nats-server.service"), UNIT);
+      await host.run("useradd nats && chown -R nats /etc/nats && systemctl daemon-reload");
+      await host.run("systemctl start nats-server");
+    }
+    await hosts[1]!.run("systemd-run -p Restart=always nats reply check 'hello from west'");
+    await crosses();
+  }, SETUP_MILLIS);
+
+  test("the service runs a tunnel with the certificate of its nats-server, until the way back", async () => {
+    for (const name of REGIONS) {
+      await machines.run("scp", "-r", `root@${name}:/etc/nats`, `copy-${name}`);
+      await machines.run("./isthmus", "import", "--tunnel", `copy-${name}/nats.conf`, "-o", `tunnel-${name}`);
+      await script(`install.sh tunnel tunnel-${name} ${name}`);
+    }
+    for (const name of REGIONS) await script(`install.sh switch tunnel-${name} ${name}`);
+    for (const host of hosts) await eventually(host, "curl -s 127.0.0.1:8222/gatewayz", /"port": 7301/);
+    await crosses();
+    await shows(hosts[0]!, "StatusText", /^ready$/);
+    await script("install.sh revert east west");
+    await script("install.sh stop east west");
+    await crosses();
+    expect(await property(hosts[0]!, "UnitFileState")).toBe("disabled");
+  });
+});

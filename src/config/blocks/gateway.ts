@@ -113,7 +113,7 @@ export type GatewaySettings = NonNullable<Settings["gateway"]>;
 
 const HERE: Path = ["gateway"];
 
-const HASHED = /^\$2[abxy]\$/;
+export const HASHED = /^\$2[abxy]\$/;
 
 export function checkGateway(settings: Settings, locations: Locations): void {
   const { gateway } = settings;

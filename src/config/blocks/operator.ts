@@ -114,7 +114,7 @@ const RESOLVER_KEYS = [
 ];
 
 /** Prefix of a JWT; any other value is a file name. */
-const JWT_PREFIX = "eyJ";
+export const JWT_PREFIX = "eyJ";
 
 /** Adds diagnostics and returns the configuration of operator mode; null if it is disabled or invalid. */
 export function checkOperator(

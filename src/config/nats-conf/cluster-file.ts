@@ -1,5 +1,5 @@
-// The configuration of a nats-server that is to get a sidecar: its values by key, diagnostics about them, and
-// additions to its text that leave all else as it is.
+// The configuration of a nats-server that is to get sidecars or tunnels: its values by key, diagnostics about
+// them, and edits of its text that leave all else as it is.
 
 import { Scalar } from "yaml";
 import {
@@ -10,21 +10,29 @@ import {
   type Path,
 } from "../schema/diagnostic.ts";
 import { parseNatsConf } from "./parser.ts";
-import type { ConfSource, ConfValue } from "./tree.ts";
+import type { ConfEntry, ConfSource, ConfValue } from "./tree.ts";
+import { plainOf } from "./written.ts";
 
-interface Addition {
+/** Puts `text` in the place of `length` code units. */
+interface Edit {
   readonly offset: number;
+  readonly length: number;
   readonly text: string;
 }
+
+const NOT_EDITABLE = "Isthmus needs an entry here, but this is a variable; write its value in its place";
 
 export class ClusterFile {
   readonly root: ConfKey;
   readonly diagnostics: Diagnostic[] = [];
   readonly #texts = new Map<string, string>();
-  readonly #additions = new Map<string, Addition[]>();
+  readonly #edits = new Map<string, Edit[]>();
 
   /** Throws ConfigurationError if the text or one of its includes cannot be read. */
-  constructor(text: string, source: ConfSource) {
+  constructor(
+    text: string,
+    readonly source: ConfSource,
+  ) {
     this.#texts.set(source.file, text);
     const readFile: ConfSource["readFile"] = (file) => {
       const content = source.readFile(file);
@@ -35,15 +43,20 @@ export class ClusterFile {
     this.root = new ConfKey(this, root, [], { file: source.file, line: 0, column: 0 });
   }
 
-  /** The new text of each file with additions. Throws ConfigurationError if a diagnostic is an error. */
-  changed(): Map<string, string> {
+  /** Throws ConfigurationError with all diagnostics if one is an error. */
+  requireNoError(): void {
     if (this.diagnostics.some(({ severity }) => severity === "error"))
       throw new ConfigurationError(this.diagnostics);
-    const files = [...this.#additions].map(([file, additions]) => {
-      const lastFirst = additions.toSorted((a, b) => a.offset - b.offset).reverse();
-      const add = (whole: string, { offset, text }: Addition) =>
-        whole.slice(0, offset) + text + whole.slice(offset);
-      return [file, lastFirst.reduce(add, this.#texts.get(file)!)] as const;
+  }
+
+  /** The new text of each edited file. Throws ConfigurationError if a diagnostic is an error. */
+  changed(): Map<string, string> {
+    this.requireNoError();
+    const files = [...this.#edits].map(([file, edits]) => {
+      const lastFirst = edits.toSorted((a, b) => a.offset - b.offset).reverse();
+      const apply = (whole: string, { offset, length, text }: Edit) =>
+        whole.slice(0, offset) + text + whole.slice(offset + length);
+      return [file, lastFirst.reduce(apply, this.#texts.get(file)!)] as const;
     });
     return new Map(files);
   }
@@ -55,19 +68,34 @@ export class ClusterFile {
     // As in JSON, braces may enclose all keys.
     const isBraced = /^(?:\s|(?:#|\/\/).*\n)*\{/.test(text);
     if (isBraced) this.insert(this.#locationOfBrace(file, text), line);
-    else this.#add(file, text.length, `${text.endsWith("\n") ? "" : "\n"}${line}\n`);
+    else this.#edit(file, text.length, `${text.endsWith("\n") ? "" : "\n"}${line}\n`);
   }
 
   /** Adds a line after the bracket or brace at `location`. Returns false if there is none. */
-  insert({ file, line, column }: FileLocation, added: string): boolean {
+  insert(location: FileLocation, added: string): boolean {
+    const { offset, rest, indent } = this.#placeOf(location);
+    if (!/^[[{]/.test(rest)) return false;
+    const text = `\n${added}`.replaceAll("\n", `\n${indent}  `);
+    this.#edit(location.file, offset + 1, rest.slice(1).trim() === "" ? text : `${text}\n${indent} `);
+    return true;
+  }
+
+  /** Replaces the key and value at `location`. If they use a variable they stay, and the new key overrides
+   *  them: nats-server refuses a file that defines a variable and does not use it. */
+  replace(location: FileLocation, length: number, entry: string): void {
+    const { offset, indent } = this.#placeOf(location);
+    const old = this.#texts.get(location.file)!.slice(offset, offset + length);
+    const text = entry.replaceAll("\n", `\n${indent}`);
+    const kept = /[\s:=,[]\$\w/.test(old) ? `${old} # overridden by the next key\n${indent}` : "";
+    this.#edit(location.file, offset, kept + text, length);
+  }
+
+  /** `rest`: the line from the location on. */
+  #placeOf({ file, line, column }: FileLocation) {
     const lines = this.#texts.get(file)?.split("\n") ?? [];
     const written = lines[line - 1] ?? "";
-    if (!/[[{]/.test(written.charAt(column - 1))) return false;
-    const offset = lines.slice(0, line - 1).reduce((sum, each) => sum + each.length + 1, column);
-    const isLast = written.slice(column).trim() === "";
-    const indent = `\n${/^\s*/.exec(written)![0]}  `;
-    this.#add(file, offset, isLast ? `${indent}${added}` : `${indent}${added}${indent.slice(0, -1)}`);
-    return true;
+    const offset = lines.slice(0, line - 1).reduce((sum, each) => sum + each.length + 1, column - 1);
+    return { offset, rest: written.slice(column - 1), indent: /^\s*/.exec(written)![0] };
   }
 
   #locationOfBrace(file: string, text: string): FileLocation {
@@ -76,8 +104,8 @@ export class ClusterFile {
     return { file, line: at + 1, column: lines[at]!.indexOf("{") + 1 };
   }
 
-  #add(file: string, offset: number, text: string): void {
-    this.#additions.set(file, [...(this.#additions.get(file) ?? []), { offset, text }]);
+  #edit(file: string, offset: number, text: string, length = 0): void {
+    this.#edits.set(file, [...(this.#edits.get(file) ?? []), { offset, length, text }]);
   }
 }
 
@@ -88,6 +116,8 @@ export class ConfKey {
     private readonly value: ConfValue | undefined,
     private readonly path: Path,
     readonly location: FileLocation,
+    /** The key as it is written; undefined for the root, an item, or a key that the file lacks. */
+    private readonly entry?: ConfEntry,
   ) {}
 
   get name(): string {
@@ -113,6 +143,18 @@ export class ConfKey {
     return value === undefined || value.is === "map" || value.is === "list" ? "" : String(value.value);
   }
 
+  /** A single value or a list of them, with its type; undefined for a map. */
+  get plain(): unknown {
+    const value = this.#read();
+    if (value === undefined || value.is === "map") return undefined;
+    return value.is === "list" ? this.items.map(({ plain }) => plain) : plainOf(value);
+  }
+
+  /** Whether the value is that of an environment variable, which may differ between the servers. */
+  get isFromEnvironment(): boolean {
+    return typeof this.value?.variable === "string";
+  }
+
   /** Like `text`, but a variable of the environment stays one, so that no secret is written out. */
   get secret(): string | Scalar {
     return typeof this.value?.variable === "string" ? yamlVariable(this.value.variable) : this.text;
@@ -130,7 +172,7 @@ export class ConfKey {
     const value = this.#read();
     const entries = value?.is === "map" ? value.entries.filter(({ isVariable }) => !isVariable) : [];
     const byName = new Map(entries.map((entry) => [entry.key, entry]));
-    return [...byName.values()].map((entry) => this.#child(entry.key, entry.value, entry.location));
+    return [...byName.values()].map((entry) => this.#child(entry.key, entry.value, entry.location, entry));
   }
 
   /** The key with one of these names, which are in lower case. */
@@ -138,14 +180,22 @@ export class ConfKey {
     const value = this.#read();
     const entries = value?.is === "map" ? value.entries : [];
     const entry = entries.findLast(({ key }) => names.includes(key.toLowerCase()));
-    return this.#child(names[0]!, entry?.value, entry?.location ?? this.location);
+    return this.#child(names[0]!, entry?.value, entry?.location ?? this.location, entry);
   }
 
   /** Adds a key to this map, or an item to this list. */
   add(line: string): void {
     if (this === this.file.root) this.file.append(line);
     else if (this.value === undefined || !this.file.insert(this.value.location, line))
-      this.refuse("the sidecars need an entry here, but this is a variable; write its value in its place");
+      this.refuse(NOT_EDITABLE);
+  }
+
+  /** Gives a key of this map a value, which is written in nats-server's syntax. */
+  set(name: string, value: string): void {
+    const entry = this.get(name).entry;
+    if (entry === undefined) this.add(`${name}: ${value}`);
+    else if (this.isFromEnvironment) this.refuse(NOT_EDITABLE);
+    else this.file.replace(entry.location, entry.length, `${entry.key}: ${value}`);
   }
 
   warn(message: string): void {
@@ -165,12 +215,12 @@ export class ConfKey {
   #read(): ConfValue | undefined {
     const { value } = this;
     if (value?.is !== "text" || value.value !== "" || value.variable === null) return value;
-    this.refuse(`the sidecars depend on this value; set ${value.variable} as it is set for nats-server`);
+    this.refuse(`Isthmus depends on this value; set ${value.variable} as it is set for nats-server`);
     return undefined;
   }
 
-  #child(step: string | number, value: ConfValue | undefined, location: FileLocation): ConfKey {
-    return new ConfKey(this.file, value, [...this.path, step], location);
+  #child(step: string | number, value: ConfValue | undefined, location: FileLocation, entry?: ConfEntry) {
+    return new ConfKey(this.file, value, [...this.path, step], location, entry);
   }
 }
 

@@ -40,7 +40,8 @@ function checkJetStream(root: ConfKey): void {
       .get("gateway")
       .refuse(
         "these gateways make one JetStream system of several clusters. Without them it falls apart, and " +
-          "beside them a sidecar duplicates every message; keep the gateways, see docs/guide/migration.md",
+          "beside them a sidecar duplicates every message; keep them and add tunnels with " +
+          "`isthmus import --tunnel`, see docs/guide/tunnel.md",
       );
   } else if (!jetStream.get("domain").exists) {
     jetStream.warn("has no domain, so other regions cannot reach its streams; see docs/guide/jetstream.md");
@@ -114,7 +115,7 @@ function checkMappings(mappings: ConfKey): void {
     if (!leaves && !patterns.some((to) => sources.some((source) => subjectsCollide(to, source)))) continue;
     mapping.warn(
       "a region with the same mapping maps its messages a second time; map to subjects that no mapping " +
-        "has as its source",
+        "has as its source, or use gateways with tunnels",
     );
   }
 }

@@ -34,8 +34,12 @@ export const OPERATOR_LOGINS: SidecarLogins = {
 };
 
 export function hasOperator(root: ConfKey): boolean {
+  return operatorKeyOf(root).exists;
+}
+
+export function operatorKeyOf(root: ConfKey): ConfKey {
   const names = ["operator", "operators", "root", "roots", "root_operator", "root_operators"];
-  return root.get(...names, "trusted", "trusted_keys").exists;
+  return root.get(...names, "trusted", "trusted_keys");
 }
 
 export function systemAccountOf(root: ConfKey): string {
@@ -252,6 +256,6 @@ function calloutOf(root: ConfKey): ConfKey {
   return root.get("authorization").get("auth_callout", "auth_hook");
 }
 
-function systemKeyOf(root: ConfKey): ConfKey {
+export function systemKeyOf(root: ConfKey): ConfKey {
   return root.get("system_account", "system");
 }

@@ -1,10 +1,9 @@
 // Plans the sidecars of an existing nats-server cluster: their configuration, the changes to that of the
 // cluster, and the order of the steps. Source: docs/guide/sidecar.md.
 
-import { Document, isCollection, isSeq, visit } from "yaml";
-import { formatAddress, GATEWAY_PORT, parseAdvertise } from "../schema/address.ts";
-import type { Diagnostic } from "../schema/diagnostic.ts";
+import { formatAddress, GATEWAY_PORT } from "../schema/address.ts";
 import { type ClusterFile, type ConfKey, yamlVariable } from "./cluster-file.ts";
+import { applianceYaml, type RegionPlan, type RegionRequest, serversOf } from "./region-plan.ts";
 import { checkCluster } from "./sidecar-checks.ts";
 import {
   addUsers,
@@ -19,9 +18,6 @@ import {
 
 const LEAF_PORT = 7422;
 
-/** The default of max_control_line, here and in nats-server. */
-const DEFAULT_LINE_BYTES = 4096;
-
 /** Where packaging/install.sh puts the certificate of a nats-server, and that of a sidecar. */
 const CLUSTER_TLS = { cert_file: "/etc/nats/leaf-tls/tls.crt", key_file: "/etc/nats/leaf-tls/tls.key" };
 const OWN_TLS = { cert_file: "tls/tls.crt", key_file: "tls/tls.key", ca_file: "tls/ca.crt" };
@@ -33,28 +29,14 @@ const REGION_AUTHORITY = { atCluster: "/etc/nats/leaf-tls/region.crt", atSidecar
 /** The authority of a listener's certificate that the cluster had before. */
 const CLUSTER_AUTHORITY = "cluster-ca.crt";
 
-export interface SidecarRequest {
+export interface SidecarRequest extends RegionRequest {
   /** The region of this cluster: a key of `regions`. */
   readonly region: string;
-  /** The sidecars of each region; none is empty. */
-  readonly regions: ReadonlyMap<string, readonly { readonly host: string; readonly port: number | null }[]>;
-  /** The hosts of the nats-servers; empty: those of the cluster's routes. */
-  readonly servers: readonly string[];
   readonly makePassword: MakePassword;
 }
 
-export interface SidecarPlan {
-  /** The files for the sidecars, by name. */
-  readonly files: ReadonlyMap<string, string>;
-  /** The new text of each file of the cluster that changes, by path. */
-  readonly changed: ReadonlyMap<string, string>;
-  readonly warnings: readonly Diagnostic[];
-  /** What to do, in this order. */
-  readonly steps: readonly string[];
-}
-
 /** Throws ConfigurationError with all diagnostics if a sidecar could not connect, or would do harm. */
-export function planSidecar(cluster: ClusterFile, request: SidecarRequest): SidecarPlan {
+export function planSidecar(cluster: ClusterFile, request: SidecarRequest): RegionPlan {
   const { root } = cluster;
   checkCluster(root);
   const leaf = root.get("leafnodes", "leaf");
@@ -72,11 +54,7 @@ export function planSidecar(cluster: ClusterFile, request: SidecarRequest): Side
     compression: "off",
     disabled: root.get("gateway").exists || undefined,
   };
-  const lineMax = Number(root.get("max_control_line").text);
-  const yaml = yamlOf(request.region, {
-    http: "127.0.0.1:8221",
-    admin: "/run/isthmus/admin.sock",
-    max_control_line: lineMax > DEFAULT_LINE_BYTES ? lineMax : undefined,
+  const yaml = applianceYaml(root, `all sidecars of the region ${request.region}`, {
     accounts: accountLimitsOf(root, logins),
     gateway: gatewayOf(root.get("gateway"), request),
     leafnodes: {
@@ -123,16 +101,6 @@ function addListener(root: ConfKey, more: readonly string[]): void {
   const keys = [host, tls, ...more];
   if (leaf.exists) for (const key of keys) leaf.add(key);
   else root.add(["leafnodes {", ...keys.map((key) => `  ${key}`), "}"].join("\n"));
-}
-
-function serversOf(root: ConfKey, { servers }: SidecarRequest): readonly string[] {
-  if (servers.length > 0) return servers;
-  const routes = root.get("cluster").get("routes");
-  const hosts = routes.items.flatMap(({ text }) => URL.parse(text)?.hostname || []);
-  if (hosts.length === 0) routes.refuse("no route names the nats-servers; write --servers HOST,HOST");
-  for (const host of hosts.filter((each) => "problem" in parseAdvertise(each)))
-    routes.refuse(`${JSON.stringify(host)} is no host; write --servers HOST,HOST`);
-  return [...new Set(hosts)];
 }
 
 /** TLS is not added to a listener that is in use: it would lock out its leaf nodes. */
@@ -186,20 +154,6 @@ function gatewayOf(old: ConfKey, { region, regions }: SidecarRequest): object {
     reject_unknown: true,
     gateways: [...listed, ...others, { name: "*" }],
   };
-}
-
-function yamlOf(region: string, settings: object): string {
-  const document = new Document(settings, { aliasDuplicateObjects: false });
-  document.commentBefore = ` For all sidecars of the region ${region}. May contain passwords.`;
-  visit(document, {
-    Scalar(_, node) {
-      if (String(node.value).startsWith("$")) node.type ??= "QUOTE_DOUBLE";
-    },
-    Pair(_, { value }) {
-      if (isSeq(value)) value.flow = !value.items.some(isCollection);
-    },
-  });
-  return document.toString({ lineWidth: 0, flowCollectionPadding: false });
 }
 
 function stepsOf(root: ConfKey, request: SidecarRequest, yaml: string, hasChanges: boolean): string[] {

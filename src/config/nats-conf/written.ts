@@ -111,7 +111,15 @@ function withHost({ entries, location: ofMap }: ConfMap, block: BlockKind): read
   if (port < 0 && !hasDefaultPort) return entries;
   const location = entries[port]?.location ?? ofMap;
   const value = { is: "text", value: EVERYWHERE, location, variable: null } as const;
-  const host = { key: "host", location, value, comments: REMARK, trailing: null, isVariable: false };
+  const host = {
+    key: "host",
+    location,
+    value,
+    length: 0,
+    comments: REMARK,
+    trailing: null,
+    isVariable: false,
+  };
   return entries.toSpliced(Math.max(0, port), 0, host);
 }
 

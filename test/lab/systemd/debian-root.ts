@@ -9,12 +9,12 @@ import { findTool } from "../tools/promtool.ts";
 const SUITE = "bookworm";
 
 /** The root has its own systemd-nspawn, so that this machine needs none. install.sh and certificates.sh need
- *  the last two. */
-const PACKAGES = "systemd,dbus,systemd-container,iproute2,rpm,openssl,patch";
+ *  the last three. */
+const PACKAGES = "systemd,dbus,systemd-container,iproute2,rpm,openssl,patch,curl";
 
 /** Returns the folder. The first call takes a minute, and throws the error of apt or mmdebstrap. */
 export async function debianRoot(): Promise<string> {
-  const root = join(CACHE_DIR, `debian-${SUITE}`);
+  const root = join(CACHE_DIR, `debian-${SUITE}-${Bun.hash.crc32(PACKAGES)}`);
   if (existsSync(root)) return root;
   const mmdebstrap = findTool("mmdebstrap");
   if (mmdebstrap === undefined) throw new Error("no mmdebstrap; run: bun test/lab/tools/fetch.ts mmdebstrap");

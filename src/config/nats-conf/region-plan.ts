@@ -1,0 +1,59 @@
+// What `isthmus import` plans for a region, and the parts that sidecars and tunnels share: one file for all
+// Isthmus servers of the region, and changes to the files of its nats-servers.
+
+import { Document, isCollection, isSeq, visit } from "yaml";
+import { type AdvertisedAddress, parseAdvertise } from "../schema/address.ts";
+import type { Diagnostic } from "../schema/diagnostic.ts";
+import type { ConfKey } from "./cluster-file.ts";
+
+/** The default of max_control_line, here and in nats-server. */
+const DEFAULT_LINE_BYTES = 4096;
+
+export interface RegionRequest {
+  /** The Isthmus servers of each region; none is empty. */
+  readonly regions: ReadonlyMap<string, readonly AdvertisedAddress[]>;
+  /** The hosts of the nats-servers; empty: those that the file names. */
+  readonly servers: readonly string[];
+}
+
+export interface RegionPlan {
+  /** The files for the Isthmus servers, by name. */
+  readonly files: ReadonlyMap<string, string>;
+  /** The new text of each file of the cluster that changes, by path. */
+  readonly changed: ReadonlyMap<string, string>;
+  readonly warnings: readonly Diagnostic[];
+  /** What to do, in this order. */
+  readonly steps: readonly string[];
+}
+
+/** The hosts of the request, or else those of the cluster's routes. */
+export function serversOf(root: ConfKey, { servers }: RegionRequest): readonly string[] {
+  if (servers.length > 0) return servers;
+  const routes = root.get("cluster").get("routes");
+  const hosts = routes.items.flatMap(({ text }) => URL.parse(text)?.hostname || []);
+  if (hosts.length === 0) routes.refuse("no route names the nats-servers; write --servers HOST,HOST");
+  for (const host of hosts.filter((each) => "problem" in parseAdvertise(each)))
+    routes.refuse(`${JSON.stringify(host)} is no host; write --servers HOST,HOST`);
+  return [...new Set(hosts)];
+}
+
+/** Returns the text of appliance.yaml, with the keys that every region gets. `whom` completes "For …". */
+export function applianceYaml(root: ConfKey, whom: string, settings: object): string {
+  const lineMax = Number(root.get("max_control_line").text);
+  const common = {
+    http: "127.0.0.1:8221",
+    admin: "/run/isthmus/admin.sock",
+    max_control_line: lineMax > DEFAULT_LINE_BYTES ? lineMax : undefined,
+  };
+  const document = new Document({ ...common, ...settings }, { aliasDuplicateObjects: false });
+  document.commentBefore = ` For ${whom}. May contain passwords.`;
+  visit(document, {
+    Scalar(_, node) {
+      if (String(node.value).startsWith("$")) node.type ??= "QUOTE_DOUBLE";
+    },
+    Pair(_, { value }) {
+      if (isSeq(value)) value.flow = !value.items.some(isCollection);
+    },
+  });
+  return document.toString({ lineWidth: 0, flowCollectionPadding: false });
+}
