@@ -5,7 +5,8 @@
 #   isthmus status               says what is not connected yet, and what to do
 #
 # Next step: `isthmus import --sidecar` writes this file for your cluster, with its accounts, TLS and a
-# standby; see docs/guide/sidecar.md. All keys are in docs/reference/configuration.md.
+# standby; see docs/guide/sidecar.md. For a cluster that has gateways, `isthmus import --tunnel` does; see
+# docs/guide/tunnel.md. All keys are in docs/reference/configuration.md.
 
 server_name: east-sidecar
 http: 127.0.0.1:8221      # monitoring, and the dashboard at /ui/; a nats-server on this machine keeps 8222

@@ -68,10 +68,10 @@ export const REMEDIES = {
     "and monitor each region separately",
   "queue group too wide": "let the group subscribe to the imported subjects and to the others separately",
   "imports overlap": "let both exporting accounts cross, or give the imports different prefixes",
-  "mapping applied twice": "map to subjects that no mapping has as its source",
+  "mapping applied twice": "map to subjects that no mapping has as its source, or use gateways with tunnels",
   "equal JetStream names":
     "give it another name in each region, or for consumers use js_ack_fc_v2 and different domains",
-  "latency not tracked": "measure in the requester, or use nats-server's gateways",
+  "latency not tracked": "measure in the requester, or use gateways with tunnels",
   "leaf nodes not preferred":
     "give the group a member in the cluster itself, or give each region a group of its own",
   "reload failed": "on that server, isthmus plan shows what is wrong; correct the file, and reload",
