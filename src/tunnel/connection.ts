@@ -186,8 +186,9 @@ export class TunnelConnection {
     const { opposite, closing, lastError, peerError } = first;
     this.#closedAt = now;
     this.#stopDialing();
-    if (first === dialed && dialed.isOpen && !dialed.confirmed && lastError !== "")
-      this.destination.refused(dialed, now);
+    // A tunnel refuses a login before the resumable link has begun.
+    const isRefused = dialed?.isOpen ? lastError !== "" : peerError !== null;
+    if (first === dialed && !dialed.confirmed && isRefused) this.destination.refused(dialed, now);
     // Nothing of a peer passes before its login.
     if (first === accepted && relay === null && peerError !== null) {
       this.#logRejection(peerError);
