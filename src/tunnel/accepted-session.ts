@@ -189,7 +189,8 @@ class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, Accepte
     const { tunnel } = session.connection;
     const isCensus = session.login!.purpose === "census";
     const field = greetingField(tunnel.options, isCensus ? tunnel.census.ownDialers() : undefined);
-    const info = lineOf("INFO", new Map([["gateway", tunnel.options.identity.gateway]]), field);
+    const fields = { ...field, ...(isCensus ? tunnel.censusFields() : {}) };
+    const info = lineOf("INFO", new Map([["gateway", tunnel.options.identity.gateway]]), fields);
     session.connection.dropOpposite();
     if (!this.#isGreeted) session.egress.text(info);
     this.startTimer(now);

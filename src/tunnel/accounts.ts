@@ -30,7 +30,8 @@ export class TunnelAccount {
   denied: Map<string, number> | null = null;
   /** Those of them that were for a queue group. No other member gets such a message. */
   deniedJobs = 0;
-  /** Subscriptions that the dialer does not learn of, because a rule denies their subjects. */
+  deniedJobAt: Millis = Number.NEGATIVE_INFINITY;
+  /** Subscriptions that were ever withheld from the dialer, because a rule denies their subjects. */
   deniedInterest = 0;
 
   constructor(
@@ -40,11 +41,13 @@ export class TunnelAccount {
     public rules: SubjectRules,
   ) {}
 
-  countDenied(rule: number, isJob: boolean): void {
+  countDenied(rule: number, isJob: boolean, now: Millis): void {
     const name = this.rules.names[rule]!;
     this.denied ??= new Map();
     this.denied.set(name, (this.denied.get(name) ?? 0) + 1);
-    if (isJob) this.deniedJobs++;
+    if (!isJob) return;
+    this.deniedJobs++;
+    this.deniedJobAt = now;
   }
 }
 

@@ -8,7 +8,7 @@ import { KEPT_TEXT_MAX, REGION_URL_MAX } from "../lib/limits.ts";
 import { printable } from "../lib/printable.ts";
 import type { ServerUrl } from "../sessions/common/server-url.ts";
 import { lineOf } from "./addresses.ts";
-import { Dial } from "./dial.ts";
+import { Dial, type DialFailure } from "./dial.ts";
 import type { DialedSession } from "./dialed-session.ts";
 import { TUNNEL_FIELD } from "./greeting.ts";
 import type { TunnelSession } from "./session.ts";
@@ -22,6 +22,9 @@ const COUNT_MILLIS: Millis = 5_000;
 const LIST_MILLIS: Millis = 600_000;
 const RECHECK_MILLIS: Millis = 60_000;
 
+/** How often one count dials a tunnel that does not answer with its dialers. */
+const ATTEMPTS_MAX = 3;
+
 export interface Bypass {
   /** The name of the nats-server. */
   readonly server: string;
@@ -29,15 +32,25 @@ export interface Bypass {
   readonly since: Millis;
 }
 
+interface Answers {
+  /** Closed sockets, each with its peer's INFO. */
+  readonly answers: readonly DialedSession[];
+  readonly failures: readonly (DialFailure & { readonly url: ServerUrl })[];
+}
+
 export class Census {
   /** The nats-servers that go around the tunnels, as of the last count. */
   bypasses: readonly Bypass[] = [];
+  /** The tunnels of this region at the last count, this one included; none if they were not asked. */
+  tunnels: Answers = { answers: [], failures: [] };
   deadline: Millis;
   /** The names of our cluster's servers, by id. */
   #servers = new Map<string, string>();
   #listedAt: Millis = Number.NEGATIVE_INFINITY;
   /** Since when each server and region is missing, by their ids and names. */
   #missingSince = new Map<string, Millis>();
+  /** The ids of the servers that used a tunnel at the last count. */
+  #lastDialers = new Set<string>();
 
   constructor(
     private readonly tunnel: Tunnel,
@@ -50,6 +63,11 @@ export class Census {
   seen({ serverId, serverName }: TunnelSession, servers = this.#servers): void {
     if (servers.size >= REGION_URL_MAX || serverId.length > KEPT_TEXT_MAX) return;
     servers.set(serverId, printable(serverName.slice(0, KEPT_TEXT_MAX)) || serverId);
+  }
+
+  /** Returns the name of one of our nats-servers, or its id if the name is unknown. */
+  nameOf(serverId: string): string {
+    return this.#servers.get(serverId) ?? serverId;
   }
 
   /** By region: the ids of our servers that reach it through this tunnel. */
@@ -69,7 +87,7 @@ export class Census {
   }
 
   #listServers(then: (now: Millis) => void): void {
-    this.#askAll(this.tunnel.options.clusterUrls, null, (answers, now) => {
+    this.#askAll(this.tunnel.options.clusterUrls, null, ({ answers }, now) => {
       const servers = new Map<string, string>();
       for (const answer of answers) this.seen(answer, servers);
       // The ids of servers that are not in `gateway.tunnel.urls` are known while they are connected.
@@ -83,20 +101,23 @@ export class Census {
 
   #askTunnels(now: Millis): void {
     const { options } = this.tunnel;
-    const own = this.ownDialers();
-    if (options.ownUrls.length === 1 || this.#missing([own]).length === 0) return this.#counted([own], now);
     const mine = this.#login();
     const logins = new Map(options.ownUrls.map((url) => [url, loginFor(url, mine)]));
     const lacksPassword = logins.values().some(([user, pass]) => user !== null && pass === null);
-    if (lacksPassword && !options.verifyAndMap) return this.#counted(null, now);
+    const isAlone = options.ownUrls.length === 1;
+    if (isAlone || (lacksPassword && !options.verifyAndMap)) {
+      this.tunnels = { answers: [], failures: [] };
+      return this.#counted(isAlone ? [this.ownDialers()] : null, now);
+    }
     const lineFor = (url: ServerUrl): string => {
       const [user, pass] = logins.get(url)!;
       const login = user === null ? {} : { user, pass };
       const fields = { gateway: options.identity.gateway, ...login, [TUNNEL_FIELD]: "census" };
       return lineOf("CONNECT", new Map(), fields);
     };
-    this.#askAll(options.ownUrls, lineFor, (answers, at) => {
-      const lists = answers.flatMap(({ peerTunnel }) => peerTunnel?.dialers ?? []);
+    this.#askAll(options.ownUrls, lineFor, (tunnels, at) => {
+      this.tunnels = tunnels;
+      const lists = tunnels.answers.flatMap(({ peerTunnel }) => peerTunnel?.dialers ?? []);
       // A tunnel that does not answer may have the missing servers.
       this.#counted(lists.length === options.ownUrls.length ? [...lists, this.ownDialers()] : null, at);
     });
@@ -135,7 +156,11 @@ export class Census {
     // A missing server counts once it has answered a later probe. Otherwise it may just have stopped.
     this.bypasses = missing.filter(({ since }) => since < this.#listedAt);
     const isUnproven = this.bypasses.length < missing.length;
-    if (isUnproven || (missing.length > 0 && now - this.#listedAt >= RECHECK_MILLIS))
+    // A missing server may have come back with another id.
+    const dialers = (tunnels ?? []).flatMap((each) => [...each.values()].flat());
+    const hasNewDialer = dialers.some((id) => !this.#lastDialers.has(id));
+    this.#lastDialers = new Set(dialers);
+    if (isUnproven || (missing.length > 0 && (hasNewDialer || now - this.#listedAt >= RECHECK_MILLIS)))
       this.#listedAt = Number.NEGATIVE_INFINITY;
     this.deadline = now + COUNT_MILLIS;
   }
@@ -144,18 +169,28 @@ export class Census {
   #askAll(
     urls: readonly ServerUrl[],
     lineFor: ((url: ServerUrl) => string) | null,
-    then: (answers: readonly DialedSession[], now: Millis) => void,
+    then: (answers: Answers, now: Millis) => void,
   ): void {
     const answers: DialedSession[] = [];
-    let open = urls.length;
-    const failed = (_: unknown, now: Millis): void => {
-      if (--open === 0) then(answers, now);
+    const failures: Answers["failures"][number][] = [];
+    const ended = (now: Millis): void => {
+      if (answers.length + failures.length === urls.length) then({ answers, failures }, now);
     };
-    const greeted = (session: DialedSession, now: Millis): void => {
-      session.close("Client Closed");
-      answers.push(session);
-      failed(null, now);
+    const ask = (url: ServerUrl, attempt: number): void => {
+      const greeted = (session: DialedSession, now: Millis): void => {
+        session.close("Client Closed");
+        // A tunnel that gets our CONNECT late has greeted us like a nats-server.
+        const isLate = lineFor !== null && session.peerTunnel?.dialers === null;
+        if (isLate && attempt < ATTEMPTS_MAX) return ask(url, attempt + 1);
+        answers.push(session);
+        ended(now);
+      };
+      const failed = (failure: DialFailure, now: Millis): void => {
+        failures.push({ ...failure, url });
+        ended(now);
+      };
+      new Dial(this.tunnel.cluster, url, { greeted, failed }, lineFor?.(url) ?? null);
     };
-    for (const url of urls) new Dial(this.tunnel.cluster, url, { greeted, failed }, lineFor?.(url) ?? null);
+    for (const url of urls) ask(url, 1);
   }
 }

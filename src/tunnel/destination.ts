@@ -26,7 +26,7 @@ export class Destination extends ResumableRemote<never> {
   /** Where the nats-servers of that region reach us through their own tunnels; none if it has no tunnels. */
   urlsOfItsTunnels: readonly string[] = [];
   /** Why the last login there was refused; null if it was accepted. */
-  refusal: (DialFailure & { readonly since: Millis }) | null = null;
+  refusal: (DialFailure & { readonly since: Millis; readonly lastAt: Millis }) | null = null;
   readonly loginSlots = new LoginSlots();
   #urls: readonly ServerUrl[] = [];
   /** By `urlKey`. */
@@ -167,7 +167,7 @@ export class Destination extends ResumableRemote<never> {
     const fields = { kind: "gateway", peer: this.name, reason: closing! } as const;
     if (this.refusal?.reason !== closing)
       this.tunnel.host.world.log.error(`Error connecting to ${this.words}: ${why}`, fields);
-    this.refusal = { reason: closing!, why, since: this.refusal?.since ?? now };
+    this.refusal = { reason: closing!, why, since: this.refusal?.since ?? now, lastAt: now };
     this.avoid(dial.url, now);
   }
 }

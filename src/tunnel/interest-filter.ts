@@ -47,7 +47,6 @@ export class InterestFilter {
     const entry = this.#entries.get(key);
     if (entry === undefined) return true;
     this.#forget(key);
-    if (entry.isWithheld) entry.account.deniedInterest--;
     return !entry.isWithheld;
   }
 
@@ -60,7 +59,7 @@ export class InterestFilter {
       const isWithheld = !entry.account.rules.allowsInterest(bytes, 0, bytes.length);
       if (isWithheld === entry.isWithheld) continue;
       entry.isWithheld = isWithheld;
-      entry.account.deniedInterest += isWithheld ? 1 : -1;
+      if (isWithheld) entry.account.deniedInterest++;
       // nats-server sends and reads only the weight 1. Source: gateway.md §2.2.
       lines.push(isWithheld ? `RS- ${key}\r\n` : `RS+ ${key}${queue === undefined ? "" : " 1"}\r\n`);
       if (queue === undefined) this.#forget(key);

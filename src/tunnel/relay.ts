@@ -70,7 +70,7 @@ export class Relay {
     if (!rules.isOpen) {
       const own = rules.denyingRule(buf, subjectFrom, subjectTo);
       const rule = own >= 0 ? own : rules.ruleAgainstNamed(frame);
-      if (rule >= 0) return account.countDenied(rule, frame.queuesTo > frame.queuesFrom);
+      if (rule >= 0) return account.countDenied(rule, frame.queuesTo > frame.queuesFrom, now);
     }
     account.messages++;
     account.bytes += size;

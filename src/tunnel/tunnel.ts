@@ -48,6 +48,8 @@ export class Tunnel {
   readonly budgets: RegionBudgets;
   /** Called for each connection that was ready and has ended, while it still has its counts. */
   onEnded: (connection: TunnelConnection, now: Millis) => void = () => {};
+  /** Returns what monitoring adds to the answer to a census. */
+  censusFields: () => object = () => ({});
   readonly #rateShares = new RateShares();
   /** Sockets that we have dialed, and that belong to no connection yet. */
   readonly #dialed = new Set<DialedSession>();
@@ -257,9 +259,10 @@ export class Tunnel {
     if (port !== undefined) this.host.world.setAccepting?.(port, outage.attempts === 0);
   }
 
-  /** Whether one of our own dials has this address as its end of the socket. */
+  /** Whether one of our own dials has this address as its end of the socket. A census may ask this tunnel. */
   hasDialedFrom({ ip, port }: Address): boolean {
-    return this.#dialed.values().some(({ local }) => local.port === port && local.ip === ip);
+    const own = this.#dialed.values().find(({ local }) => local.port === port && local.ip === ip);
+    return own?.dial.firstLine === null;
   }
 
   /** A nats-server has one connection to a region. The backlog of its earlier one would arrive behind newer
