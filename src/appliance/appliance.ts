@@ -231,7 +231,7 @@ export class IsthmusServer {
 
   /** Lets a standby take over. Resolves when it has, or cannot. */
   switchOver(cause: PlannedCause): Promise<SwitchoverResult> {
-    return switchOver(this.core?.pair ?? null, cause, this.#clock, () => this.#driver.planTurn());
+    return switchOver(this.core, cause, this.#clock, () => this.#driver.planTurn());
   }
 
   /** Reopens the log file; false if there is none. Throws the system's error. */

@@ -9,6 +9,7 @@ import type { Log } from "../lib/log.ts";
 import { Stage } from "../lib/staged.ts";
 import type { Driver, StagedListener } from "../net/driver.ts";
 import { listenerTls } from "../net/tls/settings.ts";
+import { urlKey } from "../sessions/gateway/options.ts";
 import { gatewayAddress } from "./gateway-address.ts";
 import type { TlsContexts } from "./tls-contexts.ts";
 
@@ -114,10 +115,13 @@ export class Listeners {
     this.log.warn('Clients that are not using "TLS Handshake First" option will fail to connect');
   }
 
-  #logGateway({ name, listen, advertise }: GatewayConfiguration, port: number): void {
+  #logGateway({ name, listen, advertise, tunnel }: GatewayConfiguration, port: number): void {
     const address = gatewayAddress({ listen: { ...listen, port }, advertise });
     this.log.info(`Gateway name is ${name}`);
     this.log.info(`Address for gateway "${name}" is ${formatAddress(address)}`);
+    if (tunnel === null) return;
+    const servers = tunnel.clusterUrls.map(urlKey).join(", ");
+    this.log.info(`Tunnel for the nats-servers at ${servers}, with system account "${tunnel.systemAccount}"`);
   }
 }
 

@@ -4,6 +4,7 @@ import { pick } from "../monitoring/common/pick.ts";
 import type { Sliced } from "../monitoring/common/slices.ts";
 import type { Core } from "../server/core.ts";
 import type { Session } from "../sessions/common/session.ts";
+import { connectionsOf } from "../status/region-links.ts";
 import type { IsthmusServer } from "./appliance.ts";
 
 /** Maximum number of connections listed, those with the most pending bytes first. */
@@ -32,11 +33,13 @@ function* coreState(core: Core): Sliced<object> {
     order: [({ egress }) => egress.pendingBytes],
     limit: SESSIONS_MAX,
   });
+  const gateways = connectionsOf(core);
+  const outbound = gateways.filter(({ direction }) => direction === "outbound").length;
   return {
     connections: sessions.length,
     clients: core.clients.all.size,
-    inbound_gateways: core.inbounds.size,
-    outbound_gateways: core.outbounds.length,
+    inbound_gateways: gateways.length - outbound,
+    outbound_gateways: outbound,
     leafs: core.leafs?.all.size ?? 0,
     dirty_egress: core.dirties.list.length,
     reaper_idle: core.cleanup.isIdle,

@@ -24,6 +24,8 @@ const HUB_IS_UP = ["connected", "standby"];
 export async function readState(server: ServerClient): Promise<ServerState> {
   const gatewayz = (await server.get("/gatewayz")) as Gatewayz;
   const { name = "", server_id: id, region, outbound_gateways, inbound_gateways } = gatewayz;
+  if (gatewayz.tunnel !== undefined)
+    throw new Error(`${server.address}: tunnels need no switchover; run isthmus reload on each of them`);
   if (region === undefined)
     throw new Error(`${server.address}: gateway.name is not of the form region/server; use isthmus reload`);
   const gateways = Object.entries(outbound_gateways ?? {})

@@ -1,6 +1,6 @@
 // `isthmus status`: every region and every problem on one screen, from /statusz.
 
-import { duration, many, millisOf, timeOf } from "../monitoring-api/format.ts";
+import { bytes, duration, many, millisOf, savedText, timeOf } from "../monitoring-api/format.ts";
 import type { RegionProblem, RegionStatus, Statusz } from "../monitoring-api/shapes/statusz.ts";
 import { EXIT_REFUSED, type Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
@@ -21,12 +21,15 @@ export async function status(server: ServerClient, { flags }: Invocation, out: O
 /** Exceeds the screen only with `isWhole`, or to show every region and one problem. */
 export function statusLines(found: Statusz, { columns, rows }: Screen, isWhole = false): string[] {
   const { server_name: name, version, regions, problems } = found;
+  const heads = found.tunnels === undefined ? REGION_HEADS : TUNNEL_HEADS;
   const head = [
     cut(`${summaryOf(found)}, as seen by isthmus ${version} at ${name}`, columns),
     "",
-    ...narrowTable([REGION_HEADS, ...regions.map((region) => regionCells(region, problems))], columns),
+    ...narrowTable([heads, ...regions.map((region) => regionCells(region, found))], columns),
     ...unknownLines(regions, columns),
+    ...tunnelLines(found, columns),
     ...lossLines(found, columns, isWhole),
+    ...deniedLines(found, columns, isWhole),
   ];
   const draw = (limit: number): string[] => [...head, ...problemLines(found, columns, limit)];
   return isWhole ? draw(Number.POSITIVE_INFINITY) : largestFitting(rows, problems.length, draw);
@@ -42,20 +45,51 @@ export function summaryOf({ problems, losses = [] }: Statusz): string {
 const LOSSES_MAX = 2;
 
 const REGION_HEADS = ["REGION", "LINK", "RTT", "ACTIVE", "STANDBYS", "ACCOUNTS UP", "PROBLEMS"];
+const TUNNEL_HEADS = ["REGION", "LINK", "RTT", "CONNECTIONS", "SENT", "SAVED", "PROBLEMS"];
 
-function regionCells({ name, link, rtt, report }: RegionStatus, all: readonly RegionProblem[]): string[] {
+function regionCells(status: RegionStatus, { problems, tunnels }: Statusz): string[] {
+  const { name, link, rtt, report } = status;
   const millis = millisOf(rtt);
   const first = [name || "-", link === "own" ? "this region" : link, millis === null ? "" : duration(millis)];
-  const count = all.filter(({ region }) => region === name).length;
-  if (report === undefined) return [...first, "?", "?", "?", count === 0 ? "?" : `${count}`];
+  const count = problems.filter(({ region }) => region === name).length;
+  const known = report === undefined && count === 0 ? "?" : `${count}`;
+  if (tunnels !== undefined) return [...first, ...tunnelCells(status), known];
+  if (report === undefined) return [...first, "?", "?", "?", known];
   const { active, standbys, accounts, accounts_up: up } = report;
-  return [
-    ...first,
-    active || "none",
-    `${standbys}`,
-    accounts === 0 ? "-" : `${up} of ${accounts}`,
-    `${count}`,
-  ];
+  return [...first, active || "none", `${standbys}`, accounts === 0 ? "-" : `${up} of ${accounts}`, known];
+}
+
+function tunnelCells({ connections, sent }: RegionStatus): string[] {
+  if (connections === undefined || sent === undefined) return ["", "", ""];
+  return [`${connections.outbound} out, ${connections.inbound} in`, bytes(sent.wire_bytes), savedText(sent)];
+}
+
+/** Says which nats-servers of this cluster use which tunnel. */
+function tunnelLines({ tunnels }: Statusz, columns: number): string[] {
+  const lines = (tunnels ?? []).flatMap(({ name, servers }) => {
+    const byServers = Map.groupBy(Object.keys(servers), (region) => servers[region]!.join(", "));
+    const uses = [...byServers].map(([names, regions]) => `${names} to ${regions.join(", ")}`);
+    return wrapped(
+      `tunnel ${name}: ${uses.join("; ") || "no nats-server of this cluster dials it"}`,
+      columns,
+      "",
+    );
+  });
+  return lines.length === 0 ? [] : ["", ...lines];
+}
+
+/** Says what the rules of a tunnel have denied since its start. */
+function deniedLines({ denied = [] }: Statusz, columns: number, isWhole: boolean): string[] {
+  const shown = isWhole ? denied : denied.slice(0, LOSSES_MAX);
+  const lines = shown.flatMap(({ about, direction, messages, jobs, accounts }) => {
+    const whose = accounts.length === 0 ? "" : ` of ${accounts.join(", ")}`;
+    const what = `${many(messages, "message")}${whose} ${direction === "outbound" ? "to" : "from"} ${about}`;
+    return wrapped(`denied: ${what}${jobs === 0 ? "" : `, ${jobs} of them for queue groups`}`, columns, "");
+  });
+  const more = denied.length - shown.length;
+  if (more > 0)
+    lines.push(`denied: messages on ${many(more, "more link")}, which isthmus status --all shows`);
+  return lines.length === 0 ? [] : ["", ...lines];
 }
 
 /** Explains the question marks, except for a region whose link is down. */
@@ -111,7 +145,7 @@ function firstOfEachKindFirst(problems: readonly RegionProblem[]): RegionProblem
 }
 
 /** Such as "region down for 5 s: west", or "account down in west for 5 s: 1000 accounts: EU, US, …". */
-export function titleOf(problem: RegionProblem, { now, regions }: Statusz): string {
+export function titleOf(problem: RegionProblem, { now, regions, tunnels }: Statusz): string {
   const { region, kind, about = region, since, accounts, account_count: count } = problem;
   const start = timeOf(since);
   const age = start === null ? "" : ` for ${duration(Math.max(1_000, timeOf(now)! - start))}`;
@@ -119,7 +153,7 @@ export function titleOf(problem: RegionProblem, { now, regions }: Statusz): stri
   const names = accounts.join(", ");
   const whose = count > accounts.length ? `${count} accounts: ${names}, …` : names;
   const active = regions.find(({ name }) => name === region)?.report?.active ?? "";
-  const isAtStandby = active !== "" && !problem.servers.includes(active);
+  const isAtStandby = tunnels === undefined && active !== "" && !problem.servers.includes(active);
   const where = region === "" ? "" : ` ${isAtStandby ? "at the standby of" : "in"} ${region}`;
   return `${kind}${where}${age}: ${whose}`;
 }

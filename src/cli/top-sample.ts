@@ -4,8 +4,15 @@ import { duration, millisOf } from "../monitoring-api/format.ts";
 import { LINK_STATES, linksOf } from "../monitoring-api/links.ts";
 import { combined, regionLinks } from "../monitoring-api/regions.ts";
 import type { Accstatz, Client, Connz } from "../monitoring-api/shapes/clients.ts";
-import type { GatewayAccountInfo, Gatewayz, OwnRegion, Sent } from "../monitoring-api/shapes/gatewayz.ts";
+import type {
+  GatewayAccountInfo,
+  Gatewayz,
+  OwnRegion,
+  Sent,
+  TunneledConnection,
+} from "../monitoring-api/shapes/gatewayz.ts";
 import type { Leafz } from "../monitoring-api/shapes/leafz.ts";
+import type { ConnectionInfo, LaneFields } from "../monitoring-api/shapes/parts.ts";
 import type { Varz } from "../monitoring-api/shapes/servers.ts";
 import type { Statusz } from "../monitoring-api/shapes/statusz.ts";
 import { currentUsage } from "../monitoring-api/usage.ts";
@@ -26,7 +33,7 @@ export interface TopLine extends Counts {
   /** Unique among lines of the same kind. */
   readonly key: string;
   readonly name: string;
-  readonly kind: "gateway" | "route" | "hub" | "leaf" | "account" | "client";
+  readonly kind: "gateway" | "route" | "hub" | "leaf" | "account" | "client" | "tunneled";
   /** Of several links as one line, such as "1 of 2 up". */
   readonly state: string;
   readonly rtt: string;
@@ -48,10 +55,14 @@ export interface Sample {
   readonly slowConsumers: number;
   readonly isLame: boolean;
   readonly region: OwnRegion | undefined;
+  /** The lanes in which messages wait now. */
+  readonly lanes: readonly (NonNullable<LaneFields["lanes"]>[number] & { readonly gateway: string })[];
   readonly status: Statusz;
   readonly links: readonly TopLine[];
   readonly accounts: readonly TopLine[];
   readonly clients: readonly TopLine[];
+  /** The connections that pass a tunnel. */
+  readonly tunneled: readonly TopLine[];
 }
 
 /** A line with its rates per second. */
@@ -77,10 +88,14 @@ export async function sample(server: ServerClient): Promise<Sample> {
     slowConsumers: varz.slow_consumers,
     isLame: varz.lame_duck_mode === true,
     region: gatewayz.region,
+    lanes: Object.entries(gatewayz.outbound_gateways ?? {}).flatMap(([gateway, { lanes = [] }]) =>
+      lanes.filter(({ pending_msgs }) => pending_msgs > 0).map((lane) => ({ gateway, ...lane })),
+    ),
     status,
     links: linkLines(gatewayz, leafz),
     accounts: accountLines(accstatz, gatewayz),
     clients: connz.connections.map(clientLine),
+    tunneled: (gatewayz.tunnel?.connections ?? []).map(tunneledLine),
   };
 }
 
@@ -101,7 +116,7 @@ function linkLines(gatewayz: Gatewayz, leafz: Leafz): TopLine[] {
       state: isPartlyUp ? `${up} of ${links.length} up` : LINK_STATES[link.state].toLowerCase(),
       rtt: rttCell(link.rttMillis),
       pendingBytes,
-      mode: kind === "gateway" ? modesOf(accounts) : "",
+      mode: kind === "gateway" ? modesOf(accounts, gatewayz.tunnel !== undefined) : "",
       inMsgs: link.in.messages,
       inBytes: link.in.bytes,
       outMsgs: link.out.messages,
@@ -116,8 +131,10 @@ function rttCell(millis: number | null): string {
   return millis === null ? "" : duration(millis).replaceAll(" ", "");
 }
 
-/** Formats the modes, such as `3 Interest-Only, 1 Optimistic`. */
-function modesOf(accounts: readonly GatewayAccountInfo[]): string {
+/** Formats the modes, such as `3 Interest-Only, 1 Optimistic`. A tunnel also lists the accounts of closed
+ *  connections, which have no mode. */
+function modesOf(all: readonly GatewayAccountInfo[], isTunnel: boolean): string {
+  const accounts = all.filter(({ mode }) => !isTunnel || mode !== "Unknown");
   const counts = new Map<string, number>();
   for (const { interest_mode: mode } of accounts) counts.set(mode, (counts.get(mode) ?? 0) + 1);
   return [...counts].map(([mode, count]) => `${count} ${mode}`).join(", ");
@@ -150,7 +167,7 @@ function accountLines(
   }));
 }
 
-function clientLine(one: Client): TopLine {
+function connectionCounts(one: ConnectionInfo): Counts & Pick<TopLine, "rtt" | "pendingBytes"> {
   return {
     rtt: rttCell(millisOf(one.rtt)),
     pendingBytes: one.pending_bytes,
@@ -158,6 +175,24 @@ function clientLine(one: Client): TopLine {
     inBytes: one.in_bytes,
     outMsgs: one.out_msgs,
     outBytes: one.out_bytes,
+  };
+}
+
+function tunneledLine({ from, to, state, connection }: TunneledConnection): TopLine {
+  const name = `${from} to ${to}`;
+  return {
+    ...connectionCounts(connection),
+    key: String(connection.cid),
+    name,
+    kind: "tunneled",
+    state,
+    mode: "",
+  };
+}
+
+function clientLine(one: Client): TopLine {
+  return {
+    ...connectionCounts(one),
     key: String(one.cid),
     name: one.name ?? "",
     kind: "client",

@@ -1,6 +1,6 @@
 // `isthmus top`: shows the problems, and the current rates of links, accounts and clients.
 
-import { bytes, count } from "../monitoring-api/format.ts";
+import { bytes, count, duration, savedText } from "../monitoring-api/format.ts";
 import { roleText } from "../monitoring-api/regions.ts";
 import type { OwnRegion } from "../monitoring-api/shapes/gatewayz.ts";
 import type { Invocation } from "./command.ts";
@@ -17,10 +17,11 @@ const QUIT_KEYS = ["q", "\x03", "\x04"];
 
 /** The output of --json, one line per sample. */
 interface Rates {
-  readonly sample: Omit<Sample, "links" | "accounts" | "clients" | "atMillis">;
+  readonly sample: Omit<Sample, "links" | "accounts" | "clients" | "tunneled" | "atMillis">;
   readonly links: readonly Rated[];
   readonly accounts: readonly Rated[];
   readonly clients: readonly Rated[];
+  readonly tunneled: readonly Rated[];
 }
 
 /** Runs until q is pressed; with `--once`, compares two samples and exits. */
@@ -46,12 +47,13 @@ export async function top(server: ServerClient, { flags, exit }: Invocation, out
 
 function compare(before: Sample, now: Sample, rows: number): Rates {
   const seconds = (now.atMillis - before.atMillis) / 1_000;
-  const { links, accounts, clients, atMillis: _, ...rest } = now;
+  const { links, accounts, clients, tunneled, atMillis: _, ...rest } = now;
   return {
     sample: rest,
     links: rated(before.links, links, seconds),
     accounts: rated(before.accounts, accounts, seconds).slice(0, rows),
     clients: rated(before.clients, clients, seconds).slice(0, rows),
+    tunneled: rated(before.tunneled, tunneled, seconds).slice(0, rows),
   };
 }
 
@@ -61,7 +63,7 @@ const USAGE = ["WIRE TODAY", "WIRE MONTH"];
 
 /** Shows every region, and up to `limit` problems, other links, accounts and clients. */
 function linesOf(rates: Rates, place: string, columns: number, limit: number): string[] {
-  const { links, accounts, clients } = rates;
+  const { links, accounts, clients, tunneled } = rates;
   const regions = links.filter(({ kind }) => kind === "gateway");
   const others = links.filter(({ kind }) => kind !== "gateway").slice(0, limit);
   const section = (heads: string[], rightFrom: number, rows: string[][]): string[] =>
@@ -75,9 +77,19 @@ function linesOf(rates: Rates, place: string, columns: number, limit: number): s
     ...headLines(rates.sample, place, limit).map((line) => cut(line, columns)),
     ...section(["LINK", "STATE", "RTT", "PENDING", ...RATES], 2, [...regions, ...others].map(linkCells)),
     ...section(
-      ["REGION", "INTEREST MODES", ...USAGE],
+      ["REGION", "INTEREST MODES", ...USAGE, "SAVED"],
       2,
-      regions.map((line) => [line.name, line.mode, ...usageCells(line)]),
+      regions.map((line) => [line.name, line.mode, ...usageCells(line), savedText(line.month)]),
+    ),
+    ...section(
+      ["LANE", "TO", "WAITING", "PENDING", "OLDEST"],
+      2,
+      rates.sample.lanes.slice(0, limit).map(laneCells),
+    ),
+    ...section(
+      ["SERVERS", "STATE", "RTT", "PENDING", ...RATES],
+      2,
+      tunneled.slice(0, limit).map((line) => [line.name, line.state, ...connectionCells(line)]),
     ),
     ...section(
       ["ACCOUNT", ...RATES, ...USAGE],
@@ -94,10 +106,11 @@ function linesOf(rates: Rates, place: string, columns: number, limit: number): s
 
 function headLines(now: Rates["sample"], place: string, limit: number): string[] {
   const { server, cpuPercent, memBytes, connections, subscriptions, slowConsumers, isLame, status } = now;
+  const load = `clients ${connections}  subscriptions ${subscriptions}  slow consumers ${slowConsumers}`;
   return [
     `isthmus ${server.version}  ${isLame ? "LAME DUCK  " : ""}${server.name}  up ${server.uptime}  (${place})`,
-    `cpu ${cpuPercent.toFixed(0)} %  memory ${bytes(memBytes)}  clients ${connections}  ` +
-      `subscriptions ${subscriptions}  slow consumers ${slowConsumers}`,
+    `cpu ${cpuPercent.toFixed(0)} %  memory ${bytes(memBytes)}  ` +
+      (status.tunnels === undefined ? load : `tunnel of ${status.regions[0]!.name}`),
     ...(now.region === undefined ? [] : [regionLine(now.region)]),
     summaryOf(status) + (status.problems.length === 0 ? "" : "; isthmus status has all, with their remedies"),
     ...status.problems
@@ -108,6 +121,11 @@ function headLines(now: Rates["sample"], place: string, limit: number): string[]
 
 function regionLine({ name, servers }: OwnRegion): string {
   return `region ${name}: ${servers.map((server) => `${server.name} ${roleText(server)}`).join("; ")}`;
+}
+
+function laneCells(lane: Sample["lanes"][number]): string[] {
+  const { name, gateway, pending_msgs, pending_bytes, pending_age_ms } = lane;
+  return [name, gateway, count(pending_msgs), bytes(pending_bytes), duration(pending_age_ms)];
 }
 
 function connectionCells(line: Rated): string[] {

@@ -3,6 +3,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { type Configuration, SETTINGS } from "./blocks/config.ts";
+import { RULE_RECONNECTS } from "./blocks/gateway-subjects.ts";
 import type { Loaded } from "./read/read.ts";
 import { alternativeOf, type BlockKind, defaultOf, type Key, type ValueKind } from "./schema/schema.ts";
 
@@ -44,11 +45,16 @@ export function planOf(before: Loaded, after: Loaded): Change[] {
       ? []
       : [changeOf(one, other, { key, effect: "restart", touches: "" })];
   });
+  const isTunnel = after.configuration.gateway?.tunnel != null;
   const keys = compareKeys(SETTINGS, before.settings, after.settings, {
     key: "",
     effect: "now",
     touches: "",
-  });
+  }).map((change) =>
+    isTunnel && change.touches === RULE_RECONNECTS
+      ? { ...change, touches: "keeps existing connections open" }
+      : change,
+  );
   const files = [...after.files]
     .filter(([file, digest]) => before.files.has(file) && before.files.get(file) !== digest)
     .map(([file]): Change => ({ key: file, what: "changed", effect: "now", touches: "" }));

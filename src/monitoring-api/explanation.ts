@@ -22,6 +22,7 @@ export interface ExplanationLine {
 export function explanationOf(found: Explainz): ExplanationLine {
   const { account, subject, standby_of: active, reply, receivers, bytes } = found;
   const fate = reply?.mapped ? "gets a routed reply prefix on gateways" : "gets no routed reply prefix";
+  const total = `${receivers} ${receivers === 1 ? "line" : "lines"}, ${bytes} bytes on the wire`;
   return {
     text: `${subject} in account ${account}, from ${senderText(found)}`,
     below: [
@@ -31,7 +32,7 @@ export function explanationOf(found: Explainz): ExplanationLine {
       ...remark(reply?.tagged && `it gets a tag for the allow list of ${reply.tagged.join(", ")}`),
       ...(found.kept_by ?? []).map(importLine),
       ...receiverLines(found),
-      { text: `${receivers} ${receivers === 1 ? "line" : "lines"}, ${bytes} bytes on the wire` },
+      ...remark(found.passed_from === undefined ? total : undefined),
     ],
   };
 }
@@ -72,6 +73,7 @@ function receiverLines(of: ExplainedSubject): ExplanationLine[] {
   const regions = Map.groupBy(of.gateways ?? [], ({ name }) => regionOf(name));
   const lines = [
     ...group("not accepted from regions", denied),
+    ...remark(of.passed_from && `passed to the cluster from ${of.passed_from.join(", ")}`),
     ...group("clients", of.clients?.map(receiverRow), of.clients_total),
     ...queues.map(queueLine),
     ...group("leaf nodes", of.leafs?.map(receiverRow)),
@@ -131,7 +133,9 @@ function regionRow(name: string, gateways: readonly ExplainedRegion[]): Explanat
   const names = [...by, ...queues.map((queue) => `group ${queue}`)].join(", ");
   const interest = names === "" ? "" : sends ? `: ${names}` : `; its interest: ${names}`;
   const detail = rule ?? best.code;
-  const why = (detail === undefined ? says : `${says}: ${detail}`) + interest + serversText(name, gateways);
+  const lane = best.lane === undefined ? "" : `; in the lane ${best.lane}`;
+  const why =
+    (detail === undefined ? says : `${says}: ${detail}`) + interest + lane + serversText(name, gateways);
   const price = cost === undefined ? "" : `${Number(cost.toPrecision(3))} for a million messages`;
   return {
     text: `${name} ${sends ? "gets" : "does not get"} the message (${why}).`,

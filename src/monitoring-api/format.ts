@@ -33,6 +33,12 @@ export function sentText(sent: Sent | undefined): string {
   return parts.join(", ");
 }
 
+/** Formats the part of the bytes that compression has saved: "81 %"; "" if it has saved nothing. */
+export function savedText(sent: Sent | undefined): string {
+  if (sent === undefined || sent.saved_bytes <= 0) return "";
+  return `${Math.floor((100 * sent.saved_bytes) / (sent.saved_bytes + sent.wire_bytes))} %`;
+}
+
 export function perSecond(value: number | null): string {
   return value === null ? NONE : `${count(value)}/s`;
 }

@@ -3,7 +3,7 @@
 
 import { regionOf } from "../lib/region-name.ts";
 import { many, millisOf, sentText, timeOf } from "./format.ts";
-import type { GatewayEntry, Gatewayz, OutboundGateway } from "./shapes/gatewayz.ts";
+import type { GatewayEntry, Gatewayz, OutboundGateway, TunneledConnection } from "./shapes/gatewayz.ts";
 import type { Leaf, LeafRemoteInfo, Leafz } from "./shapes/leafz.ts";
 import type { LaneFields, RemoteFields } from "./shapes/parts.ts";
 import { type CurrentUsage, currentUsage } from "./usage.ts";
@@ -50,6 +50,8 @@ export interface LinkSummary {
   readonly reconnects: number;
   /** Its connection as the endpoint shows it; absent without one. */
   readonly lanes?: LaneFields;
+  /** Only of a tunnel: the connections with the region that pass it. */
+  readonly tunneled?: readonly TunneledConnection[];
   /** Further details as pairs of label and text. */
   readonly facts: readonly (readonly [label: string, text: string])[];
 }
@@ -83,7 +85,10 @@ export function linksOf(gatewayz: Gatewayz, leafz: Leafz): LinkSummary[] {
   const outbounds = gatewayz.outbound_gateways ?? {};
   const names = new Set([...Object.keys(outbounds), ...Object.keys(gatewayz.inbound_gateways)]);
   const gateways = [...names].sort().map((name) => {
-    return gatewayLink(name, outbounds[name], gatewayz.inbound_gateways[name] ?? [], gatewayz.now);
+    const link = gatewayLink(name, outbounds[name], gatewayz.inbound_gateways[name] ?? [], gatewayz.now);
+    return gatewayz.tunnel === undefined
+      ? link
+      : tunnelLink(link, outbounds[name]!, gatewayz.tunnel.connections);
   });
   const byRemote = new Map(leafz.leafs.map((leaf) => [leaf.remote, leaf]));
   // A remote that was never connected leads to the same cluster as others with its URLs.
@@ -158,6 +163,34 @@ function gatewayLink(
       Learned: outbound?.configured === true ? "from the configuration" : "by gossip",
       TLS: peer === undefined ? undefined : (peer.connection.tls_version ?? "none"),
       URLs: outbound?.urls.join(" "),
+    }),
+  };
+}
+
+/** The link of a tunnel needs no connection to be up: all may pass the other tunnels of the region. */
+function tunnelLink(
+  link: LinkSummary,
+  outbound: OutboundGateway,
+  all: readonly TunneledConnection[],
+): LinkSummary {
+  const tunneled = all.filter(({ region }) => region === link.name);
+  const outs = tunneled.filter(({ direction }) => direction === "outbound").length;
+  const [oldest] = tunneled;
+  const { out_msgs: messages, out_bytes: bytes, dropped } = outbound.connection;
+  return {
+    ...link,
+    ...(outbound.state === "connected"
+      ? { ...UNSEEN, since: timeOf(oldest?.connection.start) }
+      : dialState(outbound)),
+    out: { messages, bytes },
+    dropped,
+    tunneled,
+    facts: facts({
+      "On the wire today": sentText(link.sent!.today),
+      "On the wire this month": sentText(link.sent!.month),
+      Connections: `${outs} out, ${tunneled.length - outs} in`,
+      TLS: oldest && (oldest.connection.tls_version ?? "none"),
+      URLs: outbound.urls.join(" "),
     }),
   };
 }

@@ -51,6 +51,7 @@ import type { CoreOptions, Environment } from "./options.ts";
 import { Readiness } from "./readiness.ts";
 import { Routes } from "./routes/routes.ts";
 import { PastTraffic, type Totals, totalsOf } from "./statistics/totals.ts";
+import { TunnelStatistics } from "./statistics/tunnel-statistics.ts";
 
 /** The connections of a kind that is not configured. */
 const NO_SESSIONS: ReadonlySet<never> = Object.freeze(new Set<never>());
@@ -75,6 +76,7 @@ export class Core extends CoreMemory implements PeerContext, RoutingHost {
   readonly cleanup: InterestCleanup;
   readonly gateways: Gateways | null;
   readonly tunnel: Tunnel | null;
+  readonly tunnelStatistics: TunnelStatistics | null;
   readonly inspector: Inspector;
   readonly failover: Failover;
   /** null unless the gateway name has the form `region/server`. */
@@ -89,7 +91,7 @@ export class Core extends CoreMemory implements PeerContext, RoutingHost {
   readonly clients: Clients;
   readonly logins: Logins;
   /** Counters of closed connections. */
-  readonly past = new PastTraffic();
+  readonly past = new PastTraffic(this.accounts);
   totalConnections = 0;
   readonly startedAt: Millis;
   readonly #closedReceivers = new ClosedReceivers(this);
@@ -114,6 +116,7 @@ export class Core extends CoreMemory implements PeerContext, RoutingHost {
     this.system = new System(this, this.users.system);
     this.gateways = options.gateway === null ? null : new Gateways(this, options.gateway);
     this.tunnel = options.tunnel ? new Tunnel(this, options.tunnel) : null;
+    this.tunnelStatistics = this.tunnel && new TunnelStatistics(this, this.tunnel);
     this.inspector = new Inspector(this);
     this.failover = new Failover(failoverHostOf(this));
     this.pair = this.failover.pair;
@@ -212,6 +215,7 @@ export class Core extends CoreMemory implements PeerContext, RoutingHost {
       routes,
       lame,
       this.tunnel,
+      this.tunnelStatistics,
     ];
   }
 

@@ -10,6 +10,8 @@ import type { Session } from "../sessions/common/session.ts";
 import { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import { GatewayOutbound } from "../sessions/gateway/outbound.ts";
 import { LeafSession } from "../sessions/leaf/session.ts";
+import { AcceptedSession } from "../tunnel/accepted-session.ts";
+import { DialedSession } from "../tunnel/dialed-session.ts";
 import type { PeerContext } from "./common/context.ts";
 import { readEvent, type TapEvent, writtenEvents } from "./tap-events.ts";
 
@@ -21,7 +23,8 @@ const LINKS_MAX = 16;
 const SECOND_MILLIS = 1_000;
 
 export interface TapOptions {
-  /** `cid:5`, `gid:5`, `lid:5`, or the name of a region, gateway, leaf node or client. */
+  /** `cid:5`, `gid:5`, `lid:5`, or the name of a region, gateway, leaf node or client; in a tunnel also of a
+   *  nats-server. */
   readonly link: string;
   /** null: every account. */
   readonly account: string | null;
@@ -165,17 +168,31 @@ function linksOf(core: TapContext, wanted: string): Session[] {
 }
 
 function ownName(session: Session): string {
+  if (isTunneled(session)) return session.serverName;
   if (session instanceof ClientSession) return session.clientName;
   if (session instanceof LeafSession) return session.remoteName;
   return session instanceof GatewayInbound || session instanceof GatewayOutbound ? session.gateway : "";
 }
 
 function regionName(session: Session): string | null {
+  if (isTunneled(session)) return session.region;
   const isGateway = session instanceof GatewayInbound || session instanceof GatewayOutbound;
   return isGateway ? regionOf(session.gateway) : null;
 }
 
+/** Whether it is a socket of a tunnel's connection. A probe is none. */
+function isTunneled(session: Session): session is AcceptedSession | DialedSession {
+  return (
+    (session instanceof AcceptedSession || session instanceof DialedSession) &&
+    session.connection?.ready === true
+  );
+}
+
 function nameOf(session: Session): string {
+  if (isTunneled(session)) {
+    const { direction, accepted, dialed } = session.connection!;
+    return `${session.label}:${session.id} ${direction} ${accepted.serverName} to ${dialed!.serverName}`;
+  }
   const way =
     session instanceof GatewayInbound ? " inbound" : session instanceof GatewayOutbound ? " outbound" : "";
   return `${session.label}:${session.id}${way} ${ownName(session)}`.trimEnd();

@@ -8,6 +8,7 @@ import type { LinkLosses } from "../monitoring-api/shapes/statusz.ts";
 import type { Core } from "../server/core.ts";
 import { leafKey } from "../server/statistics/totals.ts";
 import { Losses } from "../wan/lanes/losses.ts";
+import { connectionsOf } from "./region-links.ts";
 
 /** Maximum number of accounts that an entry names. */
 const ACCOUNTS_MAX = 5;
@@ -15,7 +16,7 @@ const ACCOUNTS_MAX = 5;
 /** Returns one entry for each region, leaf node, hub or route, the latest loss first. `timeText` formats a
  *  time of the server's clock. */
 export function lossesOf(core: Core, timeText: (at: Millis) => string): LinkLosses[] {
-  const { past, outbounds, leafs, routes } = core;
+  const { past, leafs, routes } = core;
   const byPeer = new Map<string, Losses>();
   // A key is the name of the peer, or ends with it.
   const add = (key: string, losses: Losses | undefined): void => {
@@ -26,7 +27,7 @@ export function lossesOf(core: Core, timeText: (at: Millis) => string): LinkLoss
   };
   for (const closed of [past.gateways, past.leafs, past.routes])
     for (const [key, { losses }] of closed) add(key, losses);
-  for (const { gateway, egress } of outbounds) add(gateway, egress.lanes?.losses);
+  for (const { gateway, session } of connectionsOf(core)) add(gateway, session.egress.lanes?.losses);
   for (const leaf of leafs?.all ?? []) add(leafKey(leaf), leaf.egress.lanes?.losses);
   for (const { serverName, egress } of routes.ready) add(serverName, egress.lanes?.losses);
   const latestFirst = [...byPeer].sort(([, one], [, other]) => other.lastAt - one.lastAt);

@@ -14,7 +14,9 @@ const LISTS = {
 const DIRECTION = block(LISTS);
 
 /** Gateways send all their interest only when they connect. */
-const RECONNECTS = { touches: "reconnects the regions with this rule" };
+/** What a changed rule does, unless the server is a tunnel. */
+export const RULE_RECONNECTS = "reconnects the regions with this rule";
+const RECONNECTS = { touches: RULE_RECONNECTS };
 
 const DIRECTIONS = {
   allow: key(

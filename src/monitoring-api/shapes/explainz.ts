@@ -40,6 +40,8 @@ export interface ExplainedReply {
 /** The receivers of one subject in one account. */
 export interface ExplainedSubject {
   readonly denied?: readonly DeniedRegion[];
+  /** Only of a tunnel: the regions from which the message passes to the cluster. */
+  readonly passed_from?: readonly string[];
   readonly mapping?: { readonly by: string; readonly to: readonly MappedReceivers[] };
   readonly clients?: readonly ExplainedReceiver[];
   readonly clients_total?: number;
@@ -117,6 +119,8 @@ export interface ExplainedRegion {
   readonly by?: readonly string[];
   readonly queues?: readonly string[];
   readonly rule?: string;
+  /** Only of a tunnel: where the message waits if the link is full. */
+  readonly lane?: string;
   readonly bytes?: number;
   readonly cost_per_million?: number;
   readonly slow?: boolean;

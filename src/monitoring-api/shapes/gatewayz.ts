@@ -23,6 +23,22 @@ export interface Gatewayz extends ResponseHead {
   readonly inbound_gateways: Readonly<Record<string, readonly GatewayEntry[]>>;
   /** Only with `history`. */
   readonly ended_lately?: readonly EndedLately[];
+  /** Only of a tunnel. Its entries of gateways are sums: of all connections with a region since its start. */
+  readonly tunnel?: { readonly cluster: RemoteFields; readonly connections: readonly TunneledConnection[] };
+}
+
+/** A gateway connection that passes a tunnel. `connection` is its socket to the other region. */
+export interface TunneledConnection {
+  readonly region: string;
+  readonly direction: "outbound" | "inbound";
+  /** The names of the nats-servers that have dialed and accepted it. */
+  readonly from: string;
+  readonly to: string;
+  /** Only of outbound connections: the tunnel of the other region; absent if it has none. */
+  readonly via?: string;
+  /** paused: its resumable link waits for the next socket. closing: its last messages are being sent. */
+  readonly state: "connected" | "paused" | "closing";
+  readonly connection: GatewayConnection;
 }
 
 /** An inbound connection, and what an outbound one has in common with it. */
@@ -34,7 +50,7 @@ export interface GatewayEntry extends GatewayAccounts {
   readonly modes?: readonly ModeEvent[];
 }
 
-/** While the region is down, `connection.cid` is 0. */
+/** While the region is down, or no connection to it passes a tunnel, `connection.cid` is 0. */
 export interface OutboundGateway extends GatewayEntry, RemoteFields, LaneFields {
   readonly resumptions?: number;
   readonly usage: UsageByDate;
@@ -63,6 +79,8 @@ export interface GatewayAccountInfo extends ModeFields, TransitionFields, Subjec
   readonly refused?: number;
   readonly refused_by?: string;
   readonly refused_by_rule?: Readonly<Record<string, number>>;
+  /** Only of a tunnel: denied messages for which a queue group had been chosen. */
+  readonly refused_jobs?: number;
   /** Only of inbound connections. */
   readonly unwanted?: number;
   /** This field and the following ones: only of outbound connections. */

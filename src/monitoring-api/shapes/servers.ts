@@ -31,7 +31,7 @@ export interface Varz extends ResponseHead, TrafficFields {
   readonly stale_connection_stats: CountsByKind;
   readonly lame_duck_mode?: boolean;
   readonly system_account: string;
-  readonly gateway: { readonly name?: string; readonly [setting: string]: unknown };
+  readonly gateway: { readonly name?: string; readonly tunnel?: object; readonly [setting: string]: unknown };
   readonly cluster: { readonly name?: string; readonly [setting: string]: unknown };
   readonly metadata: { readonly product: string; readonly product_version: string };
 }

@@ -1,6 +1,7 @@
 // /statusz: every region and every problem, as one server knows them. `isthmus status`, `top`, the dashboard
 // and the metrics show this one list.
 
+import type { Sent } from "./gatewayz.ts";
 import type { Problem } from "./servers.ts";
 
 export interface Statusz {
@@ -13,6 +14,27 @@ export interface Statusz {
   readonly problems: readonly RegionProblem[];
   /** What this server has dropped since its start, the latest first; absent if nothing. */
   readonly losses?: readonly LinkLosses[];
+  /** Only of a tunnel: this one, then the others of its region that answer. */
+  readonly tunnels?: readonly RegionTunnel[];
+  /** Only of a tunnel: what its rules have denied since its start; absent if nothing. */
+  readonly denied?: readonly DeniedMessages[];
+}
+
+export interface RegionTunnel {
+  readonly name: string;
+  /** By other region: the nats-servers of our cluster that reach it through this tunnel. */
+  readonly servers: Readonly<Record<string, readonly string[]>>;
+}
+
+/** The messages to or from one region that a rule has denied. */
+export interface DeniedMessages {
+  readonly about: string;
+  readonly direction: "outbound" | "inbound";
+  readonly messages: number;
+  /** Those of them for which a queue group had been chosen. No other member has got them. */
+  readonly jobs: number;
+  /** The few accounts with the most. */
+  readonly accounts: readonly string[];
 }
 
 /** The messages that were dropped while they waited for the links to one peer. */
@@ -31,9 +53,12 @@ export interface LinkLosses {
 export interface RegionStatus {
   /** "" for a server without gateways. */
   readonly name: string;
-  /** The gateways between this server and the region. */
-  readonly link: "own" | "up" | "one way" | "down";
+  /** The gateways between this server and the region. idle: no connection with it passes this tunnel. */
+  readonly link: "own" | "up" | "idle" | "one way" | "down";
   readonly rtt?: string;
+  /** Only of a tunnel: the connections that pass it, and what compression has saved since its start. */
+  readonly connections?: { readonly outbound: number; readonly inbound: number };
+  readonly sent?: Sent;
   /** Absent: the region has sent no report, so nothing is known but the link. */
   readonly report?: RegionReport;
   /** Why there is no report, such as "nats-servers send no report": a sentence without a full stop. */
@@ -56,7 +81,7 @@ export interface RegionProblem extends Omit<Problem, "account"> {
   readonly region: string;
   /** It keeps messages from crossing. The problems of a standby do not. */
   readonly critical?: boolean;
-  /** The gateway names of the servers that have found it. */
+  /** The servers that have found it: tunnels by their server names, others by their gateway names. */
   readonly servers: readonly string[];
   /** The reason is the word of another region. The remedy is always our own text. */
   readonly reported: boolean;

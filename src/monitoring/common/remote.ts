@@ -3,15 +3,19 @@
 
 import { type Clock, NEVER } from "../../lib/clock.ts";
 import type { HistoryEntry, RemoteFields } from "../../monitoring-api/shapes/parts.ts";
-import type { DownReason } from "../../sessions/common/close.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
-import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
 import type { LeafRemote } from "../../sessions/leaf/remotes.ts";
+import type { RegionRemote } from "../../status/region-links.ts";
+import { outageAt, type RemoteOutage } from "../../status/tunnel-outages.ts";
+import { Destination } from "../../tunnel/destination.ts";
 import { timeText } from "./format.ts";
 import { omitEmpty } from "./response.ts";
 
+type AnyRemote = RegionRemote | LeafRemote;
+
 /** A connection counts as connected only after the peer accepted it. */
-export function remoteState(remote: GatewayRemote | LeafRemote): LeafRemote["state"] | "standby" {
+export function remoteState(remote: AnyRemote): LeafRemote["state"] | "standby" {
+  if (remote instanceof Destination) return outageAt(remote) === null ? "connected" : "waiting";
   const { session } = remote;
   // While it logs in again, or was refused, messages use the connection that it has.
   if (session instanceof GatewayOutbound && session.confirmed && session.disconnectedAt === NEVER)
@@ -23,33 +27,25 @@ export function remoteState(remote: GatewayRemote | LeafRemote): LeafRemote["sta
   return isTaken ? "connected" : "dialing";
 }
 
-/** Why the remote is not connected, one of the reasons in docs/operate/troubleshooting.md. Empty while it is
- *  connected. */
-function remoteReason(remote: GatewayRemote | LeafRemote): { reason?: DownReason } {
-  return remoteState(remote) === "connected" ? {} : { reason: remote.reason };
-}
-
-/** Since when it is down, however often it was tried since. Nothing while it is connected. */
-function downSince(clock: Clock, remote: GatewayRemote | LeafRemote): { down_since?: string } {
-  const { since } = remote.outage;
-  return since === null || remoteState(remote) === "connected" ? {} : { down_since: timeText(clock, since) };
+/** Why the remote is not connected, and since when, however often it was tried. null while it is. */
+export function outageOfRemote(remote: AnyRemote): RemoteOutage | null {
+  if (remote instanceof Destination) return outageAt(remote);
+  const { reason, lastError: why, outage } = remote;
+  return remoteState(remote) === "connected" ? null : { reason, why, since: outage.since };
 }
 
 /** `urls` appear in the response unchanged, so they must have no credentials. */
-export function remoteFields(
-  clock: Clock,
-  remote: GatewayRemote | LeafRemote,
-  urls: readonly string[],
-): RemoteFields {
+export function remoteFields(clock: Clock, remote: AnyRemote, urls: readonly string[]): RemoteFields {
   const { state, nextAt, lastClose } = remote;
+  const outage = outageOfRemote(remote);
   const waits = state === "waiting" && nextAt > 0 && nextAt < NEVER;
   return {
     state: remoteState(remote),
     reconnects: remote.reconnects,
     urls,
-    ...remoteReason(remote),
-    ...downSince(clock, remote),
-    ...omitEmpty({ last_error: remote.lastError }),
+    ...(outage === null ? {} : { reason: outage.reason }),
+    ...(outage?.since == null ? {} : { down_since: timeText(clock, outage.since) }),
+    ...omitEmpty({ last_error: outage?.why ?? remote.lastError }),
     ...(lastClose === ""
       ? {}
       : { last_close: { reason: lastClose, at: timeText(clock, remote.lastCloseAt) } }),
@@ -58,7 +54,7 @@ export function remoteFields(
 }
 
 /** Oldest first. */
-export function remoteHistory(clock: Clock, remote: GatewayRemote | LeafRemote): HistoryEntry[] {
+export function remoteHistory(clock: Clock, remote: AnyRemote): HistoryEntry[] {
   return remote.history
     .toArray()
     .map(({ at, what, why }) => ({ at: timeText(clock, at), event: what, ...omitEmpty({ reason: why }) }));

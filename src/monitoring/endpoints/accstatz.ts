@@ -1,10 +1,13 @@
 // /accstatz: connections, subscriptions and traffic of each account. Source: monitoring.md.
 
 import type { AccountStat, Accstatz, DataStatsByKind } from "../../monitoring-api/shapes/clients.ts";
+import { addVolume } from "../../routing/receivers/targets.ts";
 import type { Core } from "../../server/core.ts";
-import type { AccountVolumes } from "../../server/statistics/account-volumes.ts";
+import { AccountVolumes } from "../../server/statistics/account-volumes.ts";
 import { Kind } from "../../sessions/common/kind.ts";
 import type { Session } from "../../sessions/common/session.ts";
+import { connectionsOf } from "../../status/region-links.ts";
+import { linkAccounts, totalsOfAccount } from "../common/account-totals.ts";
 import { declared, flag, type OptionValue, texts } from "../common/options.ts";
 import { pick } from "../common/pick.ts";
 import { head } from "../common/response.ts";
@@ -39,13 +42,9 @@ export function* accstatz(
   { unused = false, accounts = [], listing = WHOLE }: Partial<AccstatzOptions>,
 ): Sliced<Accstatz> {
   const { core } = source;
-  const connected = yield* connectedByAccount(core);
-  const traffic = yield* trafficByAccount(core);
   const wanted = new Set(accounts);
-  const used = [...connected]
-    .filter(([, { clients, leafs }]) => unused || clients + leafs > 0)
-    .map(([id, counts]): Named => [core.accounts.text(id), id, counts])
-    .filter(([name]) => wanted.size === 0 || wanted.has(name));
+  const { named, traffic } = yield* core.tunnel === null ? ownAccounts(core, unused) : tunneledAccounts(core);
+  const used = named.filter(([name]) => wanted.size === 0 || wanted.has(name));
   const selection = selectionOf(listing, ORDERS, ([name]) => [name]);
   const { items, total } = yield* pick(used, selection);
   const account_statz = yield* rowsOf(items, ([name, id, { clients, leafs, subscriptions }]) => ({
@@ -58,6 +57,36 @@ export function* accstatz(
     ...trafficFields(traffic, id),
   }));
   return { ...head(source), account_statz, ...(items.length < total || isPaged(listing) ? { total } : {}) };
+}
+
+interface Accounts {
+  readonly named: readonly Named[];
+  /** By the ids in `named`. */
+  readonly traffic: AccountVolumes;
+}
+
+function* ownAccounts(core: Core, unused: boolean): Sliced<Accounts> {
+  const connected = yield* connectedByAccount(core);
+  const traffic = yield* trafficByAccount(core);
+  const named = [...connected]
+    .filter(([, { clients, leafs }]) => unused || clients + leafs > 0)
+    .map(([id, counts]): Named => [core.accounts.text(id), id, counts]);
+  return { named, traffic };
+}
+
+/** The accounts that the connections of a tunnel have named. They lose their ids with those connections, so
+ *  they get numbers of their own here. */
+function* tunneledAccounts(core: Core): Sliced<Accounts> {
+  const byName = new Map<string, Named>();
+  const traffic = new AccountVolumes();
+  yield* forEachInSlices(yield* linkAccounts(core, connectionsOf(core)), (each) => {
+    const { account, direction } = each;
+    const named = byName.get(account) ?? [account, byName.size, { clients: 0, leafs: 0, subscriptions: 0 }];
+    byName.set(account, named);
+    const { messages, bytes } = totalsOfAccount(core, each).totals;
+    addVolume(traffic.of(named[1]).gateways[direction === "outbound" ? "sent" : "received"], messages, bytes);
+  });
+  return { named: [...byName.values()], traffic };
 }
 
 interface Connected {

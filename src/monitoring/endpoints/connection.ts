@@ -3,6 +3,7 @@
 
 import { type Clock, type Millis, NEVER } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
+import type { GatewayConnection } from "../../monitoring-api/shapes/gatewayz.ts";
 import type {
   ConnectionInfo,
   PendingFields,
@@ -18,6 +19,7 @@ import { Kind } from "../../sessions/common/kind.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import { dateText, rttText, timeText, uptimeText } from "../common/format.ts";
+import { omitEmpty } from "../common/response.ts";
 import type { MonitorSource } from "../common/source.ts";
 
 /** For a closed connection, `now` is the time at which it closed. */
@@ -41,6 +43,23 @@ export function connectionFields(
     pending_bytes: session.egress.pendingBytes,
     ...trafficFields(counters),
     subscriptions,
+  };
+}
+
+/** A socket to another region. `rows`: the subjects in which that region has interest. */
+export function gatewayFields(
+  source: MonitorSource,
+  session: Session & { readonly serverId: string },
+  rows: number,
+): GatewayConnection {
+  const now = source.core.now();
+  return {
+    ...connectionFields(source.core.world.clock, session, rows, now),
+    name: session.serverId,
+    ...tlsFields(source, session),
+    ...pendingFields(session, now),
+    ...omitEmpty({ congestion_control: session.progress.congestionControl }),
+    dropped: session.counters[Count.Dropped]!,
   };
 }
 

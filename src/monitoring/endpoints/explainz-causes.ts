@@ -53,7 +53,8 @@ function outageCause({ code }: ProblemGroup): ReportedCause {
   return { reason: LOGIN_CODES.has(code) ? "login-refused" : "cluster-down", code };
 }
 
-function isDenied({ rules }: Report, account: string, subject: Uint8Array): boolean {
+/** Whether the rules in the report deny a message that we send. */
+export function isDenied({ rules }: Report, account: string, subject: Uint8Array): boolean {
   const rule = rules?.find(([name]) => name === account || name === "");
   if (rule === undefined) return false;
   const [, allow, deny] = rule;

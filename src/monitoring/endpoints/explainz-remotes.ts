@@ -24,6 +24,7 @@ import { costFields } from "./usage.ts";
 /** The keys are stable, for tools; the texts in `says` are for people. */
 const REASONS = {
   interest: "interest",
+  passes: "if it has interest, which only the nats-servers know",
   queue: "nearest members of queue groups",
   waits: "the connection is lost, and the message waits for the next one",
   optimistic: "optimistic mode: it has not reported its interest yet",
@@ -60,7 +61,7 @@ export function explainGateways(
   const reports = Map.groupBy(receivedReports(core), ({ gateway }) => regionOf(gateway));
   return otherRemotes(core).map((remote) => {
     const session = connected(core, remote);
-    if (session === null) return shown(remote.name, "down", { state: remoteState(remote) });
+    if (session === null) return explainedRegion(remote.name, "down", { state: remoteState(remote) });
     const state = session.accounts.get(account);
     const mode = state?.mode ?? "Unknown";
     const by = patterns.of(session.id);
@@ -73,14 +74,14 @@ export function explainGateways(
       const author = reports.get(regionOf(remote.name))?.[0];
       const isUnwanted = reason === "no-interest" || reason === "no-account";
       const cause = isUnwanted && author !== undefined ? reportedCause(core, author, account, subject) : null;
-      if (cause !== null) return shown(remote.name, cause.reason, { ...fields, code: cause.code });
-      return shown(remote.name, reason, { ...fields, rule: reason === "refused" ? refusedBy : "" });
+      if (cause !== null) return explainedRegion(remote.name, cause.reason, { ...fields, code: cause.code });
+      return explainedRegion(remote.name, reason, { ...fields, rule: reason === "refused" ? refusedBy : "" });
     }
     const queues = target.queues === null ? "" : textOf(target.queues);
     const bytes = cost.gateway(core.accounts.text(account), textOf(subject), queues, asked);
     const isLost = session.disconnectedAt !== NEVER;
     const reason = !target.plain ? "queue" : by.length > 0 ? "interest" : "optimistic";
-    return shown(remote.name, isLost ? "waits" : reason, {
+    return explainedRegion(remote.name, isLost ? "waits" : reason, {
       ...fields,
       sends: true,
       queues: queues === "" ? [] : queues.split(" "),
@@ -146,7 +147,11 @@ function reasonNotSent(
   return mode === "Optimistic" ? "muted" : "no-interest";
 }
 
-function shown(name: string, reason: Reason, fields: Partial<ExplainedRegion>): ExplainedRegion {
+export function explainedRegion(
+  name: string,
+  reason: Reason,
+  fields: Partial<ExplainedRegion>,
+): ExplainedRegion {
   return { name, sends: false, reason, says: REASONS[reason], ...omitEmpty(fields) };
 }
 

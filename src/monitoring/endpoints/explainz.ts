@@ -51,6 +51,7 @@ import {
   patternsOf,
   taggingRegions,
 } from "./explainz-remotes.ts";
+import { explainTunnel } from "./explainz-tunnel.ts";
 import { standbyOf } from "./region.ts";
 
 /** Maximum number of clients, members or links listed per kind; the others are only counted. */
@@ -96,6 +97,16 @@ export function* explainz(source: MonitorSource, options: ExplainzOptions): Slic
   const { core } = source;
   const { account: name, subject, reply, leaf, size } = options;
   const from = leaf === "" ? options.from : "leaf";
+  if (core.tunnel !== null) {
+    const asked = { account: name, subject, from, size };
+    const problems = problemsOfAccount(core, name);
+    return {
+      ...head(source),
+      ...asked,
+      ...omitEmpty({ problems }),
+      ...explainTunnel(core, { ...asked, reply }),
+    };
+  }
   const account = core.accounts.idOf(name);
   if (!core.hasAccount(account)) throw new QueryError(`Account ${name} does not exist`);
   const asked = { reply: bytesOf(reply), size, isMapped: isMapped(core, account, reply) };

@@ -9,6 +9,7 @@ import type {
 } from "../../monitoring-api/shapes/gatewayz.ts";
 import type { SubjectFields, SubscriptionDetail } from "../../monitoring-api/shapes/parts.ts";
 import type { Core } from "../../server/core.ts";
+import type { GatewayAccount } from "../../server/statistics/region-connection.ts";
 import { InterestKind } from "../../sessions/common/kind.ts";
 import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import type { InboundAccount } from "../../sessions/gateway/inbound-account.ts";
@@ -116,12 +117,12 @@ function chosen(core: Core, accounts: Accounts, only: string): Iterable<Named> {
   return state === undefined ? [] : [[only, state]];
 }
 
-function modeFields(core: Core, name: string, state: State): ModeFields {
+export function modeFields(core: Core, name: string, state: GatewayAccount): ModeFields {
   return {
     name,
     interest_mode: shownMode(state.mode),
     ...omitEmpty({
-      no_interest_count: state.noInterest.size,
+      no_interest_count: "noInterest" in state ? state.noInterest.size : 0,
       interest_only_threshold: core.options.gateway?.interestOnlyThreshold,
     }),
     mode: state.mode,
@@ -136,7 +137,7 @@ function traffic(core: Core, state: State) {
   return { messages, bytes, wire_bytes: wireBytes, ...transitionFields(core, state) };
 }
 
-function transitionFields(core: Core, { transitions, mode }: State): TransitionFields {
+export function transitionFields(core: Core, { transitions, mode }: GatewayAccount): TransitionFields {
   const { count, startedAt, lastMillis, totalMillis, byCause } = transitions;
   if (count === 0) return { transitions: 0 };
   const began = {

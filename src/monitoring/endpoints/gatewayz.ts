@@ -1,8 +1,7 @@
 // /gatewayz: nats-server's fields of gateway connections, plus the history of each remote. Source: gateway.md
 // §9.1.
 
-import { type Millis, NEVER } from "../../lib/clock.ts";
-import { Count } from "../../lib/counters.ts";
+import { NEVER } from "../../lib/clock.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import type {
   GatewayAccounts,
@@ -15,22 +14,22 @@ import type {
 } from "../../monitoring-api/shapes/gatewayz.ts";
 import type { LaneFields } from "../../monitoring-api/shapes/parts.ts";
 import type { Core } from "../../server/core.ts";
-import { regionStates } from "../../server/gateways/region-states.ts";
 import { gatewayKey, LinkTotals } from "../../server/statistics/totals.ts";
-import type { Session } from "../../sessions/common/session.ts";
 import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import type { ModeHistory } from "../../sessions/gateway/mode-history.ts";
 import { urlKey } from "../../sessions/gateway/options.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
+import { gatewayOptionsOf, statesOf, updateCounts } from "../../status/region-links.ts";
 import { timeText } from "../common/format.ts";
 import { declared, flag, type OptionValue, SUBS, text } from "../common/options.ts";
 import { remoteFields, remoteHistory } from "../common/remote.ts";
 import { Budget, head, omitEmpty } from "../common/response.ts";
 import type { Sliced } from "../common/slices.ts";
 import type { MonitorSource } from "../common/source.ts";
-import { connectionFields, noConnection, pendingFields, tlsFields } from "./connection.ts";
+import { gatewayFields, noConnection } from "./connection.ts";
 import { ACCOUNT_ORDERS, accountFields } from "./gatewayz-accounts.ts";
+import { tunnelGateways } from "./gatewayz-tunnel.ts";
 import { laneFields } from "./lanes.ts";
 import { listingOptions } from "./listing.ts";
 import { recentlyClosed } from "./recently-closed.ts";
@@ -64,21 +63,19 @@ export function* gatewayz(source: MonitorSource, asked: GatewayzOptions): Sliced
   const options = { ...asked, accounts, history: asked.history || accounts };
   const { core } = source;
   const { gateway } = source.running().configuration;
-  if (gateway === null || core.remotes === null || core.options.gateway === null) {
+  const own = gatewayOptionsOf(core);
+  if (gateway === null || own === null)
     return { ...head(source), outbound_gateways: {}, inbound_gateways: {} };
-  }
-  core.forwarder.flushCounters(); // Adds the counts that the fast path still holds.
-  core.gateways?.countUsage();
+  updateCounts(core);
   const view = new GatewayView(source, options);
   return {
     ...head(source),
-    name: core.options.gateway.identity.gateway,
+    name: own.identity.gateway,
     host: gateway.listen.host,
     port: gateway.listen.port,
     ...regionFields(core),
     regions: view.regions(),
-    outbound_gateways: yield* view.outbounds([...core.remotes.all.values()]),
-    inbound_gateways: yield* view.inbounds(),
+    ...(core.tunnel === null ? yield* view.gateways() : yield* tunnelGateways(source, core.tunnel, options)),
     ...(options.history ? omitEmpty({ ended_lately: recentlyClosed(source, "gateway") }) : {}),
   };
 }
@@ -86,7 +83,6 @@ export function* gatewayz(source: MonitorSource, asked: GatewayzOptions): Sliced
 /** Builds the response of one request. */
 class GatewayView {
   readonly #core: Core;
-  readonly #now: Millis;
   readonly #budget = new Budget();
 
   constructor(
@@ -94,16 +90,20 @@ class GatewayView {
     private readonly options: GatewayzOptions,
   ) {
     this.#core = source.core;
-    this.#now = source.core.now();
   }
 
   regions(): Record<string, OtherRegion> {
-    const all = [...regionStates(this.#core)];
+    const all = [...statesOf(this.#core)];
     return Object.fromEntries(all.filter(([, { gateways }]) => gateways.some((name) => this.#isAsked(name))));
   }
 
+  *gateways(): Sliced<Pick<Gatewayz, "outbound_gateways" | "inbound_gateways">> {
+    const outbound_gateways = yield* this.#outbounds([...this.#core.remotes!.all.values()]);
+    return { outbound_gateways, inbound_gateways: yield* this.#inbounds() };
+  }
+
   /** As in nats-server, null if the requested gateway is unknown. */
-  *outbounds(remotes: readonly GatewayRemote[]): Sliced<Gatewayz["outbound_gateways"]> {
+  *#outbounds(remotes: readonly GatewayRemote[]): Sliced<Gatewayz["outbound_gateways"]> {
     const { name } = this.options;
     const shown = remotes.filter((remote) => this.#isAsked(remote.name));
     if (name !== "" && shown.length === 0) return null;
@@ -116,7 +116,7 @@ class GatewayView {
     return Object.fromEntries(byName);
   }
 
-  *inbounds(): Sliced<Gatewayz["inbound_gateways"]> {
+  *#inbounds(): Sliced<Gatewayz["inbound_gateways"]> {
     const byName = new Map<string, GatewayEntry[]>();
     for (const session of this.#core.inbounds) {
       const { gateway, ready } = session;
@@ -155,7 +155,7 @@ class GatewayView {
 
   #lanesOf(session: GatewayOutbound): LaneFields {
     const before = this.#core.past.gateways.get(gatewayKey(session.gateway, "outbound"));
-    return laneFields(session, new LinkTotals(before, [session]).losses);
+    return laneFields([session], new LinkTotals(before, [session]).losses);
   }
 
   *#accountsOf(session: GatewayOutbound | GatewayInbound | null): Sliced<GatewayAccounts> {
@@ -173,7 +173,7 @@ class GatewayView {
     for (const state of session.accounts.values()) unwanted += state.undelivered;
     return {
       configured: false,
-      connection: { ...this.#connection(session, session.serverId, 0), unwanted },
+      connection: { ...gatewayFields(this.source, session, 0), unwanted },
       ...peerFields(session),
       ...accounts,
       ...this.#modesOf(session),
@@ -183,20 +183,9 @@ class GatewayView {
   #dialed(session: GatewayOutbound): GatewayConnection {
     let suppressed = 0;
     for (const state of session.accounts.kept.values()) suppressed += state.suppressed;
-    const connection = { ...this.#connection(session, session.serverId, session.interestCount), suppressed };
+    const connection = { ...gatewayFields(this.source, session, session.interestCount), suppressed };
     // While the connection is lost, messages wait and the counters go on.
     return session.disconnectedAt === NEVER ? connection : { ...connection, cid: 0 };
-  }
-
-  #connection(session: Session, serverId: string, rows: number): GatewayConnection {
-    return {
-      ...connectionFields(this.#core.world.clock, session, rows, this.#now),
-      name: serverId,
-      ...tlsFields(this.source, session),
-      ...pendingFields(session, this.#now),
-      ...omitEmpty({ congestion_control: session.progress.congestionControl }),
-      dropped: session.counters[Count.Dropped]!,
-    };
   }
 }
 

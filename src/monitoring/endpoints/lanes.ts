@@ -3,23 +3,29 @@
 
 import type { LaneFields } from "../../monitoring-api/shapes/parts.ts";
 import type { Session } from "../../sessions/common/session.ts";
+import { sumOf } from "../../status/tunnel-status.ts";
 import type { Losses } from "../../wan/lanes/losses.ts";
 
 /** Maximum number of counts of dropped messages for one link; the largest are shown. */
 const DROPPED_MAX = 100;
 
-/** Empty if nothing waits, nothing was dropped, and the configuration has no lanes. */
-export function laneFields({ egress }: Session, losses: Losses): LaneFields {
-  const queue = egress.lanes;
-  if (queue === null || (queue.lanes.length === 1 && losses.messages === 0 && queue.bytes === 0)) return {};
+/** The sum of the connections of one link. Empty if nothing waits, nothing was dropped, and the configuration
+ *  has no lanes. */
+export function laneFields(sessions: readonly Session[], losses: Losses): LaneFields {
+  const queues = sessions.flatMap(({ egress }) => egress.lanes ?? []);
+  if (losses.messages === 0 && queues.every(({ lanes, bytes }) => lanes.length === 1 && bytes === 0))
+    return {};
+  const lanes = queues.flatMap((queue) =>
+    queue.lanes.map((lane) => ({ lane, age: queue.ageMillis([lane]) })),
+  );
   const dropped = [...losses.counts()].sort((a, b) => b.messages - a.messages).slice(0, DROPPED_MAX);
   return {
-    lanes: queue.lanes.map((lane) => ({
-      name: lane.options.name,
-      priority: lane.options.priority,
-      pending_msgs: lane.messages,
-      pending_bytes: lane.bytes,
-      pending_age_ms: Math.round(queue.ageMillis([lane])),
+    lanes: [...Map.groupBy(lanes, ({ lane }) => lane.options.name)].map(([name, all]) => ({
+      name,
+      priority: all[0]!.lane.options.priority,
+      pending_msgs: sumOf(all.map(({ lane }) => lane.messages)),
+      pending_bytes: sumOf(all.map(({ lane }) => lane.bytes)),
+      pending_age_ms: Math.round(Math.max(...all.map(({ age }) => age))),
     })),
     lane_drops: dropped.map(({ lane, account, cause, messages, bytes }) => {
       return { lane, account, cause, msgs: messages, bytes };

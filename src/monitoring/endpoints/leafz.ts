@@ -157,7 +157,7 @@ function leafRow(
     dropped_too_large: link.counters[Count.TooLarge]!,
     refused: link.counters[Count.Refused]!,
     loops,
-    ...laneFields(link, new LinkTotals(core.past.leafs.get(leafKey(link)), [link]).losses),
+    ...laneFields([link], new LinkTotals(core.past.leafs.get(leafKey(link)), [link]).losses),
     ...wireFields(link),
     ...omitEmpty({ last_error: link.lastError }),
   };

@@ -6,6 +6,7 @@ import type { Millis } from "../../lib/clock.ts";
 import type { LogFields } from "../../lib/log.ts";
 import type { EndedLately } from "../../monitoring-api/shapes/parts.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
+import { remotesOf } from "../../status/region-links.ts";
 import { timeText } from "../common/format.ts";
 import type { JsonObject } from "../common/response.ts";
 import type { MonitorSource } from "../common/source.ts";
@@ -52,8 +53,9 @@ export function recentlyClosed({ core }: MonitorSource, only?: LogFields["kind"]
 export function recentlyResumed({ core }: MonitorSource): JsonObject[] {
   const from = core.now() - LISTED_MILLIS;
   const resumed: JsonObject[] = [];
-  for (const remote of [...(core.remotes?.all.values() ?? []), ...(core.leafs?.remotes.all ?? [])]) {
-    const kind = "explicit" in remote ? "gateway" : "leaf";
+  const regions = Array.from(remotesOf(core).values(), (remote) => ["gateway", remote] as const);
+  const hubs = (core.leafs?.remotes.all ?? []).map((remote) => ["leaf", remote] as const);
+  for (const [kind, remote] of [...regions, ...hubs]) {
     let [count, reason, last] = [0, "", ""];
     let broken: string | null = null;
     for (const { at, what, why } of remote.history.toArray()) {

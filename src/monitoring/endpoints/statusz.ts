@@ -7,27 +7,51 @@ import { PRODUCT_VERSION } from "../../lib/version.ts";
 import type { Problem } from "../../monitoring-api/shapes/servers.ts";
 import type { RegionReport, RegionStatus, Statusz } from "../../monitoring-api/shapes/statusz.ts";
 import type { Core } from "../../server/core.ts";
-import { regionStates } from "../../server/gateways/region-states.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { lossesOf } from "../../status/losses.ts";
+import {
+  connectionsOf,
+  gatewayOptionsOf,
+  statesOf,
+  updateCounts,
+  usageOf,
+} from "../../status/region-links.ts";
+import { socketsTo } from "../../status/tunnel-outages.ts";
+import { deniedMessagesOf, tunnelsOfRegion } from "../../status/tunnel-status.ts";
 import { dateText, rttText, timeText } from "../common/format.ts";
+import { omitEmpty } from "../common/response.ts";
 import { problemsOfRegions, reportsByRegion, type ServerReport } from "../problems/all-regions.ts";
 import { type ProblemSource, problemsOfServer } from "../problems/problems.ts";
 
+/** Why a region has no report. */
+const UNKNOWN = {
+  down: "not connected, so its state is unknown",
+  early: "its report has not arrived yet",
+  natsServers: "nats-servers send no report, so only the link is known",
+} as const;
+
 export function statusz(source: ProblemSource): Statusz {
   const { core } = source;
+  if (core.tunnel !== null) updateCounts(core);
   const losses = lossesOf(core, (at) => timeText(core.world.clock, at));
-  return { ...statusOf(core, problemsOfServer(source)), ...(losses.length === 0 ? {} : { losses }) };
+  const status = { ...statusOf(core, problemsOfServer(source)), ...omitEmpty({ losses }) };
+  if (core.tunnel === null) return status;
+  return {
+    ...status,
+    tunnels: tunnelsOfRegion(core.tunnel),
+    ...omitEmpty({ denied: deniedMessagesOf(core) }),
+  };
 }
 
 /** `problems`: those of this server. */
 export function statusOf(core: Core, problems: readonly Problem[]): Statusz {
   const reports = reportsByRegion(core, problems);
   const [own] = reports.values();
-  const others = [...regionStates(core)].map(([name, { state }]): RegionStatus => {
+  const others = [...statesOf(core)].map(([name, { state }]): RegionStatus => {
+    const first = reports.get(name)?.[0];
+    if (core.tunnel !== null) return regionOfTunnel(core, name, state === "up", first);
     const sessions = core.outbounds.filter(({ gateway }) => regionOf(gateway) === name);
     const rtt = state === "up" ? (sessions[0]?.keepalive.rttMillis ?? 0) : 0;
-    const first = reports.get(name)?.[0];
     return {
       name: printable(name),
       link: state,
@@ -35,7 +59,7 @@ export function statusOf(core: Core, problems: readonly Problem[]): Statusz {
       ...(first === undefined ? { unknown: whyUnknown(sessions) } : { report: figuresOf(first) }),
     };
   });
-  const name = regionOf(core.options.gateway?.identity.gateway ?? "");
+  const name = regionOf(gatewayOptionsOf(core)?.identity.gateway ?? "");
   return {
     now: dateText(dateOf(core.world.clock)),
     server_name: core.options.client.serverName,
@@ -43,6 +67,35 @@ export function statusOf(core: Core, problems: readonly Problem[]): Statusz {
     regions: [{ name, link: "own", report: ownFigures(own!) }, ...others],
     problems: problemsOfRegions(core, reports),
   };
+}
+
+function regionOfTunnel(
+  core: Core,
+  name: string,
+  isUp: boolean,
+  first: ServerReport | undefined,
+): RegionStatus {
+  const open = connectionsOf(core).filter(({ gateway }) => gateway === name);
+  const outbound = open.filter(({ direction }) => direction === "outbound").length;
+  const rtt = isUp ? Math.max(0, ...open.map(({ session }) => session.keepalive.rttMillis)) : 0;
+  const { wireBytes = 0, plainBytes = 0 } = usageOf(core).total.clusters.get(name)?.all ?? {};
+  return {
+    name,
+    link: !isUp ? "down" : open.length === 0 ? "idle" : "up",
+    ...(rtt > 0 ? { rtt: rttText(rtt) } : {}),
+    connections: { outbound, inbound: open.length - outbound },
+    sent: { wire_bytes: wireBytes, saved_bytes: plainBytes - wireBytes },
+    ...(first === undefined
+      ? { unknown: whyUnknownAtTunnel(core, name, isUp) }
+      : { report: figuresOf(first) }),
+  };
+}
+
+function whyUnknownAtTunnel({ tunnel }: Core, name: string, isUp: boolean): string {
+  const sockets = socketsTo(tunnel!.regions.get(name)!);
+  if (!isUp) return UNKNOWN.down;
+  if (sockets.length === 0) return "its report comes with a connection to it, and none passes this tunnel";
+  return sockets.some(({ peerTunnel }) => peerTunnel !== null) ? UNKNOWN.early : UNKNOWN.natsServers;
 }
 
 function figuresOf({ report: { active, standbys, accounts, accountsUp } }: ServerReport): RegionReport {
@@ -57,7 +110,6 @@ function ownFigures(reports: readonly ServerReport[]): RegionReport {
 
 function whyUnknown(sessions: readonly GatewayOutbound[]): string {
   const connected = sessions.filter(({ confirmed, disconnectedAt }) => confirmed && disconnectedAt === NEVER);
-  if (connected.length === 0) return "not connected, so its state is unknown";
-  if (connected.some(({ sendsReports }) => sendsReports)) return "its report has not arrived yet";
-  return "nats-servers send no report, so only the link is known";
+  if (connected.length === 0) return UNKNOWN.down;
+  return connected.some(({ sendsReports }) => sendsReports) ? UNKNOWN.early : UNKNOWN.natsServers;
 }

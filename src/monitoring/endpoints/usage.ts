@@ -4,7 +4,7 @@ import type { ExplainedRegion } from "../../monitoring-api/shapes/explainz.ts";
 import type { Sent, UsageByDate } from "../../monitoring-api/shapes/gatewayz.ts";
 import type { Core } from "../../server/core.ts";
 import type { Period } from "../../server/statistics/wire-usage.ts";
-import { optionsOf } from "../../sessions/gateway/options.ts";
+import { linkOptionsOf, usageOf } from "../../status/region-links.ts";
 
 /** The unit of prices: providers bill in powers of ten. */
 const GB = 1e9;
@@ -17,8 +17,8 @@ export function usageFields(
   account: string,
   all: boolean,
 ): { usage: UsageByDate } {
-  const { usage } = core.gateways!;
-  const { pricePerGb } = optionsOf(core.options.gateway!.links, cluster);
+  const usage = usageOf(core);
+  const { pricePerGb } = linkOptionsOf(core, cluster);
   const sent = (periods: readonly Period[]): Record<string, Sent> => {
     const shown = all ? periods : periods.slice(-1);
     return Object.fromEntries(
@@ -44,9 +44,9 @@ export function costFields(
   account: string,
   plainBytes: number,
 ): Partial<ExplainedRegion> {
-  const { pricePerGb } = optionsOf(core.options.gateway!.links, cluster);
+  const { pricePerGb } = linkOptionsOf(core, cluster);
   if (pricePerGb === 0) return {};
-  const sent = core.gateways!.usage.total.clusters.get(cluster)?.accounts.get(account);
+  const sent = usageOf(core).total.clusters.get(cluster)?.accounts.get(account);
   const wirePart = sent === undefined ? 1 : sent.wireBytes / sent.plainBytes;
   return { cost_per_million: (plainBytes * wirePart * 1e6 * pricePerGb) / GB };
 }

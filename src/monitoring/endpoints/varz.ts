@@ -9,6 +9,7 @@ import type { CountsByKind, Varz } from "../../monitoring-api/shapes/servers.ts"
 import type { Core } from "../../server/core.ts";
 import type { Totals } from "../../server/statistics/totals.ts";
 import { urlKey } from "../../sessions/gateway/options.ts";
+import { remotesOf } from "../../status/region-links.ts";
 import { dateText, nanosOf, timeText, uptimeText } from "../common/format.ts";
 import { type JsonObject, omitEmpty } from "../common/response.ts";
 import type { MonitorListener, MonitorSource } from "../common/source.ts";
@@ -46,7 +47,7 @@ export function varz(source: MonitorSource, listener: MonitorListener): Varz & J
     ...(labels.tags.length === 0 ? {} : { tags: labels.tags }),
     ...(core.lame === null ? {} : { lame_duck_mode: true }),
     metadata: labels.metadata,
-    system_account: core.accounts.text(core.users.system),
+    system_account: core.tunnel?.options.systemAccount ?? core.accounts.text(core.users.system),
     ...refused(source),
     ...omitEmpty({ unexpected_errors: core.world.log.errors.count }),
     slow_consumer_stats: byKind(core.past.slowConsumers),
@@ -127,14 +128,15 @@ function clusterFields(core: Core, { configuration: { cluster } }: Running): Jso
 /** Only configured remotes, each with its configured and discovered URLs. Source: gateway.md §9.2. */
 function gatewayFields(core: Core, { configuration, notAfter }: Running): JsonObject {
   const { gateway } = configuration;
-  if (gateway === null || core.remotes === null) return {};
+  if (gateway === null) return {};
   const { listen, tls } = gateway;
   const tls_timeout = (tls?.timeoutMillis ?? 0) / 1_000;
   const gateways: JsonObject[] = [];
-  for (const remote of core.remotes.all.values()) {
-    if (!remote.explicit) continue;
-    const urls = remote.urls.all.map(urlKey);
-    gateways.push({ name: remote.name, ...omitEmpty({ tls_timeout, urls }) });
+  for (const remote of remotesOf(core).values()) {
+    if ("explicit" in remote && !remote.explicit) continue;
+    const urls = ("explicit" in remote ? remote.urls.all : remote.urls).map(urlKey);
+    const tunnel_port = gateway.tunnel?.ports.get(remote.name);
+    gateways.push({ name: remote.name, ...omitEmpty({ tls_timeout, urls, tunnel_port }) });
   }
   return omitEmpty({
     name: gateway.name,
@@ -147,6 +149,7 @@ function gatewayFields(core: Core, { configuration, notAfter }: Running): JsonOb
     advertise: advertiseText(gateway),
     connect_retries: gateway.connectRetries,
     gateways,
+    ...(gateway.tunnel === null ? {} : { tunnel: { urls: gateway.tunnel.clusterUrls.map(urlKey) } }),
     reject_unknown: gateway.rejectUnknown,
     write_deadline: nanosOf(gateway.writeDeadlineMillis),
     tls_cert_not_after: timeOrNothing(notAfter.gateway),

@@ -6,6 +6,7 @@ import { regionOf } from "../../lib/region-name.ts";
 import type { Core } from "../../server/core.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
 import { KIND_WORDS, Kind } from "../../sessions/common/kind.ts";
+import { connectionsOf, remotesOf } from "../../status/region-links.ts";
 import { type Happening, listText } from "./timeline.ts";
 
 /** These follow from a switchover or reload, which has its own event. */
@@ -23,7 +24,7 @@ export function* closedEvents(core: Core, region: string, from: Millis): Iterabl
     const text = `${KIND_WORDS[session.kind]} connections with ${listText([...peers].sort())}`;
     yield { at, kind: "closed", region, text, cause };
   }
-  for (const { name, history } of core.remotes?.all.values() ?? []) {
+  for (const { name, history } of remotesOf(core).values()) {
     const broken = history.toArray().findLast(({ at, what }) => at > from && what === "paused");
     if (broken === undefined) continue;
     const text = `gateway connection to ${name}; messages wait for the next one`;
@@ -33,18 +34,15 @@ export function* closedEvents(core: Core, region: string, from: Millis): Iterabl
 
 /** Accounts that have reached another mode after `from`. A connection keeps only its last changes. */
 export function* modeEvents(core: Core, from: Millis): Iterable<Happening> {
-  const ways = [["to", core.outbounds] as const, ["from", core.inbounds] as const];
-  for (const [way, sessions] of ways) {
-    for (const { gateway, modes } of sessions) {
-      const changes = modes.recent.toArray().filter(({ at }) => at > from);
-      const rest = changes.length === modes.recent.capacity ? " and more" : "";
-      for (const [mode, all] of Map.groupBy(changes, (change) => change.mode)) {
-        if (mode === "Transitioning") continue;
-        const names = [...new Set(all.map(({ account }) => core.accounts.text(account)))].sort();
-        const accounts = rest === "" ? listText(names) : listText(names, 0) + rest;
-        const text = `${mode} for messages ${way} ${gateway}: ${accounts}`;
-        yield { at: all.at(-1)!.at, kind: "mode", region: regionOf(gateway), text, cause: "" };
-      }
+  for (const { gateway, direction, modes } of connectionsOf(core)) {
+    const changes = modes.recent.toArray().filter(({ at }) => at > from);
+    const rest = changes.length === modes.recent.capacity ? " and more" : "";
+    for (const [mode, all] of Map.groupBy(changes, (change) => change.mode)) {
+      if (mode === "Transitioning") continue;
+      const names = [...new Set(all.map(({ account }) => core.accounts.text(account)))].sort();
+      const accounts = rest === "" ? listText(names) : listText(names, 0) + rest;
+      const text = `${mode} for messages ${direction === "outbound" ? "to" : "from"} ${gateway}: ${accounts}`;
+      yield { at: all.at(-1)!.at, kind: "mode", region: regionOf(gateway), text, cause: "" };
     }
   }
 }

@@ -8,6 +8,7 @@ import { PRODUCT_VERSION } from "../../lib/version.ts";
 import type { EventKind, Historyz, ServerEvent } from "../../monitoring-api/shapes/history.ts";
 import type { Problem } from "../../monitoring-api/shapes/servers.ts";
 import type { Core } from "../../server/core.ts";
+import { gatewayOptionsOf } from "../../status/region-links.ts";
 import type { Sliced } from "../common/slices.ts";
 import type { HistorySource } from "../common/source.ts";
 import { statusOf } from "../endpoints/statusz.ts";
@@ -37,7 +38,7 @@ export class History implements HistorySource {
 
   constructor(private readonly core: Core) {
     this.#traffic = new TrafficHistory(core);
-    this.#region = regionOf(core.options.gateway?.identity.gateway ?? "");
+    this.#region = regionOf(gatewayOptionsOf(core)?.identity.gateway ?? "");
     this.#add(core.now(), "start", `${core.options.client.serverName}, version ${PRODUCT_VERSION}`);
   }
 

@@ -7,6 +7,7 @@ import { SERIES_COLUMNS, type Series } from "../../monitoring-api/shapes/history
 import type { Core } from "../../server/core.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
+import { connectionsOf } from "../../status/region-links.ts";
 import { pick } from "../common/pick.ts";
 import { forEachInSlices, type Sliced } from "../common/slices.ts";
 
@@ -89,8 +90,8 @@ export class TrafficHistory {
       before?.set(counters);
       last.set(session, before ?? counters.slice());
     };
-    for (const session of [...core.outbounds, ...core.inbounds])
-      if (session.ready) record(session, this.#choose("regions"), this.#choose(`gateway:${session.gateway}`));
+    for (const { session, gateway } of connectionsOf(core))
+      record(session, this.#choose("regions"), this.#choose(`gateway:${gateway}`));
     for (const session of core.routes.ready) record(session, this.#choose(`route:${session.serverName}`));
     const leafs = core.leafs?.all ?? [];
     const busiest = yield* pick(leafs, {

@@ -126,6 +126,10 @@ const GATEWAYS = {
     "Time at which the outbound connection was last closed, as Unix time; 0 if never.",
   ),
   isthmus_gateway_connections: gauge(LINK, "Connections with a completed handshake."),
+  isthmus_tunnel_connections: gauge(
+    `${LINK} from to`,
+    "Those that pass this tunnel, by the nats-servers that have dialed and accepted them.",
+  ),
   isthmus_gateway_closed_total: counter(
     "gateway region direction reason",
     "Connections closed after their handshake, by reason, see docs/operate/troubleshooting.md.",
@@ -138,6 +142,10 @@ const GATEWAYS = {
   ),
   isthmus_gateway_blocked_seconds: gauge(LINK, "Time for which writes have been blocked; 0 if they are not."),
   isthmus_gateway_sent_wire_bytes_total: counter(LINK, "Bytes written to the connection, before TLS."),
+  isthmus_gateway_sent_plain_bytes_total: counter(
+    LINK,
+    "The same before compression, which saves the difference.",
+  ),
   isthmus_gateway_price_per_gb: gauge(
     "gateway region",
     "Configured price of 1,000,000,000 bytes sent; 0 if there is none.",
@@ -186,6 +194,10 @@ const ACCOUNTS = {
   isthmus_gateway_account_refused_messages_total: counter(
     `${GATEWAY_ACCOUNT} rule`,
     "Messages denied by a rule of this server. The label has the rule's key in the configuration.",
+  ),
+  isthmus_gateway_account_refused_jobs_total: counter(
+    GATEWAY_ACCOUNT,
+    "Those that a tunnel has denied after a queue group was chosen. No other member gets them.",
   ),
   isthmus_gateway_account_refused_interest_total: counter(
     "gateway region account",

@@ -5,17 +5,18 @@ import { type Clock, dateOf, type Millis, NEVER } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import type { Core } from "../../server/core.ts";
-import {
-  type Direction,
-  type GatewaySession,
-  gatewayKey,
-  LinkTotals,
-  type PastTraffic,
-} from "../../server/statistics/totals.ts";
+import type { Direction, RegionConnection } from "../../server/statistics/region-connection.ts";
 import type { Session } from "../../sessions/common/session.ts";
-import { optionsOf } from "../../sessions/gateway/options.ts";
-import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
-import { remoteState } from "../common/remote.ts";
+import {
+  connectionsOf,
+  linkOptionsOf,
+  type RegionRemote,
+  remotesOf,
+  stillCounted,
+  totalsOfLink,
+} from "../../status/region-links.ts";
+import { serverNameOf } from "../../status/tunnel-status.ts";
+import { outageOfRemote, remoteState } from "../common/remote.ts";
 import type { Sliced } from "../common/slices.ts";
 import type { MetricsWriter } from "./catalogue.ts";
 import { scrapeLanes } from "./lanes.ts";
@@ -30,35 +31,30 @@ const STATES = ["waiting", "dialing", "connected"] as const;
 /** One remote cluster, configured or discovered, and its connections that completed the handshake. */
 export interface GatewayLink {
   readonly name: string;
-  readonly remote: GatewayRemote | null;
-  readonly sessions: Readonly<Record<Direction, readonly GatewaySession[]>>;
+  readonly remote: RegionRemote | null;
+  readonly connections: readonly RegionConnection[];
 }
 
 /** Configured gateways first, then connected ones, then those known only from closed connections; each group
  *  by name. */
-function gatewayLinks(core: Core, past: PastTraffic): GatewayLink[] {
-  const sessions = new Map<string, { outbound: GatewaySession[]; inbound: GatewaySession[] }>();
-  const of = (name: string) => {
-    let known = sessions.get(name);
-    if (known === undefined) {
-      known = { outbound: [], inbound: [] };
-      sessions.set(name, known);
-    }
-    return known;
-  };
-  for (const name of core.remotes?.all.keys() ?? []) of(name);
-  for (const session of core.outbounds) of(session.gateway).outbound.push(session);
-  for (const session of core.inbounds) if (session.ready) of(session.gateway).inbound.push(session);
-  for (const key of past.gateways.keys()) of(key.slice(key.indexOf("\n") + 1));
-  const links = [...sessions].map(([name, both]): GatewayLink => {
-    return { name, remote: core.remotes?.all.get(name) ?? null, sessions: both };
+function gatewayLinks(core: Core): GatewayLink[] {
+  const remotes = remotesOf(core);
+  const open = Map.groupBy(connectionsOf(core), ({ gateway }) => gateway);
+  const closed = core.past.gateways.keys().map((key) => key.slice(key.indexOf("\n") + 1));
+  const links = [...new Set([...remotes.keys(), ...open.keys(), ...closed])].map((name): GatewayLink => {
+    return { name, remote: remotes.get(name) ?? null, connections: open.get(name) ?? [] };
   });
   return links.sort((a, b) => rank(a) - rank(b) || (a.name < b.name ? -1 : 1));
 }
 
-function rank({ remote, sessions: { outbound, inbound } }: GatewayLink): number {
-  if (remote?.explicit === true) return 0;
-  return outbound.length + inbound.length > 0 ? 1 : 2;
+function rank({ remote, connections }: GatewayLink): number {
+  if (remote !== null && isConfigured(remote)) return 0;
+  return connections.length > 0 ? 1 : 2;
+}
+
+/** A tunnel discovers no region. */
+function isConfigured(remote: RegionRemote): boolean {
+  return !("explicit" in remote) || remote.explicit;
 }
 
 /** The first labels of each series of a gateway. */
@@ -67,14 +63,14 @@ export function gatewayLabels(gateway: string): Labels {
 }
 
 /** Returns the gateways that have series. */
-export function* scrapeGateways(scrape: MetricsWriter, core: Core, past: PastTraffic): Sliced<GatewayLink[]> {
-  const all = gatewayLinks(core, past);
+export function* scrapeGateways(scrape: MetricsWriter, core: Core): Sliced<GatewayLink[]> {
+  const all = gatewayLinks(core);
   const links = all.slice(0, GATEWAYS_MAX);
   for (const link of links) {
     scrapeRemote(scrape, link, core.world.clock);
-    const price = optionsOf(core.options.gateway!.links, link.name).pricePerGb;
+    const price = linkOptionsOf(core, link.name).pricePerGb;
     scrape.add("isthmus_gateway_price_per_gb", gatewayLabels(link.name), price);
-    for (const direction of DIRECTIONS) scrapeDirection(scrape, core, link, direction, past);
+    for (const direction of DIRECTIONS) scrapeDirection(scrape, core, link, direction);
     yield;
   }
   scrape.add("isthmus_metrics_left_out", labelsOf({ what: "gateways" }), all.length - links.length);
@@ -84,16 +80,15 @@ export function* scrapeGateways(scrape: MetricsWriter, core: Core, past: PastTra
 function scrapeRemote(scrape: MetricsWriter, { name, remote }: GatewayLink, clock: Clock): void {
   const gateway = gatewayLabels(name);
   if (remote === null) return; // Not a remote any more, so it has no state.
-  const configured = String(remote.explicit);
+  const configured = String(isConfigured(remote));
   const state = remoteState(remote);
   const isUp = state === "connected";
   scrape.add("isthmus_gateway_up", withLabels(gateway, { configured }), isUp ? 1 : 0);
   for (const each of STATES) {
     scrape.add("isthmus_gateway_state", withLabels(gateway, { state: each }), each === state ? 1 : 0);
   }
-  if (!isUp) {
-    scrape.add("isthmus_gateway_down_info", withLabels(gateway, { reason: remote.reason }), 1);
-  }
+  const reason = outageOfRemote(remote)?.reason;
+  if (reason !== undefined) scrape.add("isthmus_gateway_down_info", withLabels(gateway, { reason }), 1);
   scrape.add("isthmus_gateway_reconnects_total", gateway, remote.reconnects);
   scrape.add("isthmus_gateway_resumptions_total", gateway, remote.resumptions);
   scrape.add("isthmus_gateway_failed_dials", gateway, remote.outage.attempts);
@@ -104,16 +99,17 @@ function scrapeRemote(scrape: MetricsWriter, { name, remote }: GatewayLink, cloc
 function scrapeDirection(
   scrape: MetricsWriter,
   core: Core,
-  { name, sessions }: GatewayLink,
+  { name, connections }: GatewayLink,
   direction: Direction,
-  past: PastTraffic,
 ): void {
   const now = core.now();
   const link = withLabels(gatewayLabels(name), { direction });
-  const open = stillOpen(core, sessions[direction]);
-  const totals = new LinkTotals(past.gateways.get(gatewayKey(name, direction)), open);
+  const counted = stillCounted(core, connections).filter((each) => each.direction === direction);
+  const open = counted.map(({ session }) => session);
+  const totals = totalsOfLink(core, name, direction, counted);
   const out = direction === "outbound";
   scrape.add("isthmus_gateway_connections", link, open.length);
+  scrapeTunneled(scrape, link, counted);
   for (const [reason, count] of totals.closed) {
     scrape.add("isthmus_gateway_closed_total", withLabels(link, { reason }), count);
   }
@@ -122,6 +118,7 @@ function scrapeDirection(
   scrape.add("isthmus_gateway_pending_age_seconds", link, pendingAgeSeconds(open, now));
   scrape.add("isthmus_gateway_blocked_seconds", link, blockedSeconds(open, now));
   scrape.add("isthmus_gateway_sent_wire_bytes_total", link, totals.wireBytes);
+  scrape.add("isthmus_gateway_sent_plain_bytes_total", link, totals.plainBytes);
   scrape.add(
     "isthmus_gateway_messages_total",
     link,
@@ -136,9 +133,16 @@ function scrapeDirection(
   for (const [cause, messages] of Object.entries(drops)) {
     scrape.add("isthmus_gateway_dropped_messages_total", withLabels(link, { cause }), messages);
   }
-  const { links = null } = core.options.gateway ?? {};
-  if (!out || links === null) return;
-  scrapeLanes(scrape, "gateway", gatewayLabels(name), optionsOf(links, name), open, totals.losses);
+  if (out)
+    scrapeLanes(scrape, "gateway", gatewayLabels(name), linkOptionsOf(core, name), open, totals.losses);
+}
+
+function scrapeTunneled(scrape: MetricsWriter, link: Labels, open: readonly RegionConnection[]): void {
+  const ends = Map.groupBy(
+    open.flatMap(({ tunneled }) => tunneled ?? []),
+    ({ accepted, dialed }) => withLabels(link, { from: serverNameOf(accepted), to: serverNameOf(dialed!) }),
+  );
+  for (const [labels, { length }] of ends) scrape.add("isthmus_tunnel_connections", labels, length);
 }
 
 /** Those whose counters are not yet part of the closed connections' counters. */

@@ -1,5 +1,6 @@
 // /metrics: one scrape of all metrics in the catalogue.
 
+import { updateCounts } from "../../status/region-links.ts";
 import type { Sliced } from "../common/slices.ts";
 import type { MonitorListener, MonitorSource } from "../common/source.ts";
 import { scrapeAccounts } from "./accounts.ts";
@@ -17,8 +18,7 @@ import { MetricsText } from "./text.ts";
 export function* metrics(source: MonitorSource, listener: MonitorListener): Sliced<Uint8Array<ArrayBuffer>> {
   const { core } = source;
   const { past } = core;
-  core.forwarder.flushCounters(); // Adds the counts that the fast path still holds.
-  core.gateways?.countUsage();
+  updateCounts(core);
   const text = new MetricsText(METRICS);
   yield;
   scrapeProcess(text, source, listener, past);
@@ -26,7 +26,7 @@ export function* metrics(source: MonitorSource, listener: MonitorListener): Slic
   scrapeProblems(text, source);
   yield;
   scrapeRegions(text, core);
-  yield* scrapeAccounts(text, core, past, yield* scrapeGateways(text, core, past));
+  yield* scrapeAccounts(text, core, yield* scrapeGateways(text, core));
   yield* scrapeLeafs(text, core, past);
   scrapeRoutes(text, core, past);
   return yield* text.bytes();

@@ -6,6 +6,7 @@ import { Count } from "../../lib/counters.ts";
 import { PRODUCT_VERSION } from "../../lib/version.ts";
 import type { Core } from "../../server/core.ts";
 import type { PastTraffic } from "../../server/statistics/totals.ts";
+import { connectionsOf, gatewayOptionsOf } from "../../status/region-links.ts";
 import type { MonitorListener, MonitorSource } from "../common/source.ts";
 import { linkedLeafs } from "../endpoints/connection.ts";
 import { whyNotReady } from "../endpoints/healthz.ts";
@@ -27,14 +28,14 @@ export function scrapeProcess(
   past: PastTraffic,
 ): void {
   const { core } = source;
-  const { client, gateway } = core.options;
+  const { client } = core.options;
   const { loadedAt, reloadFailed, notAfter } = source.running();
   const who = {
     server_id: client.serverId,
     server_name: client.serverName,
     version: PRODUCT_VERSION,
     nats_version: client.version,
-    gateway: gateway?.identity.gateway ?? "",
+    gateway: gatewayOptionsOf(core)?.identity.gateway ?? "",
   };
   scrape.add("isthmus_info", labelsOf(who), 1);
   scrape.add("isthmus_ready", NO_LABELS, whyNotReady(source) === null ? 1 : 0);
@@ -65,11 +66,9 @@ function scrapeCertificates(scrape: MetricsWriter, notAfter: Running["notAfter"]
 }
 
 function scrapeConnections(scrape: MetricsWriter, core: Core, past: PastTraffic): void {
-  let inbounds = 0;
-  for (const { ready } of core.inbounds) if (ready) inbounds++;
   const open = {
     client: core.clients.all.size,
-    gateway: core.outbounds.length + inbounds,
+    gateway: connectionsOf(core).length,
     leaf: linkedLeafs(core).length,
     route: core.routes.ready.length,
   };

@@ -3,17 +3,17 @@
 import { CHANGE_REASONS, type ChangeCause, type PairStatus } from "../../failover/status.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import type { Core } from "../../server/core.ts";
-import { regionStates } from "../../server/gateways/region-states.ts";
+import { gatewayOptionsOf, statesOf } from "../../status/region-links.ts";
 import { whyInactive } from "../endpoints/region.ts";
 import type { MetricsWriter } from "./catalogue.ts";
 import { gatewayLabels } from "./gateways.ts";
 import { labelsOf, withLabels } from "./text.ts";
 
 export function scrapeRegions(scrape: MetricsWriter, core: Core): void {
-  if (core.options.gateway === null) return;
-  const { gateway } = core.options.gateway.identity;
+  const gateway = gatewayOptionsOf(core)?.identity.gateway;
+  if (gateway === undefined) return;
   scrape.add("isthmus_region_active", gatewayLabels(gateway), whyInactive(core) === null ? 1 : 0);
-  for (const [region, { state, configured }] of regionStates(core)) {
+  for (const [region, { state, configured }] of statesOf(core)) {
     const labels = labelsOf({ region, own_region: regionOf(gateway) });
     if (configured) scrape.add("isthmus_region_up", labels, state === "up" ? 1 : 0);
   }

@@ -6,9 +6,19 @@ import { printable } from "../../lib/printable.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import type { Problem } from "../../monitoring-api/shapes/servers.ts";
 import type { RegionProblem } from "../../monitoring-api/shapes/statusz.ts";
-import { type ProblemGroup, REPORT_PROBLEMS_MAX, type Report } from "../../protocol/report.ts";
+import {
+  type ProblemGroup,
+  REPORT_FIELD,
+  REPORT_PROBLEMS_MAX,
+  type Report,
+  readReport,
+} from "../../protocol/report.ts";
 import type { Core } from "../../server/core.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
+import { gatewayOptionsOf } from "../../status/region-links.ts";
+import { socketsTo } from "../../status/tunnel-outages.ts";
+import { otherTunnels } from "../../status/tunnel-status.ts";
+import type { Tunnel } from "../../tunnel/tunnel.ts";
 import { isKnownKind, REMEDIES, STOPPING_KINDS } from "./kinds.ts";
 import { keyOfGroup, ownName, ownReport } from "./own-report.ts";
 
@@ -20,29 +30,52 @@ const GENERAL_REMEDY = "this version does not know that problem: run isthmus sta
 export interface ServerReport {
   readonly gateway: string;
   readonly report: Report;
-  /** null for this server. */
+  /** What the list of problems calls the author. The tunnels of a region have one gateway name. */
+  readonly server: string;
+  /** null for this server, and in a tunnel. */
   readonly session: GatewayOutbound | null;
 }
 
 /** The current reports by region, that of the active server first. Our own region is the first key. */
 export function reportsByRegion(core: Core, problems: readonly Problem[]): Map<string, ServerReport[]> {
-  const own = { gateway: ownName(core), report: ownReport(core, problems), session: null };
+  const server = core.tunnel?.options.identity.serverName ?? ownName(core);
+  const own = { gateway: ownName(core), server, report: ownReport(core, problems), session: null };
   const regions = Map.groupBy([own, ...receivedReports(core)], ({ gateway }) => regionOf(gateway));
   for (const reports of regions.values()) reports.sort(activeFirst);
   return regions;
 }
 
 /** A link that is cut keeps its last report, which counts again when the link resumes. */
-export function receivedReports({ outbounds }: Core): ServerReport[] {
+export function receivedReports({ outbounds, tunnel }: Core): ServerReport[] {
+  if (tunnel !== null) return reportsOfTunnels(tunnel);
   const all = outbounds.flatMap((session) => {
     const { gateway, report, disconnectedAt } = session;
-    return report === null || disconnectedAt !== NEVER ? [] : [{ gateway, report, session }];
+    return report === null || disconnectedAt !== NEVER ? [] : [{ gateway, server: gateway, report, session }];
   });
   return all.sort(activeFirst);
 }
 
+/** The other tunnels of our region report in their answers to the census, and those of other regions on the
+ *  connections that lead to them. Several connections to one tunnel bring the same report. */
+function reportsOfTunnels(tunnel: Tunnel): ServerReport[] {
+  const own = otherTunnels(tunnel).map(([server, { greeting }]): ServerReport => {
+    const { gateway } = tunnel.options.identity;
+    return { gateway, server, report: readReport(greeting!.get(REPORT_FIELD), gateway, null), session: null };
+  });
+  const others = [...tunnel.regions].flatMap(([gateway, region]) =>
+    socketsTo(region).flatMap(({ report, peerTunnel, disconnectedAt }): ServerReport[] => {
+      const server = peerTunnel?.name ?? gateway;
+      return report === null || disconnectedAt !== NEVER ? [] : [{ gateway, server, report, session: null }];
+    }),
+  );
+  return [...own, ...others];
+}
+
 function activeFirst(a: ServerReport, b: ServerReport): number {
-  return Number(isStandby(a)) - Number(isStandby(b)) || (a.gateway < b.gateway ? -1 : 1);
+  return (
+    Number(isStandby(a)) - Number(isStandby(b)) ||
+    Number(a.gateway > b.gateway) - Number(a.gateway < b.gateway)
+  );
 }
 
 export function isStandby({ gateway, report: { active } }: ServerReport): boolean {
@@ -61,8 +94,9 @@ export function lacksAccount(core: Core, { session, report }: ServerReport, acco
 /** Our own region's problems come first, so that no other region can push them off a screen. */
 export function problemsOfRegions(core: Core, regions: ReadonlyMap<string, ServerReport[]>): RegionProblem[] {
   const [ours, ...others] = regions;
-  const active = new Set(others.map(([, reports]) => reports[0]!.report.active));
-  const name = core.gateways === null ? "" : ours![0];
+  // All tunnels are active, and the others do the work of a missing one.
+  const active = new Set(core.tunnel === null ? others.map(([, reports]) => reports[0]!.report.active) : []);
+  const name = gatewayOptionsOf(core) === null ? "" : ours![0];
   const own = merged(name, ours![1], false, active).sort(criticalFirst);
   const reported = others
     .sort(([a], [b]) => (a < b ? -1 : 1))
@@ -126,7 +160,7 @@ function merged(
       ...(code === "" ? {} : { code }),
       ...(since === "" ? {} : { since }),
       critical: stops && !isStandby(author),
-      servers: [...new Set(all.map(({ author }) => printable(author.gateway)))].sort(),
+      servers: [...new Set(all.map(({ author }) => printable(author.server)))].sort(),
       reported,
       accounts: accounts.slice(0, NAMED_ACCOUNTS_MAX),
       account_count: Math.max(accounts.length, ...all.map(({ group }) => group.count)),

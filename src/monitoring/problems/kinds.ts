@@ -18,6 +18,16 @@ export const REMEDIES = {
   "server down": "check that it runs, and the network, certificates and login between the servers",
   "server without gateways":
     "give it a gateway block; to connect a cluster without gateways, remove the routes to it and use sidecars",
+  "cluster down":
+    "check that the nats-servers run, and gateway.tunnel.urls, the certificates and the login of their gateways",
+  "tunnels bypassed":
+    "give that nats-server the tunnels as its gateway URLs and advertise, and a new gateway port; if it has them, read its log",
+  "region without entry":
+    "add it to gateway.gateways of all tunnels of this region, with its urls and a tunnel_port, and reload",
+  "account fills link":
+    "other accounts keep their share; let this one send less, give the link more bandwidth, or change link.weights",
+  "jobs denied":
+    "let the queue group subscribe only to subjects that may cross, or give each region a group of its own",
   "account down":
     "check that the nats-servers run and respond, and their certificate and this account's login",
   "account unmatched":
@@ -84,6 +94,7 @@ export const STOPPING_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
   "name conflict",
   "no active server",
   "region down",
+  "cluster down",
   "account down",
   "account differs",
   "hubs not joined",

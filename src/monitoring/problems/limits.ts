@@ -4,6 +4,7 @@ import type { Millis } from "../../lib/clock.ts";
 import { SERVER_LINE_BYTES, SERVER_PAYLOAD_BYTES } from "../../lib/limits.ts";
 import type { Core } from "../../server/core.ts";
 import type { Session } from "../../sessions/common/session.ts";
+import { connectionsOf } from "../../status/region-links.ts";
 import type { Found } from "./kinds.ts";
 
 /** A dropped message is a problem for this long. */
@@ -60,7 +61,10 @@ function largeMessages(core: Core): Found[] {
       .filter(drops)
       .map((leaf) => [leaf.account, leaf] as const),
   );
-  const regions = new Set([...core.inbounds, ...core.outbounds].filter(drops).map(({ gateway }) => gateway));
+  const dropping = connectionsOf(core).filter(({ session, tunneled }) =>
+    drops(tunneled?.accepted ?? session),
+  );
+  const regions = new Set(dropping.map(({ gateway }) => gateway));
   return [
     ...leafs.values().map(({ account, remoteName, payload }) => ({
       ...entry(`"${remoteName}"`, payload.max),

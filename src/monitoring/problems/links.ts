@@ -7,6 +7,7 @@ import type { Core } from "../../server/core.ts";
 import { regionStates } from "../../server/gateways/region-states.ts";
 import type { Remote } from "../../sessions/common/remotes.ts";
 import type { LeafRemote } from "../../sessions/leaf/remotes.ts";
+import type { RemoteOutage } from "../../status/tunnel-outages.ts";
 import { timeText } from "../common/format.ts";
 import { remoteState } from "../common/remote.ts";
 import type { Found } from "./kinds.ts";
@@ -122,13 +123,18 @@ function* serversWithoutGateways({ gateways, routes }: Core): Iterable<Found> {
 
 /** The handshake of TLS has the first large packets of a connection. If they vanish, it ends without an
  *  alert, by the time limit of either side. */
-const SILENT_HANDSHAKE = /^TLS handshake error: .*(?:timeout|disconnected|closed)/;
+const SILENT_HANDSHAKE = /TLS handshake error: .*(?:timeout|disconnected|closed)/;
 
-export function outageOf({ world }: Core, remote: Remote<unknown, string>): Omit<Found, "kind"> {
-  const { name, reason: code, lastError, outage } = remote;
+export function outageOf(core: Core, remote: Remote<unknown, string>): Omit<Found, "kind"> {
+  const { name, reason, lastError: why, outage } = remote;
+  return { about: name, ...outageFields(core, name, { reason, why, since: outage.since }) };
+}
+
+export function outageFields({ world }: Core, peer: string, outage: RemoteOutage): Omit<Found, "kind"> {
+  const { reason: code, why } = outage;
   const since = outage.since === null ? {} : { since: timeText(world.clock, outage.since) };
-  const hint = SILENT_HANDSHAKE.test(lastError) ? " (if the certificates are right, lower the MTU)" : "";
-  return { about: name, reason: `not connected to ${name}: ${lastError || code}${hint}`, code, ...since };
+  const hint = SILENT_HANDSHAKE.test(why) ? " (if the certificates are right, lower the MTU)" : "";
+  return { reason: `not connected to ${peer}: ${why || code}${hint}`, code, ...since };
 }
 
 function credentials({ options, world }: Core): Iterable<Found> {

@@ -7,6 +7,7 @@ import { type ProblemGroup, type Report, readGroup } from "../../protocol/report
 import type { Core } from "../../server/core.ts";
 import type { GatewayOptions } from "../../sessions/gateway/options.ts";
 import { configuredRules, type RemoteRuleOptions } from "../../sessions/gateway/rules.ts";
+import { gatewayOptionsOf } from "../../status/region-links.ts";
 import type { Found } from "./kinds.ts";
 import { isAccountUp } from "./links.ts";
 
@@ -18,14 +19,14 @@ const EFFECTS_OF_LOST_CLUSTER: ReadonlySet<string> = new Set<Found["kind"]>([
 ]);
 
 /** The gateway name of this server, or its server name if it has no gateways. */
-export function ownName({ options }: Core): string {
-  return options.gateway?.identity.gateway ?? options.client.serverName;
+export function ownName(core: Core): string {
+  return gatewayOptionsOf(core)?.identity.gateway ?? core.options.client.serverName;
 }
 
 /** The report for the gateway `reader`; without one, for this server. */
 export function ownReport(core: Core, problems: readonly Problem[], reader?: string): Report {
-  const { pair, failover, leafs, gateways } = core;
-  const rules = reader === undefined ? null : rulesOfReader(gateways!.options, reader);
+  const { pair, failover, leafs } = core;
+  const rules = reader === undefined ? null : rulesOfReader(gatewayOptionsOf(core)!, reader);
   const isShared = (account: string): boolean => rules?.accounts?.has(account) ?? true;
   const remotes = (leafs?.remotes.ofAccounts ?? []).filter(
     ({ state, options }) => state !== "disabled" && isShared(options.account),

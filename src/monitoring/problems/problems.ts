@@ -14,6 +14,7 @@ import { MISMATCH_CHECKS } from "./mismatches.ts";
 import { processProblems } from "./process.ts";
 import { QUEUE_GROUP_CHECKS } from "./queue-groups.ts";
 import { THROUGHPUT_CHECKS } from "./throughput.ts";
+import { TUNNEL_CHECKS } from "./tunnel.ts";
 
 export type ProblemSource = Pick<MonitorSource, "core" | "running">;
 
@@ -21,6 +22,7 @@ export type ProblemSource = Pick<MonitorSource, "core" | "running">;
  *  entries for each. Those that stop messages come first. */
 const CHECKS: readonly ((core: Core) => Iterable<Found>)[] = [
   ...LINK_CHECKS,
+  ...TUNNEL_CHECKS,
   ...HUB_CHECKS,
   ...MISMATCH_CHECKS,
   ...THROUGHPUT_CHECKS,

@@ -4,6 +4,7 @@ import { type Millis, NEVER } from "../../lib/clock.ts";
 import { arePeers } from "../../lib/region-name.ts";
 import type { Problem } from "../../monitoring-api/shapes/servers.ts";
 import {
+  REPORT_FIELD,
   REPORT_NAMES_MAX,
   REPORT_PROBLEMS_MAX,
   type Report,
@@ -11,8 +12,11 @@ import {
   reportLine,
 } from "../../protocol/report.ts";
 import type { Core } from "../../server/core.ts";
-import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
+import type { RegionConnection } from "../../server/statistics/region-connection.ts";
+import type { Session } from "../../sessions/common/session.ts";
+import { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import type { RemoteRuleOptions } from "../../sessions/gateway/rules.ts";
+import { connectionsOf, gatewayOptionsOf } from "../../status/region-links.ts";
 import { ownReport, rulesOfReader } from "./own-report.ts";
 import { reportedRules } from "./reported-rules.ts";
 
@@ -31,10 +35,12 @@ interface SentReport {
   readonly at: Millis;
   /** The position of its end in the connection's output. */
   readonly end: number;
+  /** The rules that the reader knows. A tunnel keeps its connections when they change. */
+  readonly rules: RemoteRuleOptions | null;
 }
 
 export class ReportSender {
-  readonly #sent = new WeakMap<GatewayInbound, SentReport>();
+  readonly #sent = new WeakMap<Session, SentReport>();
   /** A region can connect as often as it likes, so its rules are computed once for each configuration. */
   readonly #rules = new WeakMap<RemoteRuleOptions, ReportedRule[] | null>();
 
@@ -43,42 +49,44 @@ export class ReportSender {
   /** `problems` is only called if a connection can take a report. */
   send(problems: () => readonly Problem[]): void {
     const { core } = this;
-    const readers = [...core.inbounds].filter((session) => this.#canTake(session));
+    const readers = connectionsOf(core).filter((each) => readsReports(each) && this.#canTake(each.session));
     if (readers.length === 0) return;
     const found = problems();
-    const { options } = core.gateways!;
-    const audienceOf = ({ gateway }: GatewayInbound) => rulesOfReader(options, gateway) && gateway;
-    for (const sessions of Map.groupBy(readers, audienceOf).values()) {
-      const report = ownReport(core, found, sessions[0]!.gateway);
-      for (const session of sessions) {
-        const isPeer = arePeers(options.identity.gateway, session.gateway);
+    const options = gatewayOptionsOf(core)!;
+    const audienceOf = ({ gateway }: RegionConnection) => rulesOfReader(options, gateway) && gateway;
+    for (const audience of Map.groupBy(readers, audienceOf).values()) {
+      const report = ownReport(core, found, audience[0]!.gateway);
+      for (const { session, gateway } of audience) {
+        const isPeer = arePeers(options.identity.gateway, gateway);
         const forPeer = isPeer ? { rulesDigest: core.gateways!.rulesDigest } : {};
-        this.#sendTo(session, { ...report, ...forPeer, removed: this.#removed(session) });
+        const removed = session instanceof GatewayInbound ? this.#removed(session) : [];
+        this.#sendTo(session, rulesOfReader(options, gateway), { ...report, ...forPeer, removed });
       }
     }
   }
 
   /** At most one report waits in the output of a connection. */
-  #canTake(session: GatewayInbound): boolean {
-    const { readsReports, closing, disconnectedAt, egress } = session;
+  #canTake(session: Session): boolean {
+    const { closing, disconnectedAt, egress } = session;
     const isWaiting = egress.sentBytes < (this.#sent.get(session)?.end ?? 0);
-    return readsReports && closing === null && disconnectedAt === NEVER && !isWaiting;
+    return closing === null && disconnectedAt === NEVER && !isWaiting;
   }
 
-  #sendTo(session: GatewayInbound, whole: Report): void {
-    const { egress, gateway } = session;
+  #sendTo(session: Session, rules: RemoteRuleOptions | null, whole: Report): void {
+    const { egress } = session;
     const now = this.core.now();
     const report = shortened(whole);
     const line = reportLine(report);
     const facts = JSON.stringify(report, (key, value) => (isDetail(key) ? undefined : value));
     const last = this.#sent.get(session);
-    if (last?.facts === facts && (last.line === line || now - last.at < NEW_REASON_MILLIS)) return;
-    egress.text(last === undefined ? reportLine({ ...report, rules: this.#rulesOf(gateway) }) : line);
-    this.#sent.set(session, { line, facts, at: now, end: egress.position });
+    const knowsRules = last?.rules === rules;
+    if (knowsRules && last.facts === facts && (last.line === line || now - last.at < NEW_REASON_MILLIS))
+      return;
+    egress.text(knowsRules ? line : reportLine({ ...report, rules: this.#reported(rules) }));
+    this.#sent.set(session, { line, facts, at: now, end: egress.position, rules });
   }
 
-  #rulesOf(reader: string): ReportedRule[] | null {
-    const rules = rulesOfReader(this.core.gateways!.options, reader);
+  #reported(rules: RemoteRuleOptions | null): ReportedRule[] | null {
     if (rules === null) return [];
     if (!this.#rules.has(rules)) this.#rules.set(rules, reportedRules(rules));
     return this.#rules.get(rules) ?? null;
@@ -93,6 +101,18 @@ export class ReportSender {
     }
     return names;
   }
+}
+
+/** A nats-server, which may dial a tunnel too, would take a report for gossip. The near tunnel would
+ *  take an early one as the sign that its login is accepted. */
+function readsReports({ session, tunneled }: RegionConnection): boolean {
+  if (tunneled !== null) return tunneled.accepted.login!.purpose === "connect" && tunneled.dialed!.confirmed;
+  return session instanceof GatewayInbound && session.readsReports;
+}
+
+/** Returns our report as a field of an INFO, for the other tunnels of this region. */
+export function reportField(core: Core, problems: readonly Problem[]): object {
+  return { [REPORT_FIELD]: shortened(ownReport(core, problems)) };
 }
 
 function isDetail(key: string): boolean {

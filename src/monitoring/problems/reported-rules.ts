@@ -4,7 +4,7 @@ import type { ReportedRule } from "../../protocol/report.ts";
 import { intersection } from "../../protocol/subject/match.ts";
 import type { RemoteRuleOptions, RuleOptions } from "../../sessions/gateway/rules.ts";
 
-/** Longer rules are not sent. They go once for each connection, since a change of them closes it. */
+/** Longer rules are not sent. They go once for each connection, and again after a reload. */
 const RULES_BYTES_MAX = 32_768;
 
 /** Nor are rules that need more comparisons of two patterns: no message is forwarded meanwhile. */

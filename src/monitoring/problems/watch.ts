@@ -3,7 +3,7 @@
 import type { Problem } from "../../monitoring-api/shapes/servers.ts";
 import { PROBLEM_CHECK_MILLIS, ProblemLog } from "./log.ts";
 import { type ProblemSource, problemsOfServer } from "./problems.ts";
-import { REPORT_MILLIS, ReportSender } from "./report-sender.ts";
+import { REPORT_MILLIS, ReportSender, reportField } from "./report-sender.ts";
 
 /** The list looks at each remote many times. With more remotes, reports go out only when the log checks. */
 const QUICK_REMOTES_MAX = 200;
@@ -17,6 +17,8 @@ export function watchProblems(
 ): Timer {
   const log = new ProblemLog(source.core.world.log);
   const sender = new ReportSender(source.core);
+  const { tunnel } = source.core;
+  if (tunnel !== null) tunnel.censusFields = () => reportField(source.core, problemsOfServer(source));
   let ticks = 0;
   return setInterval(() => {
     const isChecked = ++ticks % (PROBLEM_CHECK_MILLIS / REPORT_MILLIS) === 0;

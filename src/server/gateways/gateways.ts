@@ -32,6 +32,7 @@ import { AccountIdentities, type IdentitiesContext } from "../../sidecar/account
 import type { OpenSocket, PeerContext } from "../common/context.ts";
 import { closeOlderInbounds } from "../common/returning-peers.ts";
 import type { Routes } from "../routes/routes.ts";
+import { ownConnection } from "../statistics/region-connection.ts";
 import { WireUsage } from "../statistics/wire-usage.ts";
 import { ReachedRegions } from "./reached-regions.ts";
 import { RegionStateLog, regionStates } from "./region-states.ts";
@@ -146,9 +147,10 @@ export class Gateways implements GatewayHost {
 
   /** Counts what was sent so far, and begins a new day when it is time. Call `flushCounters` before. */
   countUsage(): void {
-    for (const session of [...this.outbounds, ...this.inbounds]) this.usage.count(session);
-    const date = dateOf(this.core.world.clock);
-    if (this.usage.isOver(date)) this.usage.begin(date);
+    this.usage.countAll(
+      [...this.outbounds, ...this.inbounds].map(ownConnection),
+      dateOf(this.core.world.clock),
+    );
   }
 
   /** Call it at each tick of the core. */
@@ -370,7 +372,7 @@ export class Gateways implements GatewayHost {
       fields,
     );
     this.core.pair?.unlinked(session);
-    this.usage.count(session);
+    this.usage.count(ownConnection(session));
     this.core.ended(session, reason, now);
     if (session.ready) this.core.regionsChanged();
     // Cache entries still refer to the session for a while.

@@ -13,6 +13,7 @@ import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
 import { LeafSession } from "../../sessions/leaf/session.ts";
 import { RouteSession } from "../../sessions/route/session.ts";
+import { TunnelSession } from "../../tunnel/session.ts";
 
 /** A closed connection, as monitoring shows it. */
 export interface Closed {
@@ -70,6 +71,8 @@ export class EndedSession {
       this.identity = shown(session.identity);
     } else if (session instanceof GatewayInbound || session instanceof GatewayOutbound) {
       this.clientName = keptText(session.gateway);
+    } else if (session instanceof TunnelSession) {
+      this.clientName = keptText(session.region ?? session.serverName);
     } else if (session instanceof RouteSession) {
       this.clientName = keptText(session.serverName);
     } else if (session instanceof LeafSession) {

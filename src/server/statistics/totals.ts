@@ -2,7 +2,8 @@
 // Closed connections stay counted, so that totals continue after a reconnect.
 
 import type { Millis } from "../../lib/clock.ts";
-import { addCounters, makeCounters } from "../../lib/counters.ts";
+import { addCounters, Count, makeCounters } from "../../lib/counters.ts";
+import type { NameTable } from "../../lib/intern.ts";
 import { CLOSED_MAX } from "../../lib/limits.ts";
 import { Ring } from "../../lib/ring.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
@@ -10,15 +11,20 @@ import { CompressibleSession } from "../../sessions/common/compressible-session.
 import { KIND_WORDS, Kind } from "../../sessions/common/kind.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { GatewayInbound } from "../../sessions/gateway/inbound.ts";
-import type { InboundAccount } from "../../sessions/gateway/inbound-account.ts";
 import type { TransitionCause } from "../../sessions/gateway/mode-history.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
-import type { OutboundAccount } from "../../sessions/gateway/outbound-account.ts";
 import { LeafSession } from "../../sessions/leaf/session.ts";
 import { RouteSession } from "../../sessions/route/session.ts";
 import { Losses } from "../../wan/lanes/losses.ts";
 import { AccountVolumes, type CountedKind } from "./account-volumes.ts";
 import { type Closed, EndedSession } from "./ended.ts";
+import {
+  type Direction,
+  deniedByRule,
+  type GatewayAccount,
+  ownConnection,
+  type RegionConnection,
+} from "./region-connection.ts";
 
 /** Counters by kind of connection, and of all kinds. */
 export type Totals = Readonly<Record<CountedKind | "all", Float64Array>>;
@@ -58,6 +64,8 @@ export interface AccountTotals {
   suppressed: number;
   /** Messages by rule name. */
   readonly refused: Map<string, number>;
+  /** Those of them that a tunnel has denied after a queue group was chosen. */
+  refusedJobs: number;
   refusedInterest: number;
   readonly transitions: Map<TransitionCause, number>;
   transitionMillis: Millis;
@@ -68,8 +76,9 @@ export class LinkTotals {
   readonly counters = makeCounters();
   /** What was dropped while it waited for the link. */
   readonly losses = new Losses();
-  /** Bytes that were written to sockets. */
+  /** Bytes that were written to sockets, and the same before the compression of a resumable link. */
   wireBytes = 0;
+  plainBytes = 0;
   /** Bytes before and after S2; 0 without it. */
   readonly s2 = { plainIn: 0, wireIn: 0, plainOut: 0, wireOut: 0 };
   /** Closed connections by reason. */
@@ -81,16 +90,26 @@ export class LinkTotals {
       this.counters.set(past.counters);
       this.losses.addAll(past.losses);
       this.wireBytes = past.wireBytes;
+      this.plainBytes = past.plainBytes;
       this.s2 = { ...past.s2 };
       this.closed = new Map(past.closed);
     }
     for (const session of open) this.add(session);
   }
 
+  /** A tunnel drops a message that is too large where it arrives, which may be the cluster's socket. */
+  addConnection({ session, tunneled }: RegionConnection): void {
+    this.add(session);
+    if (tunneled?.direction !== "outbound") return;
+    for (const count of [Count.Dropped, Count.TooLarge])
+      this.counters[count]! += tunneled.accepted.counters[count]!;
+  }
+
   add(session: Session): void {
     const { counters, egress } = session;
     addCounters(this.counters, counters);
     this.wireBytes += egress.wireBytes;
+    this.plainBytes += egress.sentBytes;
     if (egress.lanes !== null) this.losses.addAll(egress.lanes.losses);
     if (!(session instanceof CompressibleSession)) return;
     const { encoder, decoder } = session;
@@ -101,20 +120,23 @@ export class LinkTotals {
   }
 }
 
-export type GatewaySession = GatewayInbound | GatewayOutbound;
-export type Direction = "outbound" | "inbound";
-
-function directionOf(session: GatewaySession): Direction {
-  return session instanceof GatewayOutbound ? "outbound" : "inbound";
-}
-
 /** Joins names that peers chose with a character that no name contains. */
-export function keyOf(...parts: readonly (string | number)[]): string {
+function keyOf(...parts: readonly (string | number)[]): string {
   return parts.join("\n");
 }
 
 export function gatewayKey(name: string, direction: Direction): string {
   return keyOf(direction, name);
+}
+
+export function accountKey(gateway: string, direction: Direction, account: string): string {
+  return keyOf(direction, account, gateway);
+}
+
+/** Returns the parts of an `accountKey`. */
+export function partsOfAccountKey(key: string): { gateway: string; direction: Direction; account: string } {
+  const [direction, account, ...rest] = key.split("\n") as [Direction, string, ...string[]];
+  return { gateway: rest.join("\n"), direction, account };
 }
 
 export function leafKey({ account, remoteName, isHub }: LeafSession): string {
@@ -123,6 +145,7 @@ export function leafKey({ account, remoteName, isHub }: LeafSession): string {
 
 export class PastTraffic {
   readonly gateways = new Map<string, LinkTotals>();
+  /** By `accountKey`. */
   readonly accounts = new Map<string, AccountTotals>();
   readonly leafs = new Map<string, LinkTotals>();
   /** By name of the other server. */
@@ -144,6 +167,8 @@ export class PastTraffic {
   /** Bytes that were pending when their connections closed. */
   lostBytes = 0;
 
+  constructor(private readonly names: Pick<NameTable, "text">) {}
+
   /** Adds the counters of a closed connection. `own`: the local accounts. */
   add(session: Session, reason: CloseReason, own: Iterable<number>, now: Millis): void {
     const kind = countedKind(session);
@@ -155,22 +180,25 @@ export class PastTraffic {
     this.volumes.add(session);
     add(this.closed, keyOf(KIND_WORDS[session.kind], reason), 1);
     if (session instanceof GatewayInbound || session instanceof GatewayOutbound) {
-      if (session.ready) this.#addGateway(session, reason, own);
+      // Nothing crosses for accounts that only the remote has.
+      if (session.ready) this.addConnection(ownConnection(session), reason, own);
     } else if (session instanceof LeafSession && session.wasReady) {
-      addClosed(this.leafs, leafKey(session), session, reason);
+      countClosed(this.leafs, leafKey(session), reason)?.add(session);
     } else if (session instanceof RouteSession && session.ready) {
-      addClosed(this.routes, session.serverName, session, reason);
+      countClosed(this.routes, session.serverName, reason)?.add(session);
     }
   }
 
-  /** Counts local accounts only: nothing crosses for accounts that only the remote has. */
-  #addGateway(session: GatewaySession, reason: string, own: Iterable<number>): void {
-    const direction = directionOf(session);
-    if (!addClosed(this.gateways, gatewayKey(session.gateway, direction), session, reason)) return;
-    for (const account of own) {
-      const state = session.accounts.get(account);
+  /** Adds a closed connection to its link, and the counts of these accounts to theirs. */
+  addConnection(connection: RegionConnection, reason: string, accounts: Iterable<number>): void {
+    const { gateway, direction } = connection;
+    const link = countClosed(this.gateways, gatewayKey(gateway, direction), reason);
+    if (link === null) return;
+    link.addConnection(connection);
+    for (const account of accounts) {
+      const state = connection.accounts.get(account);
       if (state === undefined) continue;
-      const key = keyOf(direction, account, session.gateway);
+      const key = accountKey(gateway, direction, this.names.text(account));
       let totals = this.accounts.get(key);
       if (totals === undefined) {
         if (this.accounts.size >= ACCOUNTS_MAX) continue;
@@ -183,7 +211,7 @@ export class PastTraffic {
 }
 
 export function emptyAccountTotals(): AccountTotals {
-  const plain = { messages: 0, bytes: 0, wireBytes: 0, suppressed: 0, refusedInterest: 0 };
+  const plain = { messages: 0, bytes: 0, wireBytes: 0, suppressed: 0, refusedJobs: 0, refusedInterest: 0 };
   return { ...plain, refused: new Map(), transitions: new Map(), transitionMillis: 0 };
 }
 
@@ -191,9 +219,10 @@ export function emptyAccountTotals(): AccountTotals {
 export function addAccount(to: AccountTotals, state: GatewayAccount): void {
   to.messages += state.messages;
   to.bytes += state.bytes;
-  to.suppressed += "suppressed" in state ? state.suppressed : state.undelivered;
+  if ("deniedJobs" in state) to.refusedJobs += state.deniedJobs;
+  else to.suppressed += "suppressed" in state ? state.suppressed : state.undelivered;
   to.wireBytes += state.wireBytes;
-  for (const [rule, messages] of state.ruleHits.byRule()) add(to.refused, rule, messages);
+  for (const [rule, messages] of deniedByRule(state)) add(to.refused, rule, messages);
   to.refusedInterest += "deniedInterest" in state ? state.deniedInterest : 0;
   for (const [cause, times] of state.transitions.byCause) add(to.transitions, cause, times);
   to.transitionMillis += state.transitions.totalMillis;
@@ -204,16 +233,14 @@ export function copyOf(totals: AccountTotals): AccountTotals {
   return { ...totals, refused: new Map(totals.refused), transitions: new Map(totals.transitions) };
 }
 
-export type GatewayAccount = InboundAccount | OutboundAccount;
-
-/** Returns false if too many links are remembered already, or the name is too long. */
-function addClosed(links: Map<string, LinkTotals>, key: string, session: Session, reason: string): boolean {
-  if (!links.has(key) && (links.size >= LINKS_MAX || key.length > KEY_LENGTH_MAX)) return false;
+/** Counts a closed connection, and returns the totals of its link; null if too many links are remembered
+ *  already, or the name is too long. */
+function countClosed(links: Map<string, LinkTotals>, key: string, reason: string): LinkTotals | null {
+  if (!links.has(key) && (links.size >= LINKS_MAX || key.length > KEY_LENGTH_MAX)) return null;
   const link = links.get(key) ?? new LinkTotals();
   links.set(key, link);
-  link.add(session);
   add(link.closed, reason, 1);
-  return true;
+  return link;
 }
 
 function add<K>(counts: Map<K, number>, name: K, more: number): void {

@@ -2,8 +2,8 @@
 // were on the wire, and before compression.
 
 import { dayText, type Millis } from "../../lib/clock.ts";
-import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
-import type { GatewaySession } from "./totals.ts";
+import type { Session } from "../../sessions/common/session.ts";
+import type { RegionConnection } from "./region-connection.ts";
 
 /** Remembered days and months, including the current ones. */
 const DAYS_MAX = 31;
@@ -77,7 +77,7 @@ export class WireUsage {
   /** Oldest first. */
   readonly days: Period[] = [];
   readonly months: Period[] = [];
-  readonly #counted = new WeakMap<GatewaySession, Counted>();
+  readonly #counted = new WeakMap<Session, Counted>();
   #day = 0;
 
   /** `accountName` returns the name of an account id. `date` is in milliseconds since 1970. */
@@ -85,26 +85,32 @@ export class WireUsage {
     private readonly accountName: (account: number) => string,
     date: Millis,
   ) {
-    this.begin(date);
+    this.#begin(date);
   }
 
-  /** Whether `begin` must be called. */
+  /** Whether a new day is to begin. */
   isOver(date: Millis): boolean {
     return Math.floor(date / DAY_MILLIS) !== this.#day;
   }
 
   /** Begins a new day, and a new month when it is time. Everything sent before must be counted already. */
-  begin(date: Millis): void {
+  #begin(date: Millis): void {
     this.#day = Math.floor(date / DAY_MILLIS);
     const day = dayText(date);
     beginPeriod(this.days, day, DAYS_MAX);
     beginPeriod(this.months, day.slice(0, "2026-12".length), MONTHS_MAX);
   }
 
+  /** Counts what the open connections have sent, and then begins a new day if it is time. */
+  countAll(open: Iterable<RegionConnection>, date: Millis): void {
+    for (const connection of open) this.count(connection);
+    if (this.isOver(date)) this.#begin(date);
+  }
+
   /** Counts what the connection sent since the last call. Each account gets the part of the wire bytes that
    *  it has in the plain bytes. What was written and not sent yet is counted later. */
-  count(session: GatewaySession): void {
-    const { egress, gateway } = session;
+  count({ session, gateway, senders }: RegionConnection): void {
+    const { egress } = session;
     const counted = this.#countedOf(session);
     const plainBytes = egress.sentBytes - counted.plainBytes;
     const wireBytes = egress.wireBytes - counted.wireBytes;
@@ -113,10 +119,11 @@ export class WireUsage {
     counted.plainBytes += plainBytes;
     counted.wireBytes += wireBytes;
     this.#add(gateway, "", wireBytes, plainBytes);
-    if (!(session instanceof GatewayOutbound)) return;
     const lost = lostBytes(session);
     const open: [account: number, bytes: number][] = [];
-    for (const { account, wireBytes: bytes } of session.accounts.kept.values()) {
+    for (const { account, wireBytes: bytes } of senders.values()) {
+      // A tunnel's accounts without a name are only part of the sum.
+      if (account === 0) continue;
       const more = bytes - (counted.accounts.get(account) ?? 0) - (lost.get(this.accountName(account)) ?? 0);
       if (more > 0) open.push([account, more]);
     }
@@ -138,7 +145,7 @@ export class WireUsage {
     }
   }
 
-  #countedOf(session: GatewaySession): Counted {
+  #countedOf(session: Session): Counted {
     let counted = this.#counted.get(session);
     if (counted === undefined) {
       counted = { plainBytes: 0, wireBytes: 0, accounts: new Map() };
@@ -149,7 +156,7 @@ export class WireUsage {
 }
 
 /** Bytes that were written and never sent, by account name. */
-function lostBytes({ egress }: GatewaySession): Map<string, number> {
+function lostBytes({ egress }: Session): Map<string, number> {
   const lost = new Map<string, number>();
   for (const { account, bytes } of egress.lanes?.losses.counts() ?? []) {
     lost.set(account, (lost.get(account) ?? 0) + bytes);

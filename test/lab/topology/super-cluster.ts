@@ -61,6 +61,8 @@ interface TunnelPlace {
 export class SuperCluster {
   readonly world = new World();
   readonly regions: readonly string[];
+  /** Has signed the certificates of the gateways; null unless `isSecure`. */
+  readonly authority: Authority | null;
   readonly #servers = new Map<string, readonly Ports[]>();
   readonly #tunnels = new Map<string, readonly TunnelPlace[]>();
   readonly #security = new Map<string, JsonObject>();
@@ -84,14 +86,14 @@ export class SuperCluster {
   constructor(private readonly layout: SuperClusterLayout = {}) {
     const { regions = ["east", "west"], servers = 1, kind = "2.15", isSecure } = layout;
     this.regions = regions;
-    const authority = isSecure ? new Authority(this.world.dir, "gateways") : null;
+    this.authority = isSecure ? new Authority(this.world.dir, "gateways") : null;
     for (const region of regions) {
       this.#servers.set(region, Array.from({ length: servers }, freePorts));
       this.#tunnels.set(region, this.#placesOf(region));
       const outer = this.#addressesOf(region).map((address) => address.split(":")[0]!);
       const hosts = ["127.0.0.1", "127.0.0.2", "127.0.0.3", "localhost", this.#hostOf(region), ...outer];
       const names = [...new Set(hosts)].map((host) => `${isIP(host) ? "IP" : "DNS"}:${host}`).join();
-      const tls = authority?.tls(region, { names });
+      const tls = this.authority?.tls(region, { names });
       this.#security.set(region, tls === undefined ? {} : { tls, authorization: GATEWAY_LOGIN });
     }
     for (const region of regions) {

@@ -1,0 +1,93 @@
+// /explainz of a tunnel. The nats-servers decide by their interest whether a message is sent, and a tunnel
+// stores none. It says what happens to a message that is sent: the rules of both ends, the lane and the cost.
+
+import { bytesOf } from "../../lib/bytes.ts";
+import type { ExplainedRegion, ExplainedSubject, Explainz } from "../../monitoring-api/shapes/explainz.ts";
+import { routingPrefixBytes } from "../../protocol/subject/reserved.ts";
+import type { Core } from "../../server/core.ts";
+import { shownMode } from "../../sessions/gateway/outbound-account.ts";
+import { rulesOf } from "../../sessions/gateway/rules.ts";
+import { linkOptionsOf } from "../../status/region-links.ts";
+import { outageAt, socketsTo } from "../../status/tunnel-outages.ts";
+import type { Destination } from "../../tunnel/destination.ts";
+import { Lane } from "../../wan/lanes/lane.ts";
+import { QueryError } from "../common/query.ts";
+import { omitEmpty } from "../common/response.ts";
+import { isDenied } from "./explainz-causes.ts";
+import { Cost } from "./explainz-cost.ts";
+import { explainedRegion } from "./explainz-remotes.ts";
+import { costFields } from "./usage.ts";
+
+interface Asked extends Pick<Explainz, "account" | "subject" | "from" | "size"> {
+  /** "": none. */
+  readonly reply: string;
+}
+
+/** Any account may be asked for, because a tunnel has no list of them. Throws QueryError for a kind of sender
+ *  that a tunnel does not have. */
+export function explainTunnel(
+  core: Core,
+  asked: Asked,
+): ExplainedSubject & Pick<Explainz, "receivers" | "bytes"> {
+  if (asked.from === "leaf" || asked.from === "route")
+    throw new QueryError(
+      "a tunnel gets messages from its cluster (client), or from another region (gateway)",
+    );
+  const regions = [...core.tunnel!.regions.values()];
+  if (asked.from === "gateway") {
+    const denied = regions.flatMap(({ name }) => {
+      const rule = denyingRule(core, name, "in", asked);
+      return rule === "" ? [] : [{ name, rule }];
+    });
+    const passed = regions
+      .map(({ name }) => name)
+      .filter((name) => !denied.some((each) => each.name === name));
+    return { ...omitEmpty({ denied, passed_from: passed }), receivers: 0, bytes: 0 };
+  }
+  const cost = new Cost();
+  const gateways = regions.map((region) => explainRegion(core, region, asked, cost));
+  return { gateways, receivers: cost.receivers, bytes: cost.bytes };
+}
+
+function explainRegion(core: Core, region: Destination, asked: Asked, cost: Cost): ExplainedRegion {
+  const { name } = region;
+  const { account, subject, reply, size } = asked;
+  const sockets = socketsTo(region);
+  const id = core.accounts.idOf(account);
+  const states =
+    id === 0 ? [] : sockets.flatMap(({ connection }) => connection!.relay!.accounts.all.get(id) ?? []);
+  const mode = [...new Set(states.map((state) => shownMode(state.mode)))].join(", ");
+  const rule = denyingRule(core, name, "out", asked);
+  const outage = outageAt(region);
+  if (rule !== "") return explainedRegion(name, "refused", { mode, rule });
+  if (outage !== null && sockets.length === 0) return explainedRegion(name, "down", { code: outage.reason });
+  const isRefusedThere =
+    account !== core.tunnel!.options.systemAccount &&
+    sockets.some(({ report }) => report !== null && isDenied(report, account, bytesOf(subject)));
+  if (isRefusedThere) return explainedRegion(name, "refused-there", { mode });
+  if (states.length > 0 && states.every((state) => state.mode === "NoInterest"))
+    return explainedRegion(name, "no-account", { mode });
+  const bytes = cost.gateway(account, subject, "", { reply: bytesOf(reply), size, isMapped: false });
+  const fields = { sends: true, mode, lane: laneOf(core, name, asked), bytes };
+  return explainedRegion(name, outage === null ? "passes" : "waits", {
+    ...fields,
+    ...costFields(core, name, account, bytes),
+  });
+}
+
+/** Returns the name of the rule; "" if the message passes. Accounts that a rule names always have an id. */
+function denyingRule(core: Core, region: string, way: "in" | "out", { account, subject }: Asked): string {
+  const { options } = core.tunnel!;
+  if (account === options.systemAccount) return "";
+  const rules = rulesOf(options, region, core)[way](core.accounts.idOf(account));
+  const bytes = bytesOf(subject);
+  return rules.names[rules.denyingRule(bytes, 0, bytes.length)] ?? "";
+}
+
+function laneOf(core: Core, region: string, { account, subject }: Asked): string {
+  const bytes = bytesOf(subject);
+  const from = routingPrefixBytes(bytes, 0, bytes.length);
+  const lanes = linkOptionsOf(core, region).lanes.map((options) => new Lane(options));
+  return lanes.find((lane) => lane.takesAccount(account) && lane.takesSubject(bytes, from, bytes.length))!
+    .options.name;
+}

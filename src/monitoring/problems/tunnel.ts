@@ -1,0 +1,98 @@
+// Problems that only a tunnel has, or finds in its own way.
+
+import type { Millis } from "../../lib/clock.ts";
+import type { Core } from "../../server/core.ts";
+import { urlKey } from "../../sessions/gateway/options.ts";
+import { outageAt, type RemoteOutage, recentRefusal } from "../../status/tunnel-outages.ts";
+import { serverNameOf } from "../../status/tunnel-status.ts";
+import type { Tunnel } from "../../tunnel/tunnel.ts";
+import { timeText } from "../common/format.ts";
+import type { Found } from "./kinds.ts";
+import { outageFields } from "./links.ts";
+import { noProgress } from "./throughput.ts";
+
+export const TUNNEL_CHECKS = [destinationsDown, tunnelsDown, unlisted, bypasses, fullLinks, deniedJobs].map(
+  (check) => (core: Core) => (core.tunnel === null ? [] : check(core.tunnel, core)),
+);
+
+/** A denied job is a problem for this long. */
+const RECENT_MILLIS: Millis = 60_000;
+
+/** If other connections work, it is only one of the destination's servers that refuses the login. */
+function* destinationsDown(tunnel: Tunnel, core: Core): Iterable<Found> {
+  const stalled = new Set(Array.from(noProgress(core), ({ about }) => about));
+  for (const destination of [tunnel.cluster, ...tunnel.regions.values()]) {
+    const { name, side } = destination;
+    const [outage, refusal] = [outageAt(destination), recentRefusal(destination)];
+    const found = (kind: Found["kind"], peer: string, cause: RemoteOutage): Found => {
+      return { kind, ...outageFields(core, peer, cause), about: name };
+    };
+    if (outage === null) {
+      if (refusal !== null) yield found("server down", `a server of ${name}`, refusal);
+    } else if (side === "cluster") yield found("cluster down", `the nats-servers of ${name}`, outage);
+    else if (!stalled.has(name)) yield found("region down", name, outage);
+  }
+}
+
+/** While one is missing, the census cannot tell whether a nats-server goes around the tunnels. */
+function* tunnelsDown({ census }: Tunnel): Iterable<Found> {
+  for (const { url, reason: code, why } of census.tunnels.failures) {
+    const reason = `a tunnel of this region does not answer: ${why}`;
+    yield { kind: "server down", about: urlKey(url), reason, code };
+  }
+}
+
+function* unlisted(tunnel: Tunnel, { world }: Core): Iterable<Found> {
+  for (const { name: about, detail, since } of tunnel.unlisted.all) {
+    const effect = detail === "refused" ? "its connections are refused" : "this cluster does not learn of it";
+    const reason = `region "${about}" has no entry in gateway.gateways, so ${effect}`;
+    yield { kind: "region without entry", about, reason, since: timeText(world.clock, since) };
+  }
+}
+
+/** One entry for each nats-server: of our cluster by the census, and of other regions by its login. */
+function* bypasses({ census, connections }: Tunnel, { world }: Core): Iterable<Found> {
+  const found = (about: string, reason: string, since: Millis): Found => {
+    return { kind: "tunnels bypassed", about, reason, since: timeText(world.clock, since) };
+  };
+  for (const [server, all] of Map.groupBy(census.bypasses, (each) => each.server)) {
+    const regions = all.map(({ region }) => region).join(", ");
+    const reason = `"${server}" runs, but no tunnel of this region has its connection to ${regions}: it goes around them, or they refuse it`;
+    yield found(server, reason, Math.min(...all.map(({ since }) => since)));
+  }
+  for (const { ready, relay, accepted, region } of connections) {
+    if (!ready || relay!.redirection === null || accepted.closing !== null) continue;
+    const server = serverNameOf(accepted);
+    yield found(server, `"${server}" has dialed this tunnel, and not one of ${region}`, accepted.startedAt);
+  }
+}
+
+function* fullLinks(_: Tunnel, { tunnelStatistics, world }: Core): Iterable<Found> {
+  for (const {
+    gateway: about,
+    account,
+    since,
+    bytes,
+    linkBytes,
+  } of tunnelStatistics!.fullLinks.all.values()) {
+    const share = `${Math.round((100 * bytes) / linkBytes)} % of the ${(linkBytes / 1e6).toFixed(1)} MB`;
+    const reason = `it sends more than the link to ${about} takes, and has ${share} that wait`;
+    yield { kind: "account fills link", account, about, reason, since: timeText(world.clock, since) };
+  }
+}
+
+/** A tunnel withholds the interest in a denied subject, but not that of a wider subscription. */
+function deniedJobs({ connections }: Tunnel, core: Core): Iterable<Found> {
+  const since = core.now() - RECENT_MILLIS;
+  const found = new Map<string, Found>();
+  for (const { relay, region: about, direction } of connections) {
+    for (const state of relay?.accounts.all.values() ?? []) {
+      if (state.deniedJobAt <= since) continue;
+      const account = core.accounts.text(state.account);
+      const which = `messages ${direction === "outbound" ? "to" : "from"} ${about}`;
+      const reason = `in the last minute, a rule has denied ${which} for a queue group, and no other member has got them`;
+      found.set(`${account} ${about}`, { kind: "jobs denied", account, about, reason });
+    }
+  }
+  return found.values();
+}

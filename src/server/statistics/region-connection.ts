@@ -1,0 +1,52 @@
+// A gateway connection with another region, in the one shape in which it is counted and shown: whether this
+// server is its end, or a tunnel that passes it.
+
+import type { Session } from "../../sessions/common/session.ts";
+import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
+import type { InboundAccount } from "../../sessions/gateway/inbound-account.ts";
+import type { ModeHistory } from "../../sessions/gateway/mode-history.ts";
+import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
+import type { OutboundAccount } from "../../sessions/gateway/outbound-account.ts";
+import { TunnelAccount } from "../../tunnel/accounts.ts";
+import type { TunnelConnection } from "../../tunnel/connection.ts";
+
+export type Direction = "outbound" | "inbound";
+
+export type GatewayAccount = InboundAccount | OutboundAccount | TunnelAccount;
+
+export interface RegionConnection {
+  /** The gateway name of the other end. */
+  readonly gateway: string;
+  readonly direction: Direction;
+  /** The socket to the other region. */
+  readonly session: Session;
+  /** By account id. */
+  readonly accounts: { get(account: number): GatewayAccount | undefined; keys(): Iterable<number> };
+  /** Those that may have sent messages; none for an inbound connection. */
+  readonly senders: ReadonlyMap<number, OutboundAccount | TunnelAccount>;
+  readonly modes: ModeHistory;
+  /** null: this server is the end of the connection. */
+  readonly tunneled: TunnelConnection | null;
+}
+
+export function ownConnection(session: GatewayInbound | GatewayOutbound): RegionConnection {
+  const { gateway, accounts, modes } = session;
+  const common = { gateway, session, accounts, modes, tunneled: null };
+  return session instanceof GatewayOutbound
+    ? { ...common, direction: "outbound", senders: session.accounts.kept }
+    : { ...common, direction: "inbound", senders: new Map() };
+}
+
+/** The connection must be ready. */
+export function tunneledConnection(tunneled: TunnelConnection): RegionConnection {
+  const { region: gateway, direction, wan, relay } = tunneled;
+  const { all: accounts, modes } = relay!.accounts;
+  const senders = direction === "outbound" ? accounts : new Map();
+  return { gateway, direction, session: wan!, accounts, senders, modes, tunneled };
+}
+
+/** Returns the denied messages by the name of the rule, with 0 for the other rules of the account. */
+export function deniedByRule(state: GatewayAccount): Map<string, number> {
+  if (!(state instanceof TunnelAccount)) return state.ruleHits.byRule();
+  return new Map([...state.rules.names.map((name) => [name, 0] as const), ...(state.denied ?? [])]);
+}

@@ -1,0 +1,81 @@
+// What /statusz shows only of a tunnel: the tunnels of its region, the nats-servers that use each, and the
+// messages that its rules have denied.
+
+import { KEPT_TEXT_MAX } from "../lib/limits.ts";
+import { printable } from "../lib/printable.ts";
+import type { DeniedMessages, RegionTunnel } from "../monitoring-api/shapes/statusz.ts";
+import type { Core } from "../server/core.ts";
+import { partsOfAccountKey } from "../server/statistics/totals.ts";
+import type { DialedSession } from "../tunnel/dialed-session.ts";
+import type { TunnelSession } from "../tunnel/session.ts";
+import type { Tunnel } from "../tunnel/tunnel.ts";
+
+/** Maximum number of accounts that an entry names. */
+const ACCOUNTS_MAX = 5;
+
+/** The name of the nats-server that a socket leads to. A peer has chosen it. */
+export function serverNameOf({ serverName, serverId }: TunnelSession): string {
+  return printable((serverName || serverId).slice(0, KEPT_TEXT_MAX));
+}
+
+/** The answers of the region's other tunnels to the last census, by the tunnel's name. */
+export function otherTunnels({ census, options }: Tunnel): [name: string, answer: DialedSession][] {
+  const others = census.tunnels.answers.filter(
+    ({ peerTunnel }) => peerTunnel?.dialers != null && peerTunnel.id !== options.identity.serverId,
+  );
+  const byName = new Map(others.map((answer) => [answer.peerTunnel!.name, answer]));
+  return [...byName].sort(([a], [b]) => (a < b ? -1 : 1));
+}
+
+/** This tunnel first, then those that have answered. */
+export function tunnelsOfRegion(tunnel: Tunnel): RegionTunnel[] {
+  const { census, options } = tunnel;
+  const entry = (name: string, dialers: ReadonlyMap<string, readonly string[]> | null): RegionTunnel => {
+    const used = [...tunnel.regions.keys()].sort().filter((region) => dialers?.get(region)?.length);
+    const namesIn = (region: string) => dialers!.get(region)!.map((id) => census.nameOf(id));
+    return { name, servers: Object.fromEntries(used.map((region) => [region, namesIn(region).sort()])) };
+  };
+  return [
+    entry(options.identity.serverName, census.ownDialers()),
+    ...otherTunnels(tunnel).map(([name, { peerTunnel }]) => entry(name, peerTunnel!.dialers)),
+  ];
+}
+
+/** Returns one entry for each region and direction, since the start. */
+export function deniedMessagesOf({ past, accounts, tunnelStatistics }: Core): DeniedMessages[] {
+  const counts: Denied[] = [];
+  for (const [key, { refused, refusedJobs: jobs }] of past.accounts) {
+    const messages = sumOf(refused.values());
+    if (messages > 0) counts.push({ ...partsOfAccountKey(key), messages, jobs });
+  }
+  for (const { gateway, direction, tunneled } of tunnelStatistics!.connections) {
+    for (const { account, denied, deniedJobs: jobs } of tunneled!.relay!.accounts.all.values()) {
+      if (denied === null) continue;
+      counts.push({
+        gateway,
+        direction,
+        account: accounts.text(account),
+        messages: sumOf(denied.values()),
+        jobs,
+      });
+    }
+  }
+  counts.sort((one, other) => other.messages - one.messages);
+  return [...Map.groupBy(counts, ({ gateway, direction }) => `${direction} ${gateway}`).values()].map(
+    (all) => ({
+      about: all[0]!.gateway,
+      direction: all[0]!.direction,
+      messages: sumOf(all.map(({ messages }) => messages)),
+      jobs: sumOf(all.map(({ jobs }) => jobs)),
+      accounts: [...new Set(all.map(({ account }) => printable(account)))]
+        .filter(Boolean)
+        .slice(0, ACCOUNTS_MAX),
+    }),
+  );
+}
+
+type Denied = ReturnType<typeof partsOfAccountKey> & { readonly messages: number; readonly jobs: number };
+
+export function sumOf(numbers: Iterable<number>): number {
+  return Iterator.from(numbers).reduce((sum, each) => sum + each, 0);
+}

@@ -1,0 +1,172 @@
+// The problems of tunnels, each provoked and then cured. East has three tunnels for its one nats-server, so
+// at least one of them is idle.
+
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import type { RegionProblem } from "../../../src/monitoring-api/shapes/statusz.ts";
+import { whyNoCertificates } from "../../lab/certificates.ts";
+import { type JsonObject, type Member, whyAbsent, whyNoIsthmus } from "../../lab/member.ts";
+import { commandAt, untilNoProblem, untilProblem, untilStatus } from "../../lab/monitoring/commands.ts";
+import { metricsAt } from "../../lab/monitoring/endpoints.ts";
+import { freePort, freePorts, loopback } from "../../lab/ports.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { describeUnless } from "../../lab/skip.ts";
+import { firedAlerts, PROMTOOL, type Scrapes } from "../../lab/tools/promtool.ts";
+import { SuperCluster } from "../../lab/topology/super-cluster.ts";
+import { until } from "../../lab/wait.ts";
+
+setDefaultTimeout(120_000);
+guardProcesses();
+
+const WAIT_MILLIS = 40_000;
+
+let cluster: SuperCluster;
+let east: Member[];
+let west: Member;
+/** The metrics of the tunnels in each situation, for the test of the alerts. */
+const scrapes = new Map<string, Scrapes>();
+
+/** Waits until the tunnels have this problem and no other: on a busy machine, one may miss a census. */
+async function scrape(situation: string, members: readonly Member[], kind?: string): Promise<void> {
+  const probe = async (): Promise<Scrapes> => {
+    const texts = await Promise.all(members.map(async (each) => [each.name, await metricsAt(each)] as const));
+    const kinds = texts.flatMap(([, text]) => [...text.matchAll(/^isthmus_problems.*kind="(.*?)"/gm)]);
+    expect([...new Set(kinds.map(([, name]) => name))]).toEqual(kind === undefined ? [] : [kind]);
+    return Object.fromEntries(texts);
+  };
+  scrapes.set(situation, await until(`the metrics show: ${situation}`, probe, WAIT_MILLIS));
+}
+
+/** Waits until the tunnel lists a problem with these fields. */
+function lists(member: Member, fields: Partial<RegionProblem>): Promise<unknown> {
+  return untilStatus(member, JSON.stringify(fields), ({ problems }) =>
+    problems.some((each) => Bun.deepMatch(fields, each)),
+  );
+}
+
+function gatewayOf({ config }: Member): JsonObject {
+  return config["gateway"] as JsonObject;
+}
+
+/** Returns the configuration with other keys in its gateway block. */
+function withGateway(keys: object): (config: JsonObject) => JsonObject {
+  return (config) => ({ ...config, gateway: { ...(config["gateway"] as JsonObject), ...keys } });
+}
+
+async function restartWith(server: Member, keys: object): Promise<void> {
+  await server.stop();
+  await server.reconfigured(withGateway(keys));
+}
+
+describeUnless(whyAbsent("2.15") ?? whyNoIsthmus() ?? whyNoCertificates(), "problems of tunnels", () => {
+  beforeAll(async () => {
+    cluster = await SuperCluster.up({ tunnels: (region) => (region === "east" ? 3 : 1), isSecure: true });
+    east = cluster.tunnels("east");
+    west = cluster.tunnels("west")[0]!;
+  });
+  afterAll(() => cluster?.[Symbol.asyncDispose]());
+
+  test("a healthy super-cluster has none, and an idle tunnel knows the others of its region", async () => {
+    const all = await Promise.all(
+      east.map((each) => untilStatus(each, "census", (now) => now.tunnels!.length === 3)),
+    );
+    const idle = east[all.findIndex(({ regions }) => regions[1]!.link === "idle")]!;
+    const healthy = async () => {
+      const { code, out } = await commandAt(idle, "status");
+      return code === 0 && out;
+    };
+    const out = await until("status finds no problem", healthy, WAIT_MILLIS);
+    expect(out).toMatch(/^west +idle +0 out, 0 in /m);
+    expect(out).toMatch(/^tunnel gw-\d.east: east-1 to west$/m);
+    expect((await commandAt(idle, "healthcheck", "--ready")).code).toBe(0);
+    await scrape("healthy", cluster.tunnels());
+  });
+
+  test("a nats-server that goes around its tunnels is named in both regions", async () => {
+    const [server] = cluster.servers("east") as [Member];
+    const { advertise, gateways } = gatewayOf(server);
+    const direct = [{ name: "west", urls: [`nats://${loopback(west.ports.gateway)}`] }];
+    await restartWith(server, { advertise: undefined, gateways: direct });
+    await lists(west, { kind: "tunnels bypassed", region: "west", about: "east-1" });
+    await lists(east[0]!, { kind: "tunnels bypassed", region: "east", about: "east-1" });
+    await scrape("bypass", [west], "tunnels bypassed");
+    await restartWith(server, { advertise, gateways });
+    await untilNoProblem([west, ...east], "tunnels bypassed");
+  });
+
+  test("a tunnel has the problems of the others in its region, and misses one that has stopped", async () => {
+    const { tls } = gatewayOf(east[2]!) as { tls: JsonObject };
+    const expiring = cluster.authority!.tls("expiring", { names: "IP:127.0.0.3", days: 3 });
+    await east[1]!.stop();
+    await east[2]!.reload(withGateway({ tls: expiring }));
+    await lists(east[0]!, { kind: "certificate expires", servers: ["gw-3.east"] });
+    await lists(east[0]!, {
+      kind: "server down",
+      about: `127.0.0.2:${east[1]!.ports.gateway}`,
+      critical: false,
+    });
+    await east[2]!.reload(withGateway({ tls }));
+    await east[1]!.start();
+    await untilNoProblem([east[0]!]);
+  });
+
+  test("a cluster that is down is a problem at its tunnel, and its region at the others", async () => {
+    const [server] = cluster.servers("west") as [Member];
+    await cluster.linked();
+    await server.stop();
+    const down = await untilProblem(west, "cluster down");
+    expect(down).toMatchObject({ critical: true, reason: expect.stringContaining("gateway.tunnel.urls") });
+    await lists(east[0]!, { kind: "region down", about: "west", critical: true });
+    expect((await commandAt(west, "healthcheck", "--ready", "--timeout", "0.5")).code).toBe(1);
+    await scrape("cluster down", [west], "cluster down");
+    await server.start();
+    await untilNoProblem([west], "cluster down");
+  });
+
+  test("a login that the other region refuses is named", async () => {
+    const { authorization } = gatewayOf(west);
+    await cluster.linked();
+    await west.reload(withGateway({ authorization: { user: "gateway", password: "another" } }));
+    await lists(east[0]!, { kind: "region down", code: "Authentication Failure" });
+    await west.reload(withGateway({ authorization }));
+    await cluster.linked();
+    await untilNoProblem([west, ...east], "region down");
+  });
+
+  test("a region without an entry is listed until it has one", async () => {
+    const ports = freePorts();
+    const { tls, authorization } = gatewayOf(cluster.servers("west")[0]!);
+    const gateways = [{ name: "west", urls: [`nats://${loopback(west.ports.gateway)}`] }];
+    const gateway = {
+      name: "north",
+      listen: loopback(ports.gateway),
+      tls: tls!,
+      authorization: authorization!,
+      gateways,
+    };
+    await cluster.world.run("north-1", "2.15", { gateway }, ports);
+    expect(await untilProblem(west, "region without entry")).toMatchObject({ about: "north" });
+    await scrape("unlisted", [west], "region without entry");
+    const entry = { name: "north", urls: [`nats://${loopback(ports.gateway)}`], tunnel_port: freePort() };
+    await west.reload(withGateway({ gateways: [...(gatewayOf(west)["gateways"] as JsonObject[]), entry] }));
+    await untilStatus(
+      west,
+      "north is up",
+      ({ regions, problems }) =>
+        regions.some(({ name, link }) => name === "north" && link === "up") &&
+        problems.every(({ region, about }) => region !== "west" || about !== "north"),
+    );
+  });
+
+  describeUnless(PROMTOOL === undefined ? "promtool is missing" : undefined, "in Prometheus", () => {
+    test.each([
+      ["healthy", []],
+      ["bypass", ["warning IsthmusProblem west"]],
+      ["unlisted", ["warning IsthmusProblem west"]],
+      ["cluster down", ["critical IsthmusOutage west"]],
+    ])("%s raises %j", async (situation, alerts) => {
+      const fired = await firedAlerts(scrapes.get(situation)!);
+      // East may have reported the same.
+      expect(fired.filter((alert) => alerts.length === 0 || alert.endsWith("west"))).toEqual(alerts);
+    });
+  });
+});

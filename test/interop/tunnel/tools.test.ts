@@ -1,0 +1,205 @@
+// The commands and metrics of a tunnel. Both connections of east's two nats-servers pass its one tunnel.
+
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import type { NatsConnection } from "@nats-io/transport-node";
+import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
+import { isthmus } from "../../lab/admin.ts";
+import { type JsonObject, type Member, whyAbsent, whyNoIsthmus } from "../../lab/member.ts";
+import { commandAt, untilNoProblem, untilProblem, untilStatus } from "../../lab/monitoring/commands.ts";
+import { countedAt, metricsAt, monitor } from "../../lab/monitoring/endpoints.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { seededBytes } from "../../lab/seed.ts";
+import { describeUnless } from "../../lab/skip.ts";
+import { SuperCluster } from "../../lab/topology/super-cluster.ts";
+import { collect, publishNumbers, reaches } from "../../lab/traffic/messages.ts";
+import { until } from "../../lab/wait.ts";
+
+setDefaultTimeout(90_000);
+guardProcesses();
+
+const LINK = { max_rate: "500KB", lanes: [{ name: "bulk", subjects: ["bulk.>"], max_age: "2s" }] };
+const ORDER = JSON.stringify({ item: "tea", note: "the same in each order ".repeat(10) });
+
+let cluster: SuperCluster;
+let east: Member;
+let west: Member;
+/** In APP: at east-1, at east-2, and in west. */
+let senders: NatsConnection[];
+let receiver: NatsConnection;
+
+/** Returns the configuration with these keys in the entry of the other region. */
+function withEntry(keys: JsonObject): (config: JsonObject) => JsonObject {
+  return (config) => {
+    const gateway = config["gateway"] as { name: string; gateways: JsonObject[] };
+    const gateways = gateway.gateways.map((each) =>
+      each["name"] === gateway.name ? each : { ...each, ...keys },
+    );
+    return { ...config, gateway: { ...gateway, gateways } };
+  };
+}
+
+async function countersOf(member: Member): Promise<Map<string, number>> {
+  const samples = (await metricsAt(member)).matchAll(/^(\w+_total\S*(?:\{.*\})?) (\S+)$/gm);
+  return new Map(samples.map(([, series, value]) => [series!, Number(value)]));
+}
+
+describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () => {
+  beforeAll(async () => {
+    cluster = await SuperCluster.up({
+      servers: 2,
+      accounts: ["APP", "PAY"],
+      gateway: { link: LINK },
+      entry: (region) => (region === "east" ? { export: { deny: ["secret.>"] } } : {}),
+    });
+    [east, west] = cluster.tunnels() as [Member, Member];
+    senders = await Promise.all([0, 1].map((index) => cluster.client("east", { index })));
+    receiver = await cluster.client("west");
+    const orders = await collect(receiver, "orders");
+    for (const sender of senders) {
+      await reaches(sender, receiver);
+      for (let i = 0; i < 500; i++) sender.publish("orders", ORDER);
+    }
+    await orders.has(1_000);
+  });
+  afterAll(() => cluster?.[Symbol.asyncDispose]());
+
+  test("status shows the regions, the nats-servers and the saved bytes", async () => {
+    await untilStatus(east, "west has reported", ({ regions }) => regions[1]!.report !== undefined);
+    const { code, out } = await commandAt(east, "status");
+    expect(out).toStartWith("no problems, as seen by");
+    expect(out).toMatch(/^west +up .* 2 out, 2 in +[\d.]+ kB +\d\d % +0$/m);
+    expect(out).toContain("tunnel gw-1.east: east-1, east-2 to west");
+    expect(code).toBe(0);
+    expect(east.log).toMatch(/Tunnel for the nats-servers at \S+, \S+, with system account "SYS"/);
+  });
+
+  test("top shows the link, its interest modes, the connections and the accounts", async () => {
+    const { out } = await commandAt(east, "top", "--once", "--interval", "0.1", "--rows", "9");
+    expect(out).toMatch(/^west +connected /m);
+    expect(out).toMatch(/^west +\d Interest-Only .* \d\d %$/m);
+    for (const ends of ["east-1 to west-\\d", "east-2 to west-\\d", "west-1 to east-\\d"])
+      expect(out).toMatch(new RegExp(`^${ends} +connected `, "m"));
+    expect(out).toMatch(/^APP .* kB$/m);
+  });
+
+  test("the metrics add up the connections to a region, and both ends agree", async () => {
+    const of = (direction: string) =>
+      new RegExp(`^isthmus_gateway_account_messages_total.*"APP".*"${direction}"`);
+    const sent = await countedAt([east], of("outbound"));
+    expect(sent).toBeGreaterThanOrEqual(1_002);
+    expect(await countedAt([west], of("inbound"))).toBe(sent);
+    const text = await metricsAt(east);
+    const link = 'gateway="west",region="west"';
+    expect(text).toContain(`isthmus_gateway_connections{${link},direction="outbound"} 2`);
+    expect(text).toContain(`isthmus_tunnel_connections{${link},direction="outbound",from="east-2",to="west-`);
+    expect(text).toContain(`account_mode{${link},account="APP",direction="inbound",mode="InterestOnly"} 1`);
+    expect(text).toContain(`isthmus_gateway_lane_pending_bytes{${link},lane="raft"} 0`);
+    expect(text).toContain('isthmus_region_up{region="west",own_region="east"} 1');
+    const bytes = (kind: string) =>
+      countedAt([east], new RegExp(`^isthmus_gateway_sent_${kind}_bytes.*outbound`));
+    expect(await bytes("plain")).toBeGreaterThan(1_000 * ORDER.length);
+    expect(await bytes("wire")).toBeLessThan(500 * ORDER.length);
+  });
+
+  test.each([
+    ["west", "->>"],
+    ["east-2", "<<-"],
+  ])("tap %s shows the messages on its sockets", async (link, arrow) => {
+    const timer = setInterval(() => senders[1]!.publish("orders", "tapped"), 20);
+    const filter = ["--account", "APP", "--subject", "orders", "--limit", "1", "--payload"];
+    const { code, out } = await commandAt(east, "tap", link, ...filter).finally(() => clearInterval(timer));
+    expect(out).toMatch(new RegExp(`outbound east-2 to west-\\d ${arrow} RMSG APP orders 6 B "tapped"`));
+    expect(code).toBe(0);
+  });
+
+  test("explain names the lane, or the rule that denies a message", async () => {
+    expect((await commandAt(east, "explain", "APP", "bulk.1")).out).toMatch(
+      /west +sends +Interest-Only .*lane bulk/,
+    );
+    const explained = async (query: string) => JSON.stringify(await monitor(east, `explainz?${query}`));
+    expect(await explained("acc=APP&subject=secret.1")).toContain('"rule":"gateway.gateways[west].export"');
+    expect(await explained("acc=SYS&subject=secret.1")).toContain('"lane":"system"');
+    expect(await explained("acc=SYS&subject=$NRG.V.x")).toContain('"lane":"raft"');
+    expect(await explained("acc=APP&subject=secret.1&from=gateway")).toContain('"passed_from":["west"]');
+  });
+
+  test("plan and reload keep the connections for a new rule, and the other region explains it", async () => {
+    await west.edit(withEntry({ import: { deny: ["private.>"] } }));
+    const line = "gateway.gateways[east].import: this applies at once and keeps existing connections open";
+    expect((await commandAt(west, "plan")).out).toContain(line);
+    expect((await commandAt(west, "reload")).out).toContain(line);
+    const explained = async () => JSON.stringify(await monitor(east, "explainz?acc=APP&subject=private.1"));
+    await until("east knows the rule", async () => (await explained()).includes("refused-there"), 30_000);
+    expect(await countedAt([east, west], /^isthmus_gateway_closed_total/)).toBe(0);
+  });
+
+  test("yield and rollout say that tunnels have no switchover", async () => {
+    const { code, out, err } = await commandAt(east, "yield");
+    expect([code, out + err]).toEqual([1, expect.stringContaining("all tunnels are active")]);
+    const rollout = await isthmus("rollout", east.config["admin"] as string);
+    expect(rollout.out + rollout.err).toContain("tunnels need no switchover");
+  });
+
+  test("an account that fills the link is named, and its drops are shown in both regions", async () => {
+    const bulk = await collect(receiver, "bulk.>");
+    await reaches(senders[0]!, receiver);
+    const timer = setInterval(() => senders[0]!.publish("bulk.1", seededBytes(50_000)), 20);
+    try {
+      expect(await untilProblem(east, "account fills link")).toMatchObject({
+        accounts: ["APP"],
+        about: "west",
+      });
+      await untilProblem(east, "link too slow");
+      expect(await untilProblem(west, "link too slow")).toMatchObject({
+        reported: true,
+        servers: ["gw-1.east"],
+      });
+      const { code, out } = await commandAt(east, "status", "--all");
+      expect(out).toMatch(/^dropped: \d+ messages? of APP to west \(max_age\)/m);
+      expect([code, out]).toEqual([1, expect.stringMatching(/^account fills link in east for .*: APP$/m)]);
+      const top = () => commandAt(east, "top", "--once", "--interval", "0.1", "--rows", "9");
+      await until("top shows the lane", async () => /^bulk +west +\d+ /m.test((await top()).out), 40_000);
+    } finally {
+      clearInterval(timer);
+      bulk.unsubscribe();
+    }
+    await untilNoProblem([east], "account fills link");
+  });
+
+  test("denied messages are counted, and those for a queue group are a problem", async () => {
+    const subscriptions = [await collect(receiver, "*.plan", "workers"), await collect(receiver, "secret.x")];
+    await reaches(senders[0]!, receiver);
+    await publishNumbers(senders[0]!, "secret.plan", 7);
+    await reaches(senders[0]!, receiver);
+    for (const { unsubscribe } of subscriptions) unsubscribe();
+    expect(await untilProblem(east, "jobs denied")).toMatchObject({ accounts: ["APP"], about: "west" });
+    const { out } = await commandAt(east, "status");
+    expect(out).toContain("denied: 7 messages of APP to west, 7 of them for queue groups");
+    await reaches(senders[0]!, receiver);
+    expect(await countedAt([east], /^isthmus_gateway_account_refused_interest_total.*"APP"/)).toBeGreaterThan(
+      0,
+    );
+  });
+
+  test("no counter decreases, and no loss is forgotten, when the connections close", async () => {
+    const shown = async () => {
+      const { outbound_gateways } = await monitor<Gatewayz>(east, "gatewayz?acc_name=APP");
+      const { accounts, lane_drops, connection } = outbound_gateways!["west"]!;
+      return [accounts![0]!.messages, accounts![0]!.refused, lane_drops, connection.dropped];
+    };
+    const [counters, figures] = [await countersOf(east), await shown()];
+    const { losses, denied } = await untilStatus(east, "any status", () => true);
+    for (const server of cluster.servers("east")) await server.stop();
+    await until(
+      "all are closed",
+      async () => (await countedAt([east], /^isthmus_gateway_connections/)) === 0,
+    );
+    const after = await countersOf(east);
+    expect([...counters].filter(([series, value]) => !(after.get(series)! >= value))).toEqual([]);
+    expect(await shown()).toEqual(figures);
+    const status = await untilStatus(east, "any status", () => true);
+    expect(status.losses![0]!.causes["max_age"]).toBe(losses![0]!.causes["max_age"]!);
+    expect(status.denied).toEqual(denied!);
+    await untilNoProblem([east], "jobs denied");
+  });
+});

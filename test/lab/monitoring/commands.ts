@@ -1,0 +1,37 @@
+// The commands of the isthmus program, run against a member that has an admin socket.
+
+import type { RegionProblem, Statusz } from "../../../src/monitoring-api/shapes/statusz.ts";
+import { isthmus } from "../admin.ts";
+import type { Member } from "../member.ts";
+import { until } from "../wait.ts";
+import { monitor } from "./endpoints.ts";
+
+const WAIT_MILLIS = 40_000;
+
+export function commandAt(member: Member, ...words: readonly string[]): ReturnType<typeof isthmus> {
+  return isthmus(...words, "--admin", member.config["admin"] as string);
+}
+
+/** Waits until /statusz satisfies `isWanted`, and returns it. */
+export function untilStatus(member: Member, what: string, isWanted: (status: Statusz) => boolean) {
+  const probe = async (): Promise<Statusz> => {
+    const status = await monitor<Statusz>(member, "statusz");
+    if (!isWanted(status)) throw new Error(JSON.stringify(status));
+    return status;
+  };
+  return until(`${member.name}: ${what}`, probe, WAIT_MILLIS);
+}
+
+/** Waits until the server lists a problem of this kind, in whichever region, and returns it. */
+export async function untilProblem(member: Member, kind: string): Promise<RegionProblem> {
+  const isOfKind = (problem: RegionProblem): boolean => problem.kind === kind;
+  const { problems } = await untilStatus(member, kind, (status) => status.problems.some(isOfKind));
+  return problems.find(isOfKind)!;
+}
+
+/** Waits until these servers list no problem, or none of this kind. */
+export async function untilNoProblem(members: readonly Member[], kind?: string): Promise<void> {
+  const isOver = ({ problems }: Statusz) =>
+    problems.every((each) => kind !== undefined && each.kind !== kind);
+  for (const member of members) await untilStatus(member, `no ${kind ?? "problem"}`, isOver);
+}
