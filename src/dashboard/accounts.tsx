@@ -12,7 +12,11 @@ import { Choice, type Column, Field, Pager, Table } from "./table.tsx";
 
 const LIMIT = 25;
 
-export function AccountsPanel({ gateway, now }: { gateway: string; now: number }): JSX.Element {
+/** The columns that need the interest, which a tunnel does not store. */
+const OF_INTEREST = ["Suppressed", "Interest", "Unwanted"];
+
+export function AccountsPanel(props: { gateway: string; isTunnel: boolean; now: number }): JSX.Element {
+  const { gateway, isTunnel, now } = props;
   const [side, setSide] = useState<"out" | "in">("out");
   const [filter, setFilter] = useState("");
   const [sort, setSort] = useState("messages");
@@ -46,7 +50,7 @@ export function AccountsPanel({ gateway, now }: { gateway: string; now: number }
       {asked.error !== "" && <p class="trouble">{asked.error}</p>}
       <Table
         label={`Accounts of ${gateway}`}
-        columns={columnsOf(side, now)}
+        columns={columnsOf(side, now).filter(({ title }) => !isTunnel || !OF_INTEREST.includes(title))}
         rows={rows}
         keyOf={({ name }) => name}
         sort={sort}

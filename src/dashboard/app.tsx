@@ -6,7 +6,7 @@ import { count, duration, millisOf } from "../monitoring-api/format.ts";
 import { ClientsPage } from "./clients.tsx";
 import { clock } from "./clock.ts";
 import { hrefOf, useLive, useRoute } from "./hooks.ts";
-import { InterestPage } from "./interest.tsx";
+import { ExplainPage, InterestPage } from "./interest.tsx";
 import { LeafsPage } from "./leafs.tsx";
 import { LinksPage } from "./link-page.tsx";
 import { MapPage } from "./map.tsx";
@@ -30,16 +30,24 @@ const TABS: readonly Tab[] = [
   { id: "interest", title: "Interest", page: InterestPage },
 ];
 
+/** A tunnel has no leaf nodes or clients, and stores no interest. */
+const TUNNEL_TABS: readonly Tab[] = [
+  ...TABS.slice(0, 3),
+  { id: "explain", title: "Explain", page: ExplainPage },
+];
+
 export function App(): JSX.Element {
   const [first, ...path] = useRoute();
-  const tab = TABS.find(({ id }) => id === first) ?? TABS[0]!;
+  const isTunnel = useLive().picture?.status.tunnels !== undefined;
+  const tabs = isTunnel ? TUNNEL_TABS : TABS;
+  const tab = tabs.find(({ id }) => id === first) ?? tabs[0]!;
   return (
     <>
       <button type="button" class="skip" onClick={() => document.getElementById("content")?.focus()}>
         Skip to content
       </button>
       <Header />
-      <Tabs shown={tab} />
+      <Tabs tabs={tabs} shown={tab} />
       <main>
         <Trouble />
         <Problems />
@@ -123,27 +131,27 @@ function Controls(): JSX.Element {
 }
 
 /** Arrow keys, Home and End select a tab and show it. */
-function Tabs({ shown }: { shown: Tab }): JSX.Element {
+function Tabs({ tabs, shown }: { tabs: readonly Tab[]; shown: Tab }): JSX.Element {
   const list = useRef<HTMLDivElement>(null);
   const move = (event: KeyboardEvent): void => {
-    const at = TABS.indexOf(shown);
+    const at = tabs.indexOf(shown);
     const steps: Readonly<Record<string, number>> = {
       ArrowRight: at + 1,
       ArrowLeft: at - 1,
       Home: 0,
-      End: TABS.length - 1,
+      End: tabs.length - 1,
     };
     const to = steps[event.key];
     if (to === undefined) return;
     event.preventDefault();
-    const { id } = TABS[(to + TABS.length) % TABS.length]!;
+    const { id } = tabs[(to + tabs.length) % tabs.length]!;
     location.hash = hrefOf(id);
     list.current?.querySelector<HTMLElement>(`#tab-${id}`)?.focus();
   };
   return (
     <nav aria-label="Views">
       <div class="tabs" role="tablist" ref={list} onKeyDown={move}>
-        {TABS.map(({ id, title }) => (
+        {tabs.map(({ id, title }) => (
           <a
             key={id}
             id={`tab-${id}`}

@@ -1,6 +1,6 @@
 // A form that shows who would receive a message, from /explainz.
 
-import type { JSX } from "preact";
+import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
 import { type ExplanationLine, explanationOf } from "../monitoring-api/explanation.ts";
 import type { Explainz } from "../monitoring-api/shapes/explainz.ts";
@@ -8,7 +8,9 @@ import { urlOf } from "./api.ts";
 import { useAsked } from "./hooks.ts";
 import { Field } from "./table.tsx";
 
-export function ExplainPanel({ account }: { account: string }): JSX.Element {
+/** `children`: further fields of the form. */
+export function ExplainPanel(props: { account: string; children?: ComponentChildren }): JSX.Element {
+  const { account, children } = props;
   const [subject, setSubject] = useState("");
   const [asked, setAsked] = useState<string | null>(null);
   const { answer, error } = useAsked<Explainz>(asked);
@@ -20,6 +22,7 @@ export function ExplainPanel({ account }: { account: string }): JSX.Element {
     <section class="panel" aria-label="Explain">
       <h2>Who receives a message?</h2>
       <form class="bar" onSubmit={submit}>
+        {children}
         <Field
           label={`Subject in account ${account}`}
           value={subject}

@@ -58,6 +58,20 @@ export function InterestPage(): JSX.Element {
   );
 }
 
+/** What is left of the page for a tunnel. */
+export function ExplainPage(): JSX.Element {
+  const links = useLive().picture?.links ?? [];
+  const gateway = useFirst((busiestOf(links) ?? links[0])?.name ?? null);
+  const [entered, setAccount] = useState<string | null>(null);
+  const suggested = useBusiestAccount(gateway);
+  const account = entered ?? suggested ?? "";
+  return (
+    <ExplainPanel account={account}>
+      <AccountField gateway={gateway ?? ""} account={account} onAccount={setAccount} />
+    </ExplainPanel>
+  );
+}
+
 /** Returns null until it is known. */
 function useBusiestAccount(gateway: string | null): string | null {
   const { picture } = useLive();

@@ -37,7 +37,7 @@ const DROPS: readonly Column<LaneDrop>[] = [
 ];
 
 export function LanesPanel({ lanes = [], lane_drops: drops = [] }: LaneFields): JSX.Element | null {
-  if (lanes.length === 0) return null;
+  if (lanes.length === 0 && drops.length === 0) return null;
   return (
     <section class="panel" aria-label="Lanes">
       <div class="bar">
@@ -49,7 +49,7 @@ export function LanesPanel({ lanes = [], lane_drops: drops = [] }: LaneFields): 
         columns={LANES}
         rows={lanes.toSorted((a, b) => b.priority - a.priority)}
         keyOf={({ name }) => name}
-        empty=""
+        empty="The link has no connection now."
       />
       <h3>Dropped messages</h3>
       <Table

@@ -13,6 +13,7 @@ import { seriesKey } from "./rates.ts";
 import { ServersPanel } from "./servers.tsx";
 import { Name, StateBadge } from "./state.tsx";
 import { Choice } from "./table.tsx";
+import { TunneledPanel } from "./tunnel.tsx";
 
 export function LinksPage({ path: [wanted = ""] }: { path: readonly string[] }): JSX.Element {
   const live = useLive();
@@ -93,6 +94,7 @@ function LinkView({ link, now }: { link: LinkSummary; now: number }): JSX.Elemen
           ))}
         </dl>
       </section>
+      {link.tunneled !== undefined && <TunneledPanel connections={link.tunneled} />}
       <LanesPanel {...link.lanes} />
       {link.account !== "" && (
         <p class="unknown quiet">
@@ -101,7 +103,9 @@ function LinkView({ link, now }: { link: LinkSummary; now: number }): JSX.Elemen
       )}
       <HistoryCharts name={seriesKey(link)} />
       <ServersPanel link={link} now={now} />
-      {link.kind === "gateway" && <AccountsPanel gateway={link.name} now={now} />}
+      {link.kind === "gateway" && (
+        <AccountsPanel gateway={link.name} isTunnel={link.tunneled !== undefined} now={now} />
+      )}
     </>
   );
 }
@@ -129,7 +133,9 @@ function factsOf(link: LinkSummary, now: number): (readonly [string, string])[] 
     ["Reconnects", String(link.reconnects)],
     ["Pending", bytes(link.pendingBytes)],
     ["Dropped", many(link.dropped, "message")],
-    ...(link.kind === "gateway" ? [["Suppressed", many(link.suppressed, "message")] as const] : []),
+    ...(link.kind === "gateway" && link.tunneled === undefined
+      ? [["Suppressed", many(link.suppressed, "message")] as const]
+      : []),
     ...link.facts,
   ];
 }

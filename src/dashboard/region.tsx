@@ -8,8 +8,18 @@ import type { OwnRegion } from "../monitoring-api/shapes/gatewayz.ts";
 import type { RegionReport } from "../monitoring-api/shapes/statusz.ts";
 import type { Picture } from "./live.ts";
 import { Name, StateIcon } from "./state.tsx";
+import { OwnTunnels } from "./tunnel.tsx";
 
-export function Centre({ picture: { varz, region, links, now } }: { picture: Picture }): JSX.Element {
+export function Centre({ picture: { varz, region, links, now, status } }: { picture: Picture }): JSX.Element {
+  if (status.tunnels !== undefined) {
+    return (
+      <div class="centre">
+        <span class="kind">Tunnels of this region</span>
+        <Name text={status.regions[0]!.name} />
+        <OwnTunnels tunnels={status.tunnels} />
+      </div>
+    );
+  }
   return (
     <div class="centre">
       <span class="kind">{region === undefined ? "This server" : "This region"}</span>

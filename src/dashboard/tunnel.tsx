@@ -1,0 +1,57 @@
+// What only a tunnel has: the tunnels of its region, and the connections of nats-servers that pass it.
+
+import type { JSX } from "preact";
+import { bytes, count, duration, millisOf } from "../monitoring-api/format.ts";
+import type { TunneledConnection } from "../monitoring-api/shapes/gatewayz.ts";
+import type { RegionTunnel } from "../monitoring-api/shapes/statusz.ts";
+import { Name, StateIcon } from "./state.tsx";
+import { type Column, Table } from "./table.tsx";
+
+/** The tunnels that have answered, each with the nats-servers of our cluster that dial it. */
+export function OwnTunnels({ tunnels }: { tunnels: readonly RegionTunnel[] }): JSX.Element {
+  return (
+    <ul class="members" aria-label="Tunnels of this region">
+      {tunnels.map(({ name, servers }) => (
+        <li key={name} class="member">
+          <StateIcon state="up" />
+          <Name text={name} />
+          <bdi class="role">{[...new Set(Object.values(servers).flat())].join(", ") || "idle"}</bdi>
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+const figure = (title: string, cell: (row: TunneledConnection) => string): Column<TunneledConnection> => ({
+  title,
+  isFigure: true,
+  cell,
+});
+
+const COLUMNS: readonly Column<TunneledConnection>[] = [
+  { title: "From", cell: ({ from }) => <Name text={from} /> },
+  { title: "To", cell: ({ to }) => <Name text={to} /> },
+  { title: "State", cell: ({ state }) => state },
+  figure("Round trip", ({ connection }) => duration(millisOf(connection.rtt))),
+  figure("Messages", ({ connection }) => count(connection.in_msgs + connection.out_msgs)),
+  figure("Pending", ({ connection }) => bytes(connection.pending_bytes)),
+  figure("Dropped", ({ connection }) => count(connection.dropped)),
+];
+
+export function TunneledPanel({ connections }: { connections: readonly TunneledConnection[] }): JSX.Element {
+  return (
+    <section class="panel" aria-label="Connections">
+      <div class="bar">
+        <h3>Connections</h3>
+        <span class="quiet">of nats-servers, through this tunnel</span>
+      </div>
+      <Table
+        label="Connections of nats-servers"
+        columns={COLUMNS}
+        rows={connections}
+        keyOf={({ connection }) => String(connection.cid)}
+        empty="No connection passes this tunnel now."
+      />
+    </section>
+  );
+}
