@@ -5,6 +5,7 @@ import { afterAll, expect, test } from "bun:test";
 import type { Socket } from "bun";
 import { SystemClock } from "../../src/lib/clock.ts";
 import { Driver } from "../../src/net/driver.ts";
+import { DirectSocketReader } from "../../src/net/link/direct-socket-reader.ts";
 import type { Link } from "../../src/net/link/link.ts";
 import { SYSTEM_SOCKETS } from "../../src/net/link/sockets.ts";
 import { freePort } from "../lab/ports.ts";
@@ -234,3 +235,16 @@ test("a socket that always has data delays timers by ten milliseconds, but not t
 function openClients(driver: Driver): number {
   return (driver.core as unknown as { clients: { all: Set<unknown> } }).clients.all.size;
 }
+
+test("Bun reads a link again that has forgotten its descriptor while it was read directly", () => {
+  const { core } = new TestServer({});
+  const poll = { add: () => true, remove() {}, close() {} };
+  const reader = new DirectSocketReader(core.arena, new SystemClock(), () => poll as never);
+  const said: string[] = [];
+  const transport = { pause: () => said.push("pause"), resume: () => said.push("resume") };
+  const link = { fd: 7, room: 0, transport } as unknown as Link;
+  reader.add(link);
+  link.fd = -1; // As when a resumable link begins.
+  reader.remove(link);
+  expect([said, reader.isActive]).toEqual([["pause", "resume"], false]);
+});

@@ -49,6 +49,9 @@ export class DirectSocketReader {
   readonly #base: number;
   /** Links that Bun does not read, by file descriptor. */
   readonly #links = new Map<number, Link>();
+  /** Their descriptors. A link forgets its own when a resumable link begins, which in a tunnel the input of
+   *  another socket causes. */
+  readonly #fds = new WeakMap<Link, number>();
   /** Links that brought many bytes at once, since the last burst began. */
   readonly #bursting = new Set<Link>();
   #epoll: SocketPoll | null = null;
@@ -105,6 +108,7 @@ export class DirectSocketReader {
     if (this.#epoll === null && !this.#open(link.fd)) return;
     if (!this.#epoll!.add(link.fd)) return;
     this.#links.set(link.fd, link);
+    this.#fds.set(link, link.fd);
     link.transport.pause?.();
   }
 
@@ -168,9 +172,12 @@ export class DirectSocketReader {
   /** The link closed, or must be read by Bun again. */
   remove(link: Link): void {
     if (link.isClosed) this.#bursting.delete(link);
-    if (this.#links.get(link.fd) !== link) return;
-    this.#links.delete(link.fd);
-    this.#epoll?.remove(link.fd);
+    const fd = this.#fds.get(link);
+    if (fd === undefined) return;
+    this.#fds.delete(link);
+    if (this.#links.get(fd) !== link) return;
+    this.#links.delete(fd);
+    this.#epoll?.remove(fd);
     if (!link.isClosed && !link.hasDeferredInput) link.transport.resume?.();
   }
 
