@@ -1,5 +1,6 @@
 // The `cluster` block: the name of this cluster, and routes to its other servers.
 
+import { isHash } from "../../accounts/passwords.ts";
 import { ROUTE_PING_MILLIS_MAX } from "../../lib/limits.ts";
 import { type Parsed, parseRouteUrl, type WrittenGatewayUrl } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
@@ -149,8 +150,6 @@ type ClusterSettings = NonNullable<Settings["cluster"]>;
 
 const HERE: Path = ["cluster"];
 
-const HASHED = /^\$2[abxy]\$/;
-
 export function checkCluster(settings: Settings, locations: Locations): void {
   const { cluster, gateway, leafnodes } = settings;
   if (cluster === undefined) return;
@@ -203,7 +202,7 @@ function checkAuthorization({ authorization }: ClusterSettings, locations: Locat
   if (user !== undefined && password === undefined && locations.isMissing([...path, "password"])) {
     locations.onValue([...path, "password"], 'a user without a password; write password: "..."');
   }
-  if (password === undefined || !HASHED.test(password)) return;
+  if (password === undefined || !isHash(password)) return;
   const message = "a hash cannot be sent to other servers; write the password, or $NAME of a variable";
   locations.onValue([...path, "password"], message, "warning");
 }

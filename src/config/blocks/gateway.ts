@@ -1,5 +1,6 @@
 // The `gateway` block: the name of this cluster, and its listener for other clusters.
 
+import { isHash } from "../../accounts/passwords.ts";
 import { GATEWAY_PING_MILLIS_MAX } from "../../lib/limits.ts";
 import { arePeers, namesServer, regionOf } from "../../lib/region-name.ts";
 import { GATEWAY_PORT } from "../schema/address.ts";
@@ -113,8 +114,6 @@ export type GatewaySettings = NonNullable<Settings["gateway"]>;
 
 const HERE: Path = ["gateway"];
 
-export const HASHED = /^\$2[abxy]\$/;
-
 export function checkGateway(settings: Settings, locations: Locations): void {
   const { gateway } = settings;
   if (gateway === undefined) return;
@@ -175,7 +174,7 @@ function checkAuthorization(gateway: GatewaySettings, locations: Locations): voi
   const path = [...HERE, "authorization"];
   const { password } = authorization;
   checkLogin(authorization, path, isMapped, locations);
-  if (password === undefined || !HASHED.test(password)) return;
+  if (password === undefined || !isHash(password)) return;
   const isSent = (gateway.gateways ?? []).some((remote) => {
     return remote.name !== gateway.name && urlsOf(remote).some((url) => url.user === null);
   });

@@ -1,5 +1,6 @@
 // Warnings about who can connect, and about passwords.
 
+import { isHash } from "../../accounts/passwords.ts";
 import type { Settings } from "../blocks/config.ts";
 import { urlsOf } from "../blocks/gateway-remotes.ts";
 import { leafUrlsOf } from "../blocks/leaf-remotes.ts";
@@ -131,8 +132,6 @@ function lintClearLogins({ leafnodes }: Settings, locations: Locations): void {
   locations.dangers("clear-text", hubs, message);
 }
 
-const HASHED = /^\$2[abxy]\$/;
-
 /** Reports whether the users of accounts may log in from other machines, as clients or as leaf nodes. */
 function areUsersReachable(linted: Linted): boolean {
   if (isReachable(linted, "clients")) return true;
@@ -152,7 +151,7 @@ export function lintPlainPasswords(linted: Linted): void {
   const plain: Path[] = [];
   const take = (password: string | undefined, path: Path): void => {
     // A password from an environment variable is not in the file.
-    if (password === undefined || HASHED.test(password) || locations.get(path)?.origin) return;
+    if (password === undefined || isHash(password) || locations.get(path)?.origin) return;
     plain.push(path);
   };
   if (areUsersReachable(linted)) {

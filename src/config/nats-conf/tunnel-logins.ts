@@ -2,7 +2,7 @@
 // dials, or else that of its `authorization`. A tunnel checks the same `authorization` on all its ports, and
 // then sends the login of its own URL, if that has one. Source: gateway.md §6.
 
-import { HASHED } from "../blocks/gateway.ts";
+import { isHash } from "../../accounts/passwords.ts";
 import type { ConfKey } from "./cluster-file.ts";
 import type { Region, Regions } from "./tunnel-regions.ts";
 import { checksKnownUrls } from "./tunnel-tls.ts";
@@ -22,7 +22,7 @@ export class TunnelLogins {
     if (gateway.get("tls").get("verify_and_map").isOn) this.authorization = { user, timeout };
     else if (user !== "" && !checksKnownUrls(gateway)) {
       this.authorization = { user, password: password.text, timeout };
-      this.#isHashed = HASHED.test(password.text);
+      this.#isHashed = isHash(password.text);
       const clear = this.#isHashed
         ? [own, ...others].flatMap(({ urls }) => urls).find((url) => url.user === user)
         : { password: password.text };
