@@ -49,8 +49,6 @@ export class Pair {
   readonly cluster: Cluster;
   /** When to call tick() next; NEVER before the start and after the stop. */
   deadline: Millis = NEVER;
-  /** The last step has found all as it should be, so five steps a second are enough. */
-  isSettled = false;
   readonly #links = new PeerLinks();
   readonly #ownReach: OwnReach;
   readonly #reporter: Reporter;
@@ -158,8 +156,6 @@ export class Pair {
     const probes = showsLeader || leader === null ? { probes: cluster.peerProbes } : {};
     this.#links.send({ ...this.#state(reach, now), ...probes }, now);
     this.#reporter.update(reach, showsLeader, now);
-    const isComplete = reach.accountsDown === 0 && reach.missing.length === 0;
-    this.isSettled = isComplete && election.peer?.complements(role, now) === true;
     if (this.#isSharing || this.#supervisor.isLeaving) this.stepSoon(SWITCHOVER_STEP_MILLIS);
   }
 

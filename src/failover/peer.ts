@@ -6,8 +6,7 @@ import type { HubLogin } from "../sessions/leaf/fence.ts";
 import type { Heartbeat } from "./heartbeat.ts";
 import type { PresenceEvent } from "./hub.ts";
 import { forwards } from "./roles.ts";
-import type { RegionRole } from "./status.ts";
-import { DOUBT_MILLIS, FAILOVER_TIMEOUT_MILLIS, SWITCHOVER_GRACE_MILLIS } from "./times.ts";
+import { FAILOVER_TIMEOUT_MILLIS, SWITCHOVER_GRACE_MILLIS } from "./times.ts";
 
 export class Peer {
   /** Its latest heartbeat, which it wrote after `heartbeatAt` on our clock. */
@@ -61,12 +60,6 @@ export class Peer {
   /** The same for a server that is in a switchover itself. */
   switchoverHeartbeat(now: Millis): Heartbeat | null {
     return this.recentHeartbeat(now, FAILOVER_TIMEOUT_MILLIS + SWITCHOVER_GRACE_MILLIS);
-  }
-
-  /** Whether it and a server in this role are an active server and a standby, and no heartbeat is overdue. */
-  complements(role: RegionRole, now: Millis): boolean {
-    const own = this.recentHeartbeat(now, DOUBT_MILLIS / 2)?.role;
-    return (role === "active" && own === "standby") || (role === "standby" && own === "active");
   }
 
   /** Rule 7: after this silence it is replaced. */

@@ -239,10 +239,6 @@ export class Driver implements TurnHost, TickerHost {
     this.core.tick(now, this.#dueSessions.take(this.core.sessions.values(), now));
   }
 
-  get isAtRest(): boolean {
-    return !this.#dueSessions.hasPendingOutput && this.core.isSettled;
-  }
-
   /** See Ticker.tickIfLate(). */
   wake(): void {
     this.#ticker.tickIfLate();
@@ -371,8 +367,6 @@ export class Driver implements TurnHost, TickerHost {
   /** The connection of a link closed or broke. */
   linkClosed(link: Link, reason: CloseReason): void {
     const { session } = link;
-    // A tick dials it again.
-    this.#ticker.endRest();
     link.close(reason);
     this.directReader.remove(link);
     if (session === null || !link.isClosed) return;

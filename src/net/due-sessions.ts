@@ -10,8 +10,6 @@ const SWEEP_MILLIS: Millis = 1_000;
 export class DueSessions {
   readonly #sessions = new Set<Session>();
   #sweepsAt: Millis = 0;
-  /** Whether output was waiting at the last tick. */
-  hasPendingOutput = false;
 
   /** The session has input or output. */
   add(session: Session): void {
@@ -25,9 +23,7 @@ export class DueSessions {
       this.#sweepsAt = now + SWEEP_MILLIS;
       for (const session of all) this.#sessions.add(session);
     }
-    this.hasPendingOutput = false;
     for (const session of this.#sessions) {
-      this.hasPendingOutput ||= !session.ended && session.egress.pendingBytes > 0;
       if (!session.ended) yield session;
       const isBusy = session.egress.pendingBytes > 0 || session.isLongDistance || session.resumable !== null;
       if (session.ended || (!isBusy && session.deadline > this.#sweepsAt)) this.#sessions.delete(session);

@@ -63,7 +63,5 @@ export interface ServerCore extends LeafCore, GatewayCore {
   readonly sessions: { values(): Iterable<Session> };
   /** `sessions`: those that may have something to do. */
   tick(now: Millis, sessions: Iterable<Session>): void;
-  /** Whether this server is one of a pair whose election has nothing to decide. */
-  readonly isSettled: boolean;
   stop(): void;
 }

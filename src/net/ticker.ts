@@ -4,8 +4,6 @@
 import { after, type Clock, type Millis } from "../lib/clock.ts";
 
 const TICK_MILLIS: Millis = 100;
-/** The interval at rest: that of a pair's heartbeats. Ticks are half of the work of an idle server. */
-const RESTING_TICK_MILLIS: Millis = 200;
 
 /** If no tick has run for this time, one runs before any input: the process was stopped, or the machine
  *  slept. */
@@ -19,15 +17,10 @@ export interface TickerHost {
   tick(now: Millis): void;
   /** Flushes the output of a tick. */
   turn(): void;
-  /** Whether the last tick has found nothing that needs the next one early. */
-  readonly isAtRest: boolean;
 }
 
 export class Ticker {
   #cancel = (): void => {};
-  #everyTick: (now: Millis) => void = () => {};
-  /** When the long interval began; null during a short one. */
-  #restsSince: Millis | null = null;
   #lateAt: Millis = Number.POSITIVE_INFINITY;
 
   constructor(
@@ -37,30 +30,16 @@ export class Ticker {
 
   /** `everyTick` runs after each regular tick. */
   start(everyTick: (now: Millis) => void): void {
-    this.#everyTick = everyTick;
-    this.#plan(TICK_MILLIS);
-  }
-
-  #plan(millis: Millis): void {
-    this.#restsSince = millis === RESTING_TICK_MILLIS ? this.clock.now() : null;
-    this.#cancel = after(this.clock, millis, () => {
+    this.#cancel = after(this.clock, TICK_MILLIS, () => {
       // Planned first, so that the time of this tick does not add to the interval.
-      this.#plan(this.host.isAtRest ? RESTING_TICK_MILLIS : TICK_MILLIS);
+      this.start(everyTick);
       const now = this.#tick();
       this.host.turn();
-      this.#everyTick(now);
+      everyTick(now);
     });
   }
 
-  /** Lets the next tick come as early as it would without the rest. */
-  endRest(): void {
-    if (this.#restsSince === null) return;
-    this.#cancel();
-    this.#plan(Math.max(0, this.#restsSince + TICK_MILLIS - this.clock.now()));
-  }
-
   stop(): void {
-    this.#restsSince = null;
     this.#cancel();
   }
 

@@ -195,10 +195,6 @@ export class Core extends CoreMemory implements PeerContext, RoutingHost {
     attempt(log, () => this.cleanup.step());
   }
 
-  get isSettled(): boolean {
-    return this.pair?.isSettled ?? false;
-  }
-
   /** In the order of their ticks. */
   get #timedParts(): ({ readonly deadline?: Millis; tick(now: Millis): void } | null | undefined)[] {
     const { failover, inspector, clashWatch, pair, operator, system, gateways, routes, lame } = this;

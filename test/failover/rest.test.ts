@@ -23,15 +23,3 @@ test("the first heartbeat after a silence causes a step, although it says the sa
   scene.link!.sendRaw(heartbeatLine({ ...last, time: last.time + 1, echo: scene.heartbeat!.time }));
   expect(step).toHaveBeenCalledTimes(1);
 });
-
-test("the timer may slow down only while both servers have their roles, and heartbeats arrive", () => {
-  const scene = Scene.standby().pass(1_000);
-  const { core } = scene.server;
-  expect([new Scene().pass(300).server.core.isSettled, core.isSettled]).toEqual([false, true]);
-  scene.says = { role: "leaving", term: 1, step: "shares" };
-  expect(scene.pass(200).server.core.isSettled).toBe(false);
-  scene.says = { role: "active", term: 1 };
-  expect(scene.pass(200).server.core.isSettled).toBe(true);
-  scene.says = null;
-  expect(scene.pass(600).server.core.isSettled).toBe(false);
-});

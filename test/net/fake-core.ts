@@ -104,7 +104,6 @@ export class FakeCore implements ServerCore {
   onGateway: Script = () => {};
   onRoute: Script = () => {};
   readonly arena = new Arena(4 * 1024 * 1024);
-  isSettled = false;
   readonly cleanup = { step: () => false };
 
   acceptLeaf(remote: Address, _now: Millis, transport: SessionTransport): FakeSession {
@@ -145,7 +144,7 @@ export class FakeCore implements ServerCore {
   };
 
   start(): void {}
-  tick(_now: number, _sessions: Iterable<Session>): void {}
+  tick(): void {}
 
   stop(): void {
     for (const session of this.sessions) session.close("Server Shutdown");

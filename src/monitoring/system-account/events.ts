@@ -107,7 +107,7 @@ export class ConnectionEvents {
 
   tick(now: Millis): void {
     if (now < this.#notBefore) return;
-    // Without a copy of the entries: this runs at each tick, and garbage makes collections longer.
+    // Without a copy of the entries: this runs ten times a second, and garbage makes collections longer.
     const due: string[] = [];
     this.#nextCountAt.forEach((at, account) => {
       if (at <= now) due.push(account);
