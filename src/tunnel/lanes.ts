@@ -38,5 +38,7 @@ export function withTunnelLanes(link: LinkOptions, systemAccount: string): LinkO
     // With `cluster_traffic: owner`, an account replicates its streams itself, within its own share.
     lane("account-raft", { subjects: RAFT, accounts: null }),
   ];
-  return { ...link, lanes: [...lanes, ...link.lanes] };
+  // Between nats-servers, a full gateway slows down the publishers of events. `max_age: 0` asks for the same.
+  const awaitsAll = link.lanes.at(-1)!.maxAgeMillis === 0;
+  return { ...link, lanes: [...lanes, ...link.lanes], awaitsAll };
 }

@@ -120,6 +120,15 @@ describe("backpressure", () => {
     expect(count(acceptor.messages, "APP")).toBeWithin(900, 1_500);
   });
 
+  test("with max_age 0, events pause the connection too, and none is dropped", () => {
+    const { world, dialer, acceptor } = fullLink({ max_age: 0 }, { max_pending: "1MB" });
+    dialer.send(message("APP event").repeat(8_000));
+    world.pass(1_000);
+    expect(pendingBytes(world) / 2 ** 20).toBeWithin(2.8, 3.5);
+    world.pass(9_000);
+    expect(acceptor.messages.length).toBe(8_000);
+  });
+
   test("a cluster that does not read pauses the link, and the backlog waits where Raft can overtake it", () => {
     const { world, dialer, acceptor } = fullLink();
     world.wan.rate = 100_000;
