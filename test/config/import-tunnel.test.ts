@@ -9,6 +9,7 @@ import { ClusterFile } from "../../src/config/nats-conf/cluster-file.ts";
 import { planTunnel } from "../../src/config/nats-conf/tunnel.ts";
 import { readConfiguration } from "../../src/config/read/read.ts";
 import { formatDiagnostic } from "../../src/config/schema/diagnostic.ts";
+import { parseDurationMillis } from "../../src/config/schema/units.ts";
 
 const TLS = 'tls { cert_file: "/pki/e1.crt", key_file: "/pki/e1.key", ca_file: "/pki/ca.crt" }';
 const OWN_ENTRY = '{ name: east, urls: ["nats://e1:7222", "nats://e2:7222"] }';
@@ -203,7 +204,19 @@ test("the tunnels check certificates as the nats-servers do", () => {
 });
 
 test.each([
+  ['write_deadline: "1m"', "", "1m"],
+  ["write_deadline: 30", "", "30s"],
+  ['write_deadline: "1m"', 'write_deadline: "5m"', "5m"],
+  ['write_deadline: "24h"', "", "1h"],
+])("the tunnels wait for a nats-server as long as its gateways did: %s %s", (top, own, wanted) => {
+  const { tunnel } = plan(`${top}\n${CONF.replace("  name: east\n", `$&  ${own}\n`)}`);
+  expect(parseDurationMillis(tunnel.write_deadline)).toBe(parseDurationMillis(wanted));
+});
+
+test.each([
   [CONF.replace(TLS, ""), "", "gateway: warning: has no tls"],
+  [`max_control_line: 128KB\n${CONF}`, "", "max_control_line: warning: a tunnel drops"],
+  [`max_payload: 100MB\nmax_pending: 200MB\n${CONF}`, "", "max_payload: warning: a tunnel drops"],
   [`ocsp: true\n${CONF}`, "", "Must-Staple"],
   [withTls("verify_and_map: true"), "", "must name the users"],
   [

@@ -35,7 +35,7 @@ const COUNT_MAX = 2 ** 31 - 1;
 /** Limits for max_pending: at least one message of maximum size must fit; the upper limit bounds memory. */
 const EGRESS = { min: 64 * 1024, max: 16 * 1024 ** 3 };
 
-const WRITE_TIME = { min: 1, max: 3_600_000 };
+export const WRITE_TIME = { min: 1, max: 3_600_000 };
 
 export const GATEWAY = block(
   {

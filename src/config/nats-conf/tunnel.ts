@@ -6,8 +6,11 @@
 
 import { isRefusal } from "../../accounts/jwt/refusal.ts";
 import { operatorOf } from "../../accounts/jwt/trust.ts";
+import { SERVER_LINE_BYTES, SERVER_PAYLOAD_BYTES } from "../../lib/limits.ts";
+import { WRITE_TIME } from "../blocks/gateway.ts";
 import { JWT_PREFIX } from "../blocks/operator.ts";
 import { type BoundAddress, formatAddress, parseListen } from "../schema/address.ts";
+import { parseDurationMillis } from "../schema/units.ts";
 import type { ClusterFile, ConfKey } from "./cluster-file.ts";
 import { applianceYaml, type RegionPlan, type RegionRequest, serversOf } from "./region-plan.ts";
 import { fileBeside } from "./scalars.ts";
@@ -45,6 +48,7 @@ export function planTunnel(cluster: ClusterFile, request: RegionRequest): Region
       listen: `0.0.0.0:${own.tunnels[0]!.port}`,
       authorization: logins.authorization,
       tls: tls.ofGateway(),
+      write_deadline: writeDeadlineOf(root),
       tunnel: {
         urls: [newPort, listener.port].flatMap((port) => servers.map((host) => `nats://${host}:${port}`)),
         system_account: wireSystemAccount(cluster),
@@ -52,6 +56,7 @@ export function planTunnel(cluster: ClusterFile, request: RegionRequest): Region
       gateways: [own, ...others].map(entryOf),
     },
   });
+  warnOfSizes(root);
   listener.moveTo(newPort);
   gateway.set("advertise", JSON.stringify(formatAddress(own.tunnels[0]!)));
   gateway.set("gateways", remotesOf(gateway, regions, ports, logins));
@@ -63,6 +68,28 @@ export function planTunnel(cluster: ClusterFile, request: RegionRequest): Region
     files.set("tls.sources", [...tls.sources].map((pair) => `${pair.join(" ")}\n`).join(""));
   const steps = stepsOf(regions, servers, [newPort, ...ports.values()], [...tls.sources.keys()]);
   return { files, changed: cluster.changed(), steps, warnings: cluster.diagnostics };
+}
+
+/** The tunnels take over the writes to the nats-servers, and must wait as long for one that does not read.
+ *  Returns undefined for the default. */
+function writeDeadlineOf(root: ConfKey): string | undefined {
+  const own = root.get("gateway").get("write_deadline");
+  const { text } = own.exists ? own : root.get("write_deadline");
+  const millis = parseDurationMillis(/^\d+$/.test(text) ? Number(text) : text);
+  return millis ? `${Math.min(millis, WRITE_TIME.max) / 1_000}s` : undefined;
+}
+
+/** The limits of a tunnel are fixed, while those of the nats-servers can be raised above them. */
+function warnOfSizes(root: ConfKey): void {
+  const limits = [
+    ["max_control_line", "protocol line", SERVER_LINE_BYTES],
+    ["max_payload", "payload", SERVER_PAYLOAD_BYTES],
+  ] as const;
+  for (const [name, part, bytesMax] of limits) {
+    const key = root.get(name);
+    if (Number(key.text) > bytesMax)
+      key.warn(`a tunnel drops a message whose ${part} has more than ${bytesMax} bytes`);
+  }
 }
 
 /** The nats-servers' gateway port, and a function that changes it in their file. */
