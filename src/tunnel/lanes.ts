@@ -31,8 +31,9 @@ export function withTunnelLanes(link: LinkOptions, systemAccount: string): LinkO
     ...keys,
   });
   const lanes = [
-    lane("raft", { subjects: RAFT, priority: RAFT_PRIORITY }),
-    lane("jetstream-api", { subjects: API, priority: API_PRIORITY }),
+    // Any account can fill these two: with new messages for a stream that moves, or by reading stored ones.
+    lane("raft", { subjects: RAFT, priority: RAFT_PRIORITY, leavesHalf: true }),
+    lane("jetstream-api", { subjects: API, priority: API_PRIORITY, leavesHalf: true }),
     lane("catch-up", { subjects: CATCH_UP }),
     lane("system", {}),
     // With `cluster_traffic: owner`, an account replicates its streams itself, within its own share.

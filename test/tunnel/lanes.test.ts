@@ -36,6 +36,21 @@ describe("without configuration", () => {
     expect(count(rest, "APP") / rest.length).toBeCloseTo(0.5, 1);
   });
 
+  test.each([
+    ["reads its stream through the API", "SYS _R_.x.y"],
+    ["writes to a stream that moves", "SYS $NRG.AE.S-R1F-x"],
+  ])("an account that %s leaves half of the link to the others", (_, words) => {
+    const { world, dialer, acceptor } = fullLink();
+    dialer.send((message(words) + message("PAY bulk")).repeat(4_000));
+    world.pass(500);
+    const before = acceptor.messages.length;
+    world.pass(2_000);
+    const later = acceptor.messages.slice(before);
+    expect(count(later, "PAY") / later.length).toBeCloseTo(0.5, 1);
+    world.pass(7_000);
+    expect(acceptor.messages.length).toBe(8_000);
+  });
+
   test("the servers' heartbeats and requests do not wait behind a stream that catches up", () => {
     const { world, dialer, acceptor } = fullLink();
     dialer.send(message("SYS $JSC.R.abc").repeat(4_000));

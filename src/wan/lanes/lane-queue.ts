@@ -17,7 +17,7 @@ import { eventBytesMax, isAccountOver, OVERLOADED, SURPLUS } from "./limits.ts";
 import { type LossCause, Losses, LossPeriod } from "./losses.ts";
 import type { LinkOptions } from "./options.ts";
 import { STALL_MILLIS, Stalls } from "./stalls.ts";
-import { LaneSender, Turns } from "./turns.ts";
+import { LaneSender, Priorities } from "./turns.ts";
 import { WaitingMessages } from "./waiting-messages.ts";
 import { WrittenLine } from "./written-line.ts";
 
@@ -48,8 +48,7 @@ export class LaneQueue {
   /** Bytes a second that the driver lets the socket send; 0: no limit. */
   rateMax = 0;
   #lanes: readonly Lane[] = [];
-  /** By priority, highest first. */
-  #turns: readonly Turns[] = [];
+  #priorities = new Priorities([]);
   #weights: LinkOptions["weights"] = new Map();
   #awaitsAll = false;
   readonly #accounts = new Map<number, WaitingAccount>();
@@ -114,8 +113,7 @@ export class LaneQueue {
     this.rateMax = rateMax;
     const backlogs = this.#lanes.flatMap((lane) => [...lane.backlogs]);
     this.#lanes = lanes.map((lane) => new Lane(lane));
-    const priorities = new Set(lanes.map(({ priority }) => priority));
-    this.#turns = [...priorities].sort((a, b) => b - a).map((priority) => new Turns(priority));
+    this.#priorities = new Priorities(lanes);
     this.#weights = weights;
     const held = [...this.#accounts.keys()];
     this.#accounts.clear();
@@ -220,7 +218,7 @@ export class LaneQueue {
 
   #newBacklog(account: WaitingAccount, lane: Lane): Backlog {
     const { name, backlogs, senders } = account;
-    const turns = this.#turns.find(({ priority }) => priority === lane.options.priority)!;
+    const turns = this.#priorities.of(lane.options.priority);
     const sender = senders.get(turns) ?? new LaneSender(name, this.#weights.get(name) ?? 1, turns);
     senders.set(turns, sender);
     const backlog = new Backlog(account, lane, sender);
@@ -271,22 +269,21 @@ export class LaneQueue {
 
   #takeMessages(from: number): number {
     let to = from;
-    for (const turns of this.#turns) {
-      while (!turns.isEmpty) {
-        const sender = turns.current;
-        const backlog = sender.next;
-        const messages = backlog.withOldest;
-        const { nextBytes } = messages;
-        if (this.#isTooOld(backlog, messages)) {
-          backlog.isOverloaded = true;
-          this.#drop(backlog, messages, "oldest", "max_age");
-          continue;
-        }
-        if (!this.#batch.hasRoom(to, nextBytes)) return to;
-        to = messages.take(this.#batch.buf, to);
-        sender.sent(nextBytes);
-        this.#removed(backlog, messages, nextBytes);
+    for (let turns = this.#priorities.next; turns !== null; turns = this.#priorities.next) {
+      const sender = turns.current;
+      const backlog = sender.next;
+      const messages = backlog.withOldest;
+      const { nextBytes } = messages;
+      if (this.#isTooOld(backlog, messages)) {
+        backlog.isOverloaded = true;
+        this.#drop(backlog, messages, "oldest", "max_age");
+        continue;
       }
+      if (!this.#batch.hasRoom(to, nextBytes)) return to;
+      to = messages.take(this.#batch.buf, to);
+      sender.sent(nextBytes);
+      this.#priorities.sent(turns, nextBytes);
+      this.#removed(backlog, messages, nextBytes);
     }
     return to;
   }
@@ -373,7 +370,7 @@ export class LaneQueue {
     }
     // Cached receivers may refer to the session for long, so nothing here may refer to the messages.
     this.#lanes = this.#lanes.map((lane) => new Lane(lane.options));
-    this.#turns = this.#turns.map(({ priority }) => new Turns(priority));
+    this.#priorities = new Priorities(this.#lanes.map((lane) => lane.options));
     this.#lines = new WaitingMessages();
     this.bytes = this.awaitedBytes = 0;
     this.#forget();

@@ -19,6 +19,9 @@ export interface LaneOptions {
   readonly drops: "oldest" | "newest";
   /** All its messages count as awaited, and none is dropped while the connection lasts; absent: false. */
   readonly isLossless?: boolean;
+  /** Its priority goes first only with a burst, and then leaves half of the link to the lower ones; absent:
+   *  false. */
+  readonly leavesHalf?: boolean;
 }
 
 export interface LinkOptions {

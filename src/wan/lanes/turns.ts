@@ -2,9 +2,13 @@
 // Source: deficit round robin, Shreedhar and Varghese 1995.
 
 import type { Backlog } from "./backlog.ts";
+import type { LaneOptions } from "./options.ts";
 
 /** Bytes that an account of weight 1 sends in one turn. */
 const TURN_BYTES = 4 * 1024;
+
+/** Bytes by which a priority with `leavesHalf` may get ahead of the lower ones. */
+const BURST_BYTES = 64 * 1024;
 
 /** An account among those with messages of one priority. */
 export class LaneSender {
@@ -51,7 +55,13 @@ export class Turns {
   /** How often all of them had their turn. */
   #round = 0;
 
-  constructor(readonly priority: number) {}
+  /** What it has sent more than the lower priorities, since those wait. */
+  aheadBytes = 0;
+
+  constructor(
+    readonly priority: number,
+    readonly leavesHalf: boolean,
+  ) {}
 
   get isEmpty(): boolean {
     return this.#senders.length === 0;
@@ -84,5 +94,42 @@ export class Turns {
     const at = this.#senders.indexOf(sender);
     this.#senders.splice(at, 1);
     if (at < this.#at) this.#at--;
+  }
+}
+
+/** Chooses the priority that sends the next message. */
+export class Priorities {
+  /** Highest first. */
+  readonly #all: readonly Turns[];
+
+  constructor(lanes: readonly LaneOptions[]) {
+    this.#all = [...Map.groupBy(lanes, ({ priority }) => priority)]
+      .sort(([a], [b]) => b - a)
+      .map(([priority, own]) => new Turns(priority, own[0]!.leavesHalf === true));
+  }
+
+  of(priority: number): Turns {
+    return this.#all.find((turns) => turns.priority === priority)!;
+  }
+
+  /** null if nothing waits. */
+  get next(): Turns | null {
+    let ahead: Turns | null = null;
+    for (const turns of this.#all) {
+      if (turns.isEmpty) continue;
+      if (turns.aheadBytes <= BURST_BYTES) return turns;
+      ahead ??= turns;
+    }
+    return ahead;
+  }
+
+  /** Call it for each message, before it leaves its backlog. */
+  sent(sender: Turns, bytes: number): void {
+    let isLowerWaiting = false;
+    for (const turns of this.#all) {
+      if (turns.priority > sender.priority) turns.aheadBytes = Math.max(0, turns.aheadBytes - bytes);
+      else if (turns !== sender && !turns.isEmpty) isLowerWaiting = true;
+    }
+    if (sender.leavesHalf) sender.aheadBytes = isLowerWaiting ? sender.aheadBytes + bytes : 0;
   }
 }
