@@ -18,7 +18,8 @@
 #
 # switch: FOLDER is that of the tunnels. Changes the gateway block of each nats-server, keeps the change as FILE.undo, and
 # restarts the server. revert takes the change back, and restarts it. restart changes nothing. All three go on when the
-# server is healthy and connected to its regions again. They ask its monitoring port with curl, at $MONITOR (default:
+# server is healthy and connected to its regions again; until then, the next switch or revert restarts it once more. They
+# restart the systemd unit $NATS_UNIT (default: nats-server), and ask the monitoring port with curl, at $MONITOR (default:
 # http://127.0.0.1:8222).
 #
 # The script stops at the first server that is not ready within $READY_SECONDS (default: 60). The certificates are in the
@@ -31,6 +32,9 @@ shift
 case $kind in sidecar | tunnel | nats-server | switch) folder=${1:?$usage} && shift ;; esac
 : "${1:?$usage}"
 monitor=${MONITOR:-http://127.0.0.1:8222}
+unit=${NATS_UNIT:-nats-server}
+# Exists from before a change until the restarted nats-server is ready. It lists the regions that the server had.
+pending=/etc/nats/restart.pending
 certificates=${CERTIFICATES:-certificates}
 umask 077
 files=$(mktemp -d)
@@ -202,10 +206,19 @@ await_health() {
   undo=
 }
 
+is_pending() { there "test -e $pending"; }
+
+prepare_restart() {
+  there "systemctl cat $(quoted "$unit")" >/dev/null ||
+    fail "$host has no systemd unit $unit, so it stays as it is; set NATS_UNIT to that of its nats-server"
+  is_pending || regions | there "cat >$pending"
+}
+
 restart() {
-  regions >"$files/regions"
-  there 'systemctl restart nats-server' || fail "$host does not start; see journalctl -u nats-server there. $undo"
+  there "cat $pending" >"$files/regions"
+  there "systemctl restart $(quoted "$unit")" || fail "$host does not start; see journalctl -u $unit there. $undo"
   await 'the restart' is_connected
+  there "rm $pending"
   echo "$host is ready"
 }
 
@@ -215,7 +228,20 @@ is_switched() {
 }
 
 switch() {
-  ! is_switched || { echo "$host is switched already"; return; }
+  if ! is_switched; then
+    check_switch
+  elif ! is_pending; then
+    echo "$host is switched already"
+    return
+  fi
+  prepare_restart
+  is_switched || each "$files/nats" '*.new' write_new
+  undo="See isthmus status on the tunnels and run this command again, or go back with install.sh revert $host"
+  restart
+}
+
+# Leaves the changed files in $files/nats.
+check_switch() {
   await_health
   import_own
   cmp -s "$folder/appliance.yaml" "$files/tunnel/appliance.yaml" ||
@@ -224,9 +250,6 @@ switch() {
     sed -n 's/^ *- name: "\{0,1\}\([^"]*\).*/\1/p' "$folder/appliance.yaml" | grep -qxF -- "$region" ||
       fail "$host is connected to the region $region, which the tunnels lack; import again with $region=HOST,HOST"
   done
-  each "$files/nats" '*.new' write_new
-  undo="See isthmus status on the tunnels, or go back with install.sh revert $host"
-  restart
 }
 
 write_new() {
@@ -236,9 +259,10 @@ write_new() {
 }
 
 revert() {
-  is_switched || { echo "$host is not switched"; return; }
+  is_switched || is_pending || { echo "$host is not switched"; return; }
   fetch
   each "$files/nats" '*.undo' restore
+  prepare_restart
   each "$files/nats" '*.undo' write_old
   restart
 }
@@ -281,7 +305,7 @@ for host in "$@"; do
     tunnel) check_tunnels; tunnel ;;
     switch) check_tunnels; switch ;;
     revert) revert ;;
-    restart) await_health; restart ;;
+    restart) await_health; prepare_restart; restart ;;
     upgrade) upgrade "$@" ;;
     # All at once: a connection that moved to the next tunnel would break again.
     stop) there 'systemctl disable --now isthmus' & stopping="$stopping $!" ;;

@@ -71,7 +71,7 @@ describeUnless(why, "two regions with TLS and JetStream:", () => {
     }
   });
 
-  test("a server stays as it is if the tunnels do not fit it, or its health is unknown", async () => {
+  test("a server stays as it is if the tunnels do not fit it, or its health or unit is unknown", async () => {
     const { hosts, servers } = migration;
     const [host, started] = [servers[0]!, hosts.processes.length];
     const before = hosts.read(host, CONF);
@@ -81,6 +81,7 @@ describeUnless(why, "two regions with TLS and JetStream:", () => {
     expect(await refusal("east/tunnel", "READY_SECONDS=0 MONITOR=http://127.0.0.1:1")).toContain(
       "set MONITOR",
     );
+    expect(await refusal("east/tunnel", "NATS_UNIT=nats")).toContain("has no systemd unit nats");
     expect(hosts.read(host, CONF)).toBe(before);
     // As if the server had learned of west from others.
     hosts.write(host, CONF, before.replace("name: west", "name: north"));
@@ -89,6 +90,19 @@ describeUnless(why, "two regions with TLS and JetStream:", () => {
     );
     expect(await refusal("other/t")).toContain("is connected to the region west, which the tunnels lack");
     expect(hosts.processes.length).toBe(started);
+  });
+
+  test("a second run does not pass over a server that has not come back", async () => {
+    const { hosts, servers } = migration;
+    const host = servers[0]!;
+    hosts.write(host, CONF, migration.originalOf(host));
+    // No tunnel runs, so the switched server reaches no region.
+    for (const _run of ["first", "second"]) {
+      const said = await hosts.run(`READY_SECONDS=0 ${INSTALL} switch east/tunnel ${host}`).catch(String);
+      expect(said).toContain("is not ready, so the restart stops here");
+    }
+    expect(await hosts.run(`${INSTALL} revert ${host}`)).toContain("is ready");
+    expect(await hosts.run(`${INSTALL} revert ${host}`)).toContain("is not switched");
   });
 });
 

@@ -37,6 +37,8 @@ export class Hosts {
     fetch: async (request) => {
       const [host, action, ...rest] = (await request.text()).split(" ");
       const service = rest.at(-1) as Service;
+      if (service !== "isthmus" && service !== "nats-server") return new Response(null, { status: 404 });
+      if (action === "cat") return new Response();
       if (action !== "enable") await this.#services.get(`${host} ${service}`)?.stop();
       if (action === "enable" || action === "restart") await this.start(host!, service);
       return new Response();
