@@ -1,6 +1,7 @@
 // `gateway.tunnel` and the `tunnel_port` of each region: this server is a tunnel, and nothing else.
 
 import { namesServer } from "../../lib/region-name.ts";
+import { isAccountKey } from "../../protocol/account-identity.ts";
 import { TUNNEL_LANES } from "../../tunnel/lanes.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { host, name } from "../schema/kinds.ts";
@@ -64,8 +65,30 @@ export function checkTunnel(settings: Settings, gateway: GatewaySettings, locati
     locations.onValue([...HERE, "tunnel", "urls"], 'is empty; write ["nats://nats-1.east:7223"]');
   checkLanes(gateway.link, [...HERE, "link"], locations);
   for (const [at, entry] of entries) checkEntry(gateway, entry, [...HERE, "gateways", at], locations);
+  checkAccountKeys(gateway, locations);
   checkOwnUrls(gateway, locations);
   checkClusterLogin(gateway, locations);
+}
+
+/** With an operator, a name matches no message. In `accounts` of a region, it would stop all accounts. */
+function checkAccountKeys({ tunnel, link, gateways = [] }: GatewaySettings, locations: Locations): void {
+  if (!isAccountKey(tunnel?.system_account ?? "")) return;
+  const why = "with an operator, gateways know an account only by its public key; see nsc list accounts";
+  const checkKeys = (table: object | undefined, path: Path): void => {
+    for (const account of Object.keys(table ?? {}))
+      if (!isAccountKey(account)) locations.onKey([...path, account], why);
+  };
+  const checkLink = ({ weights, lanes = [] }: Partial<LinkSettings> = {}, path: Path): void => {
+    checkKeys(weights, [...path, "weights"]);
+    for (const [at, { accounts = [] }] of lanes.entries())
+      for (const [index, account] of accounts.entries())
+        if (!isAccountKey(account)) locations.onValue([...path, "lanes", at, "accounts", index], why);
+  };
+  checkLink(link, [...HERE, "link"]);
+  for (const [at, entry] of gateways.entries()) {
+    checkKeys(entry.accounts, [...HERE, "gateways", at, "accounts"]);
+    checkLink(entry.link, [...HERE, "gateways", at, "link"]);
+  }
 }
 
 /** The login in a URL replaces that of the peer, whose password only the tunnel can check then. */

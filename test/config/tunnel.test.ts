@@ -1,0 +1,31 @@
+// What the configuration of a tunnel refuses. ../interop/tunnel/reload.test.ts has the refusals of a reload.
+
+import { expect, test } from "bun:test";
+import { createAccount } from "@nats-io/nkeys";
+import { diagnostics } from "./support.ts";
+
+function tunnel(systemAccount: string, account: string): string {
+  return `gateway:
+  name: east
+  listen: 127.0.0.1:7300
+  tunnel: { urls: ["nats://e1:7223"], system_account: ${systemAccount} }
+  link: { weights: { ${account}: 2 } }
+  gateways:
+    - name: west
+      urls: ["nats://w1:7300"]
+      tunnel_port: 7301
+      accounts: { ${account}: { deny: [a] } }
+      link: { lanes: [{ name: urgent, accounts: [${account}], priority: 1 }] }
+`;
+}
+
+test("with an operator, weights, rules and lanes must name an account by its public key", () => {
+  const [system, orders] = [createAccount().getPublicKey(), createAccount().getPublicKey()];
+  expect(diagnostics(tunnel("SYS", "ORDERS"))).toEqual([]);
+  expect(diagnostics(tunnel(system, orders))).toEqual([]);
+  expect(diagnostics(tunnel(system, "ORDERS"))).toEqual(
+    ["weights.ORDERS", "accounts.ORDERS", "accounts[0]"].map((key) =>
+      expect.stringContaining(`${key}: with an operator`),
+    ),
+  );
+});
