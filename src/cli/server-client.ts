@@ -1,6 +1,7 @@
 // HTTP client for a running server, over its admin socket or its monitoring port.
 
 import { causeOf } from "../lib/system-error.ts";
+import { SERVER_HEADER } from "../lib/version.ts";
 import { isListening, SERVICE_SOCKET, usualSockets } from "../net/unix-socket.ts";
 import { CommandError } from "./command.ts";
 
@@ -33,6 +34,8 @@ export class ServerClient {
   readonly address: string;
   readonly #base: string;
   readonly #unix: { readonly unix: string } | object;
+  /** Nobody has named the address, so it may be that of a nats-server on this host. */
+  readonly #isGuessed: boolean;
 
   /**
    * The server that the flags name. If they name none: the first usual socket that answers. Only the user of
@@ -45,9 +48,10 @@ export class ServerClient {
     return new ServerClient({});
   }
 
-  constructor({ admin, url = DEFAULT_URL }: ServerAddress) {
-    this.address = admin ?? url;
-    this.#base = admin === undefined ? url.replace(/\/+$/, "") : "http://admin";
+  constructor({ admin, url }: ServerAddress, defaultUrl = DEFAULT_URL) {
+    this.address = admin ?? url ?? defaultUrl;
+    this.#isGuessed = (admin ?? url) === undefined;
+    this.#base = admin === undefined ? this.address.replace(/\/+$/, "") : "http://admin";
     this.#unix = admin === undefined ? {} : { unix: admin };
   }
 
@@ -84,12 +88,13 @@ export class ServerClient {
   }
 
   async open(path: string, signal: AbortSignal, init: RequestInit = {}): Promise<Response> {
-    try {
-      return await fetch(`${this.#base}${path}`, { ...this.#unix, ...init, signal, keepalive: false });
-    } catch (error) {
-      const why = causeOf(error as Error);
-      const hint = this.address === DEFAULT_URL ? `; write --url URL, or ${SOCKET_FLAG}` : "";
-      throw new CommandError(`${this.address} cannot be reached: ${why}${hint}`, EXIT_UNREACHABLE);
-    }
+    const hint = this.#isGuessed ? `; write --url URL, or ${SOCKET_FLAG}` : "";
+    const options = { ...this.#unix, ...init, signal, keepalive: false };
+    const answer = await fetch(`${this.#base}${path}`, options).catch((error: Error) => {
+      throw new CommandError(`${this.address} cannot be reached: ${causeOf(error)}${hint}`, EXIT_UNREACHABLE);
+    });
+    if (!this.#isGuessed || answer.headers.get("server") === SERVER_HEADER) return answer;
+    const why = `no admin socket answers, and the program at ${this.address} is not Isthmus`;
+    throw new CommandError(why + hint, EXIT_UNREACHABLE);
   }
 }

@@ -18,3 +18,6 @@ export function isAtLeast(version: string, least: string): boolean {
   }
   return true;
 }
+
+/** The header `Server` of monitoring, which tells its endpoints from the same ones of a nats-server. */
+export const SERVER_HEADER = "isthmus";

@@ -1,7 +1,13 @@
 // HTTP responses of monitoring: their headers, and long bodies. Those are sent in chunks, as fast as the
 // client reads, and the bytes that are kept for slow clients are limited.
 
-const COMMON = { "Access-Control-Allow-Origin": "*", "X-Content-Type-Options": "nosniff" };
+import { SERVER_HEADER } from "../lib/version.ts";
+
+const COMMON = {
+  "Access-Control-Allow-Origin": "*",
+  "X-Content-Type-Options": "nosniff",
+  Server: SERVER_HEADER,
+};
 
 export function response(
   status: number,

@@ -131,4 +131,15 @@ describe("Isthmus", () => {
     expect([left.isAdmin, left.address]).toEqual([false, "http://127.0.0.1:8222"]);
     expect(() => left.requireAdmin()).toThrow("write --admin SOCKET");
   });
+
+  test("is not mistaken for another healthy program on the default port, such as a nats-server", async () => {
+    server = await IsthmusProcess.start(dir);
+    await using other = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => Response.json({}) });
+    const url = other.url.origin;
+    expect(await new ServerClient({}, server.ports.monitoring![0]!).get("/healthz")).toEqual({
+      status: "ok",
+    });
+    expect(await new ServerClient({}, url).get("/healthz").catch(String)).toContain("is not Isthmus");
+    expect(await new ServerClient({ url }).get("/healthz")).toEqual({});
+  });
 });
