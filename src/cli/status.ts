@@ -23,7 +23,7 @@ export function statusLines(found: Statusz, { columns, rows }: Screen, isWhole =
   const { server_name: name, version, regions, problems } = found;
   const heads = found.tunnels === undefined ? REGION_HEADS : TUNNEL_HEADS;
   const head = [
-    cut(`${summaryOf(found)}, as seen by isthmus ${version} at ${name}`, columns),
+    ...wrapped(`${summaryOf(found)}, as seen by isthmus ${version} at ${name}`, columns, ""),
     "",
     ...narrowTable([heads, ...regions.map((region) => regionCells(region, found))], columns),
     ...unknownLines(regions, columns),

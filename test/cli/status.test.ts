@@ -46,6 +46,12 @@ account down in west for 2 min 5 s: EU, US
   remedy: start the cluster`);
 });
 
+test("a long first line still names the server", () => {
+  const server_name = "gateway-1.frankfurt.production.messaging.example.com";
+  const found = { now: PROBLEM.since!, server_name, version: "1.2.3", regions: REGIONS, problems: [] };
+  expect(statusLines(found, SCREEN).join("\n")).toContain(server_name);
+});
+
 test("a problem that only the standby has does not read like an outage", () => {
   const lines = linesOf([{ ...PROBLEM, servers: ["west/2"] }]);
   expect(lines).toContain("account down at the standby of west for 2 min 5 s: EU, US");

@@ -94,7 +94,7 @@ function regionOfTunnel(
 function whyUnknownAtTunnel({ tunnel }: Core, name: string, isUp: boolean): string {
   const sockets = socketsTo(tunnel!.regions.get(name)!);
   if (!isUp) return UNKNOWN.down;
-  if (sockets.length === 0) return "its report comes with a connection to it, and none passes this tunnel";
+  if (sockets.length === 0) return "its report comes with outbound connections, and this tunnel has none";
   return sockets.some(({ peerTunnel }) => peerTunnel !== null) ? UNKNOWN.early : UNKNOWN.natsServers;
 }
 
