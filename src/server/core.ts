@@ -41,6 +41,7 @@ import { System } from "./common/system.ts";
 import { attempt, deadlineOfSessions, tickSessions } from "./deadlines.ts";
 import { failoverHostOf } from "./failover-host.ts";
 import { Gateways } from "./gateways/gateways.ts";
+import { RulesDigest } from "./gateways/rules-digest.ts";
 import { LameDuck, type LameDuckTimes } from "./lame-duck.ts";
 import { Inspector } from "./leafs/inspector.ts";
 import { Leafs } from "./leafs/leafs.ts";
@@ -95,6 +96,7 @@ export class Core extends CoreMemory implements PeerContext, RoutingHost {
   totalConnections = 0;
   readonly startedAt: Millis;
   readonly #closedReceivers = new ClosedReceivers(this);
+  readonly rulesDigest = new RulesDigest();
   #lastId = 0;
 
   constructor(

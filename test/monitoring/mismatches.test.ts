@@ -4,6 +4,7 @@ import { expect, test } from "bun:test";
 import { problemsOf } from "../../src/monitoring/problems/problems.ts";
 import { ReportSender } from "../../src/monitoring/problems/report-sender.ts";
 import { REPORT_FIELD, REPORTS_FIELD } from "../../src/protocol/report.ts";
+import { digestOfRules } from "../../src/server/gateways/rules-digest.ts";
 import type { RemoteRuleOptions } from "../../src/sessions/gateway/rules.ts";
 import { start, TestServer } from "../support/test-server.ts";
 
@@ -30,7 +31,8 @@ function sidecar(rules: Record<string, RemoteRuleOptions> = {}, account = "ACC")
 }
 
 test("the digest of rules depends on what they mean, not on their order", () => {
-  const of = (rules: Record<string, RemoteRuleOptions>) => sidecar(rules).server.core.gateways!.rulesDigest;
+  const of = (rules: Record<string, RemoteRuleOptions>) =>
+    digestOfRules(sidecar(rules).server.core.gateways!.options);
   const [ab, ba] = [sharing(["A", "B"], ["a", "b"]), sharing(["B", "A"], ["b", "a"])];
   expect(of({ B: ab, C: ba })).toBe(of({ C: ab, B: ba }));
   const others = [ab, sharing([]), sharing(["A"]), sharing(["A"], ["a"]), sharing(["A"], ["a"], "in")];

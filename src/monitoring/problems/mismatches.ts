@@ -6,6 +6,7 @@ import { isAccountKey } from "../../protocol/account-identity.ts";
 import type { Core } from "../../server/core.ts";
 import { regionStates } from "../../server/gateways/region-states.ts";
 import { configuredRules } from "../../sessions/gateway/rules.ts";
+import { gatewayOptionsOf } from "../../status/region-links.ts";
 import { isStandby, lacksAccount, receivedReports, type ServerReport } from "./all-regions.ts";
 import type { Found } from "./kinds.ts";
 
@@ -25,12 +26,16 @@ function* accountsDiffer({ gateways, leafs, inspector }: Core): Iterable<Found> 
 }
 
 function* rulesDiffer(core: Core): Iterable<Found> {
-  if (core.gateways === null) return;
-  const { options, rulesDigest } = core.gateways;
-  const own = options.identity.gateway;
-  for (const { gateway, report } of receivedReports(core)) {
-    if (!arePeers(own, gateway) || !report.rulesDigest || report.rulesDigest === rulesDigest) continue;
-    const reason = `${own} and ${gateway} have different rules for regions, so a switchover changes what crosses`;
+  const options = gatewayOptionsOf(core);
+  if (options === null) return;
+  const { gateway: own, serverName } = options.identity;
+  const isTunnel = core.tunnel !== null;
+  for (const { gateway, server, report } of receivedReports(core)) {
+    const isOfRegion = isTunnel ? gateway === own : arePeers(own, gateway);
+    if (!isOfRegion || !report.rulesDigest || report.rulesDigest === core.rulesDigest.of(options)) continue;
+    const both = [isTunnel ? serverName : own, server].sort().join(" and ");
+    const effect = isTunnel ? "what crosses depends on the tunnel" : "a switchover changes what crosses";
+    const reason = `${both} have different rules for regions, so ${effect}`;
     return yield { kind: "rules differ", about: regionOf(own), reason };
   }
 }

@@ -58,7 +58,7 @@ export class ReportSender {
       const report = ownReport(core, found, audience[0]!.gateway);
       for (const { session, gateway } of audience) {
         const isPeer = arePeers(options.identity.gateway, gateway);
-        const forPeer = isPeer ? { rulesDigest: core.gateways!.rulesDigest } : {};
+        const forPeer = isPeer ? { rulesDigest: core.rulesDigest.of(options) } : {};
         const removed = session instanceof GatewayInbound ? this.#removed(session) : [];
         this.#sendTo(session, rulesOfReader(options, gateway), { ...report, ...forPeer, removed });
       }
@@ -112,7 +112,8 @@ function readsReports({ session, tunneled }: RegionConnection): boolean {
 
 /** Returns our report as a field of an INFO, for the other tunnels of this region. */
 export function reportField(core: Core, problems: readonly Problem[]): object {
-  return { [REPORT_FIELD]: shortened(ownReport(core, problems)) };
+  const rulesDigest = core.rulesDigest.of(gatewayOptionsOf(core)!);
+  return { [REPORT_FIELD]: shortened({ ...ownReport(core, problems), rulesDigest }) };
 }
 
 function isDetail(key: string): boolean {

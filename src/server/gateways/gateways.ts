@@ -37,7 +37,6 @@ import { WireUsage } from "../statistics/wire-usage.ts";
 import { ReachedRegions } from "./reached-regions.ts";
 import { RegionStateLog, regionStates } from "./region-states.ts";
 import { reviewGateways } from "./review-gateways.ts";
-import { digestOfRules } from "./rules-digest.ts";
 
 /** In milliseconds, more than any round trip. */
 const UNREACHABLE_DISTANCE: Millis = 1e9;
@@ -80,7 +79,6 @@ export class Gateways implements GatewayHost {
   readonly usage: WireUsage;
   /** The last INFO lines, with the options and routes that they show. Those are replaced, never changed. */
   #info: (OwnInfo & { readonly options: GatewayOptions; readonly routes: unknown }) | null = null;
-  #digested: { readonly options: GatewayOptions; readonly digest: string } | null = null;
 
   constructor(
     private readonly core: GatewaysContext,
@@ -209,13 +207,6 @@ export class Gateways implements GatewayHost {
       this.#info = { options, routes, greeting, plain: line(false), withIdentities: line(false, true) };
     }
     return this.#info;
-  }
-
-  /** Computed once for each configuration. */
-  get rulesDigest(): string {
-    const { options } = this;
-    if (this.#digested?.options !== options) this.#digested = { options, digest: digestOfRules(options) };
-    return this.#digested.digest;
   }
 
   accountsWithLeafs(): Iterable<number> {

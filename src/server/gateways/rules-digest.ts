@@ -1,9 +1,19 @@
-// By this digest the two servers of a region find out that their rules differ. Only monitoring uses it.
+// By this digest the servers of a region find out that their rules differ. Only monitoring uses it.
 
 import { digest } from "../../lib/digest.ts";
 import { isOwnRegion } from "../../lib/region-name.ts";
 import type { GatewayOptions } from "../../sessions/gateway/options.ts";
 import type { DirectionRules } from "../../sessions/gateway/rules.ts";
+
+export class RulesDigest {
+  #last: { readonly options: GatewayOptions; readonly digest: string } | null = null;
+
+  /** Computed once for each configuration. */
+  of(options: GatewayOptions): string {
+    if (this.#last?.options !== options) this.#last = { options, digest: digestOfRules(options) };
+    return this.#last.digest;
+  }
+}
 
 /** Of the rules for other regions, whatever the order of regions, accounts and subjects. */
 export function digestOfRules(options: GatewayOptions): string {

@@ -109,6 +109,16 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus() ?? whyNoCertificates(), "prob
     await untilNoProblem([east[0]!]);
   });
 
+  test("a rule that only one tunnel of a region has is a problem at the others", async () => {
+    const gateways = gatewayOf(east[1]!)["gateways"] as JsonObject[];
+    const denying = gateways.map((entry) => (entry["name"] === "west" ? { ...entry, deny: ["a"] } : entry));
+    await east[1]!.reload(withGateway({ gateways: denying }));
+    const { reason } = await untilProblem(east[0]!, "rules differ");
+    expect(reason).toStartWith("gw-1.east and gw-2.east have different rules");
+    await east[1]!.reload(withGateway({ gateways }));
+    await untilNoProblem([east[0]!], "rules differ");
+  });
+
   test("a cluster that is down is a problem at its tunnel, and its region at the others", async () => {
     const [server] = cluster.servers("west") as [Member];
     await cluster.linked();
