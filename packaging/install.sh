@@ -27,6 +27,7 @@
 # (default: the working folder, or dist).
 set -eu
 usage='write install.sh sidecar|tunnel|nats-server|switch FOLDER HOST..., or install.sh upgrade|stop|revert|restart HOST...'
+case ${1:-} in -h | --help) exec sed -n '2,/^set -eu/s/^# \{0,1\}//p' "$0" ;; esac
 kind=${1:?$usage}
 shift
 case $kind in sidecar | tunnel | nats-server | switch) folder=${1:?$usage} && shift ;; esac
@@ -155,6 +156,7 @@ tunnel() {
   start
   undo='No nats-server was changed; see isthmus status there.'
   await 'the installation' there isthmus healthcheck --ready
+  echo "$host is ready"
 }
 
 # The user isthmus may not read the nats-server's key, so the host gets a copy.

@@ -48,6 +48,13 @@ function run(script: string, ...words: readonly string[]) {
 }
 
 describe("install.sh", () => {
+  test("--help names each variable that the script reads", () => {
+    const { exitCode, stdout } = run("install.sh", "--help");
+    expect(exitCode).toBe(0);
+    const variables = readFileSync(join(ROOT, "packaging/install.sh"), "utf8").match(/(?<=\$\{)[A-Z_]+/g)!;
+    expect(variables.filter((name) => !stdout.includes(`$${name}`))).toEqual([]);
+  });
+
   test("changes the files of a nats-server, whatever their names", () => {
     for (const name of NAMES) {
       for (const folder of ["my east", "host/etc/nats"]) write(`${folder}/${name}`, "old\n");
