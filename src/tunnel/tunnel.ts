@@ -30,9 +30,6 @@ import { Sightings } from "./sightings.ts";
 /** A refused region dials each second. One that gossip has named is named again with each new connection. */
 const UNLISTED_MILLIS = { refused: 30_000, gossip: 3_600_000 } as const;
 
-/** By this age, a connection has had the interest of the system account, or one of its messages. */
-const SYSTEM_ACCOUNT_MILLIS: Millis = 15_000;
-
 /** An estimate of the memory of two idle sessions. */
 const CONNECTION_BYTES = 64 * 1024;
 
@@ -54,7 +51,6 @@ export class Tunnel {
   /** Sockets that we have dialed, and that belong to no connection yet. */
   readonly #dialed = new Set<DialedSession>();
   #isStarted = false;
-  #hasCheckedSystemAccount = false;
   #wakesAt: Millis = Number.NEGATIVE_INFINITY;
 
   constructor(
@@ -149,7 +145,6 @@ export class Tunnel {
     for (const connection of this.connections) {
       connection.tick(now);
       if (now - connection.accepted.startedAt < DIAL_DELAY_MILLIS) this.#planTick(now);
-      if (!this.#hasCheckedSystemAccount) this.#checkSystemAccount(connection, now);
     }
     for (const session of this.#dialed) if (session.connection !== null) this.#dialed.delete(session);
     for (const region of this.regions.keys()) this.#divideRate(region, now);
@@ -159,18 +154,6 @@ export class Tunnel {
       const keptMillis = UNLISTED_MILLIS[detail === "refused" ? "refused" : "gossip"];
       return this.regions.has(name) || now - lastAt >= keptMillis;
     });
-  }
-
-  /** With a wrong name everything seems to work, until the link is full. */
-  #checkSystemAccount({ ready, relay, accepted }: TunnelConnection, now: Millis): void {
-    if (!ready || now - accepted.startedAt < SYSTEM_ACCOUNT_MILLIS) return;
-    const { host, options } = this;
-    this.#hasCheckedSystemAccount = true;
-    if (relay!.accounts.all.has(host.accounts.idOf(options.systemAccount))) return;
-    host.world.log.error(
-      `The nats-servers have no account "${options.systemAccount}", so Raft and JetStream's API do not go first; ` +
-        "write their system account in gateway.tunnel.system_account, with an operator its public key",
-    );
   }
 
   #divideRate(region: string, now: Millis): void {

@@ -1,6 +1,7 @@
 // What a tunnel changes in the lines that pass: addresses, and what its rules deny.
 
 import { describe, expect, test } from "bun:test";
+import { TUNNEL_CHECKS } from "../../src/monitoring/problems/tunnel.ts";
 import { infoLine } from "../lab/raw/raw-gateway.ts";
 import { message, type Peer, TUNNEL_PORT, Tunneled } from "./tunneled.ts";
 
@@ -59,13 +60,16 @@ describe("addresses", () => {
   });
 });
 
-test("a tunnel logs once that the nats-servers do not have its system account", () => {
+test("a system account that the nats-servers do not have is a problem", () => {
   const world = new Tunneled({ gateway: { tunnel: { urls: ["nats://east:7223"] } } });
+  const kindsAt = ({ core }: typeof world.east) =>
+    TUNNEL_CHECKS.flatMap((check) => [...check(core)]).map(({ kind }) => kind);
   world.connect().acceptor.send("RS+ SYS $SYS.REQ.SERVER.PING\r\n");
   world.pass(20_000);
-  expect(world.log.match(/gw\.\w+(?=: .*no account "\W?SYS".*gateway\.tunnel\.system_account)/g)).toEqual([
-    "gw.east",
-  ]);
+  expect(kindsAt(world.east)).not.toContain("system account unknown");
+  world.pass(20_000);
+  expect(kindsAt(world.east)).toContain("system account unknown");
+  expect(kindsAt(world.west)).not.toContain("system account unknown");
 });
 
 describe.each(["sending", "receiving"])("rules at the %s tunnel", (side) => {

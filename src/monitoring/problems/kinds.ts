@@ -24,6 +24,8 @@ export const REMEDIES = {
     "give that nats-server the tunnels as its gateway URLs and advertise, and a new gateway port; if it has them, read its log",
   "region without entry":
     "add it to gateway.gateways of all tunnels of this region, with its urls and a tunnel_port, and reload",
+  "system account unknown":
+    "write the nats-servers' system account in gateway.tunnel.system_account, with an operator its public key, and restart",
   "account fills link":
     "other accounts keep their share; let this one send less, give the link more bandwidth, or change link.weights",
   "jobs denied":
@@ -56,8 +58,7 @@ export const REMEDIES = {
   "receive window":
     "raise the third value of the sysctl net.ipv4.tcp_rmem on the other machine, unless its server is too busy to read",
   "packet loss":
-    "allow BBR: modprobe tcp_bbr, add bbr to the sysctl net.ipv4.tcp_allowed_congestion_control (for a tunnel, " +
-    "set net.ipv4.tcp_congestion_control), and restart this server",
+    "allow BBR (modprobe tcp_bbr; docs/guide/networks.md has the sysctls), and restart this server",
   loop: "remove one of the two paths: the leaf node connection between the clusters, or the account from the sidecars",
   "subscription refused":
     "raise max_subscriptions of the cluster, the account and the sidecar's user, or let fewer subjects cross",

@@ -11,9 +11,18 @@ import type { Found } from "./kinds.ts";
 import { outageFields } from "./links.ts";
 import { noProgress } from "./throughput.ts";
 
-export const TUNNEL_CHECKS = [destinationsDown, tunnelsDown, unlisted, bypasses, fullLinks, deniedJobs].map(
-  (check) => (core: Core) => (core.tunnel === null ? [] : check(core.tunnel, core)),
-);
+export const TUNNEL_CHECKS = [
+  destinationsDown,
+  tunnelsDown,
+  unlisted,
+  bypasses,
+  systemAccount,
+  fullLinks,
+  deniedJobs,
+].map((check) => (core: Core) => (core.tunnel === null ? [] : check(core.tunnel, core)));
+
+/** By this age, a connection has had the interest of the system account, or one of its heartbeats. */
+const SYSTEM_ACCOUNT_MILLIS: Millis = 35_000;
 
 /** A denied job is a problem for this long. */
 const RECENT_MILLIS: Millis = 60_000;
@@ -65,6 +74,17 @@ function* bypasses({ census, connections }: Tunnel, { world }: Core): Iterable<F
     const server = serverNameOf(accepted);
     yield found(server, `"${server}" has dialed this tunnel, and not one of ${region}`, accepted.startedAt);
   }
+}
+
+/** With a wrong name everything seems to work, until the link is full. */
+function* systemAccount({ connections, options }: Tunnel, core: Core): Iterable<Found> {
+  const ready = [...connections].filter((connection) => connection.ready);
+  const id = core.accounts.idOf(options.systemAccount);
+  if (ready.some(({ relay }) => relay!.accounts.all.has(id))) return;
+  if (!ready.some(({ accepted }) => core.now() - accepted.startedAt >= SYSTEM_ACCOUNT_MILLIS)) return;
+  const about = options.systemAccount;
+  const reason = `the nats-servers have no account "${about}", so Raft and JetStream's API do not go first`;
+  yield { kind: "system account unknown", about, reason };
 }
 
 function* fullLinks(_: Tunnel, { tunnelStatistics, world }: Core): Iterable<Found> {
