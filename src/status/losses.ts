@@ -28,6 +28,7 @@ export function lossesOf(core: Core, timeText: (at: Millis) => string): LinkLoss
   for (const closed of [past.gateways, past.leafs, past.routes])
     for (const [key, { losses }] of closed) add(key, losses);
   for (const { gateway, session } of connectionsOf(core)) add(gateway, session.egress.lanes?.losses);
+  if (core.tunnel !== null) add(core.tunnel.cluster.name, core.tunnelStatistics!.clusterLosses);
   for (const leaf of leafs?.all ?? []) add(leafKey(leaf), leaf.egress.lanes?.losses);
   for (const { serverName, egress } of routes.ready) add(serverName, egress.lanes?.losses);
   const latestFirst = [...byPeer].sort(([, one], [, other]) => other.lastAt - one.lastAt);

@@ -4,6 +4,7 @@
 
 import { loginFor } from "../accounts/passwords.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
+import { Count } from "../lib/counters.ts";
 import { UNKNOWN_LINE_BYTES } from "../lib/limits.ts";
 import { makeLinkId } from "../lib/random.ts";
 import { type Fields, gatewayInfo } from "../protocol/documents.ts";
@@ -33,6 +34,11 @@ export class DialedSession extends TunnelSession {
   readonly kind = Kind.GatewayOutbound;
   /** Further messages wait at their sender, where urgent ones can still overtake. */
   readonly unsortedBytesMax = 4 * 1024 * 1024;
+  /** The number of messages that the socket is known to have taken. It grows to `#markedMessages` when the
+   *  output is sent up to `#markedPosition`. */
+  #takenMessages = 0;
+  #markedMessages = 0;
+  #markedPosition = 0;
   /** null: the socket is not part of a connection, or not yet. */
   connection: TunnelConnection | null = null;
   /** The peer's first INFO; null before. */
@@ -139,6 +145,22 @@ export class DialedSession extends TunnelSession {
   override linkResumed(now: Millis): void {
     this.resumption!.resumed(now);
     super.linkResumed(now);
+  }
+
+  override flushed(now: Millis): void {
+    super.flushed(now);
+    const { egress } = this;
+    if (egress.sentBytes < this.#markedPosition) return;
+    const written = this.counters[Count.OutMessages]!;
+    this.#takenMessages = egress.pendingBytes === 0 ? written : this.#markedMessages;
+    this.#markedPosition = egress.position;
+    this.#markedMessages = written;
+  }
+
+  /** After the end of a socket to our cluster, which has no lanes to count them: an upper bound of the
+   *  messages that it has not taken. */
+  get untakenMessages(): number {
+    return this.lostBytes === 0 ? 0 : this.counters[Count.OutMessages]! - this.#takenMessages;
   }
 
   protected onClosing(): void {

@@ -1,6 +1,7 @@
 // What a tunnel sends first over a full link, what it drops, and when it stops reading.
 
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { lossesOf } from "../../src/status/losses.ts";
 import { message, Tunneled } from "./tunneled.ts";
 
 setDefaultTimeout(60_000);
@@ -169,4 +170,19 @@ describe("backpressure", () => {
     world.pass(10_000);
     expect(dialer.got("RS+").length).toBe(8_000);
   });
+});
+
+test("messages that wait for a nats-server which does not read count as lost when it is closed", () => {
+  const world = new Tunneled();
+  const { dialer, acceptor } = world.connect();
+  dialer.send(message("APP first").repeat(500));
+  world.pass(1_000);
+  world.path("west", "gw.west").rate = 0.001;
+  dialer.send(message("APP second").repeat(1_000));
+  world.pass(15_000);
+  const [loss, ...others] = lossesOf(world.west.core, String);
+  const missing = 1_500 - acceptor.messages.length;
+  expect([loss?.about, others, missing > 900]).toEqual(["west", [], true]);
+  // The socket has taken some, which nobody counts.
+  expect(loss!.causes["unconfirmed"]).toBeWithin(missing - 100, missing + 1);
 });

@@ -4,6 +4,7 @@ import { type Clock, dateOf, type Millis } from "../../lib/clock.ts";
 import type { NameTable } from "../../lib/intern.ts";
 import type { TunnelConnection } from "../../tunnel/connection.ts";
 import type { Tunnel } from "../../tunnel/tunnel.ts";
+import { Losses } from "../../wan/lanes/losses.ts";
 import { FullLinks } from "./full-links.ts";
 import { type RegionConnection, tunneledConnection } from "./region-connection.ts";
 import type { PastTraffic } from "./totals.ts";
@@ -19,6 +20,8 @@ export class TunnelStatistics {
   /** Up to date after `countUsage`. */
   readonly usage: WireUsage;
   readonly fullLinks = new FullLinks();
+  /** The messages of other regions that were still waiting for one of our nats-servers when it was closed. */
+  readonly clusterLosses = new Losses();
 
   constructor(
     private readonly core: Context,
@@ -48,7 +51,12 @@ export class TunnelStatistics {
     const reason = connection.session.closing!;
     this.usage.count(connection);
     this.core.past.addConnection(connection, reason, connection.accounts.keys());
-    if (connection.direction === "inbound") return;
+    if (connection.direction === "inbound") {
+      const { untakenMessages: messages, lostBytes } = tunneled.dialed!;
+      const losses = this.clusterLosses;
+      if (messages > 0) losses.add(losses.of("", "", "unconfirmed"), messages, lostBytes, now);
+      return;
+    }
     tunneled.destination.lastClose = reason;
     tunneled.destination.lastCloseAt = now;
   }
