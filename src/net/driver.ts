@@ -241,7 +241,10 @@ export class Driver implements TurnHost, TickerHost {
 
   /** See Ticker.tickIfLate(). */
   wake(): void {
-    this.#ticker.tickIfLate();
+    if (!this.#ticker.tickIfLate()) return;
+    // Under a CPU limit, the reads before the next turn can take seconds. Heartbeats must not wait for them.
+    const links = this.core.dirties.list.map((egress) => this.#links.get(egress));
+    for (const link of links) if (link?.session?.isUrgent) link.flush();
   }
 
   /** Closes all listeners. */
@@ -310,10 +313,10 @@ export class Driver implements TurnHost, TickerHost {
     let kept = 0;
     for (let i = 0; i < list.length; i++) {
       const egress = list[i]!;
-      const link = this.#links.get(egress);
+      const link = egress.pendingBytes < leastBytes ? null : this.#links.get(egress);
       // Flushing may close the session. It would then process its last received bytes, while another session
       // may be in the middle of a message.
-      if (egress.pendingBytes < leastBytes || link?.hasDeferredInput) list[kept++] = egress;
+      if (link === null || link?.hasDeferredInput) list[kept++] = egress;
       else {
         egress.dirty = false;
         link?.flush();

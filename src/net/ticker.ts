@@ -52,9 +52,12 @@ export class Ticker {
   }
 
   /** Call it before bytes are read or flushed. If the process was stopped, another server may have taken over
-   *  from this one, which must notice that before it passes on what has waited. */
-  tickIfLate(): void {
-    if (this.clock.now() > this.#lateAt) this.#tick();
+   *  from this one, which must notice that before it passes on what has waited. Returns whether a tick has
+   *  run. */
+  tickIfLate(): boolean {
+    if (this.clock.now() <= this.#lateAt) return false;
+    this.#tick();
+    return true;
   }
 
   #tick(): Millis {

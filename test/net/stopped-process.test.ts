@@ -54,3 +54,26 @@ test.each([
   driver.wake();
   expect(ticks).toBe(count);
 });
+
+test("a tick between two reads sends its heartbeats at once, and leaves other output to the turn", () => {
+  let now = 0;
+  const timers: (() => void)[] = [];
+  const after = (_: number, act: () => void) => {
+    timers.push(act);
+    return () => {};
+  };
+  const driver = new Driver({ now: () => now, after }, ALL_CLEAR, { ...SYSTEM_SOCKETS, afterReads() {} });
+  const core = new FakeCore();
+  driver.core = core;
+  driver.start();
+  timers.pop()!();
+  const sessions = [1, 2].map((port) => core.acceptGateway({ ip: "10.0.0.1", port }));
+  const sockets = sessions.map((session) => new MemorySocket(driver, session));
+  sessions[0]!.isUrgent = true;
+  core.tick = () => {
+    for (const session of sessions) session.says("alive");
+  };
+  now += 500;
+  driver.wake();
+  expect(sockets.map((socket) => socket.take())).toEqual(["alive\r\n", ""]);
+});
