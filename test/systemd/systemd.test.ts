@@ -250,15 +250,15 @@ describeUnless(why, "install.sh, with a pair:", () => {
 });
 
 describeUnless(why, "install.sh, with tunnels:", () => {
-  const REGIONS = ["east", "west"];
+  const REGIONS = ["north", "south"];
   const UNIT = "[Service]\nUser=nats\nExecStart=/usr/local/bin/nats-server -c /etc/nats/nats.conf\n";
   const hosts: Machine[] = [];
   const script = (line: string) =>
     machines.run("sh", "-c", `PATH=$PWD:$PATH ${join(REPO_ROOT, "packaging", line)}`);
-  const crosses = () => eventually(hosts[0]!, "nats request check ''", /hello from west/);
+  const crosses = () => eventually(hosts[0]!, "nats request check ''", /hello from south/);
 
   beforeAll(async () => {
-    await script("certificates.sh theirs east west");
+    await script("certificates.sh theirs north south");
     const list = REGIONS.map((name) => `{ name: ${name}, url: "nats://${name}:7222" }`).join(", ");
     const tls = 'cert_file: "/etc/nats/tls.crt", key_file: "/etc/nats/tls.key", ca_file: "/etc/nats/ca.crt"';
     for (const name of REGIONS) {
@@ -271,7 +271,7 @@ describeUnless(why, "install.sh, with tunnels:", () => {
       await host.run("useradd nats && chown -R nats /etc/nats && systemctl daemon-reload");
       await host.run("systemctl start nats-server");
     }
-    await hosts[1]!.run("systemd-run -p Restart=always nats reply check 'hello from west'");
+    await hosts[1]!.run("systemd-run -p Restart=always nats reply check 'hello from south'");
     await crosses();
   }, SETUP_MILLIS);
 
@@ -285,8 +285,8 @@ describeUnless(why, "install.sh, with tunnels:", () => {
     for (const host of hosts) await eventually(host, "curl -s 127.0.0.1:8222/gatewayz", /"port": 7301/);
     await crosses();
     await shows(hosts[0]!, "StatusText", /^ready$/);
-    await script("install.sh revert east west");
-    await script("install.sh stop east west");
+    await script("install.sh revert north south");
+    await script("install.sh stop north south");
     await crosses();
     expect(await property(hosts[0]!, "UnitFileState")).toBe("disabled");
   });
