@@ -1,5 +1,5 @@
 // The gateway connections of a super-cluster, each with numbered messages on it. A nats-server has one
-// outbound connection to the other region, so the messages of its client show what happens to that one.
+// outbound connection to the other region, so the messages of its client show that connection's state.
 
 import type { Member } from "../../test/lab/member.ts";
 import { outbound } from "../../test/lab/monitoring/gatewayz.ts";

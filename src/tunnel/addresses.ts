@@ -12,8 +12,8 @@ export type Side = "cluster" | "wan";
 /** Fields with this prefix are agreed between two neighbours, and never pass. */
 const OWN_PREFIX = "isthmus_";
 
-/** Returns the URLs that one side may know of a region, as `host:port`; null if there are none, because the
- *  region has no entry or is that side's own. Towards the cluster they lead to our tunnels. */
+/** Returns the URLs of a region, as `host:port`, for an INFO that goes to our cluster or to the WAN. Our
+ *  cluster gets the URLs of our tunnels. Returns null if the region has no entry, or is the reader's own. */
 export function urlsTowards(side: Side, region: string, options: TunnelOptions): string[] | null {
   const { ports, hosts, identity, ownUrls, remotes } = options;
   const port = ports.get(region);

@@ -37,8 +37,9 @@ export function serversOf(root: ConfKey, { servers }: RegionRequest): readonly s
   return [...new Set(hosts)];
 }
 
-/** Returns the text of appliance.yaml, with the keys that every region gets. `whom` completes "For …". */
-export function applianceYaml(root: ConfKey, whom: string, settings: object): string {
+/** Returns the text of appliance.yaml, with the keys that every region gets. `servers` names the servers that
+ *  use the file, for its first comment, such as "all tunnels of the region east". */
+export function applianceYaml(root: ConfKey, servers: string, settings: object): string {
   const lineMax = Number(root.get("max_control_line").text);
   const common = {
     http: "127.0.0.1:8221",
@@ -46,7 +47,7 @@ export function applianceYaml(root: ConfKey, whom: string, settings: object): st
     max_control_line: lineMax > DEFAULT_LINE_BYTES ? lineMax : undefined,
   };
   const document = new Document({ ...common, ...settings }, { aliasDuplicateObjects: false });
-  document.commentBefore = ` For ${whom}. May contain passwords.`;
+  document.commentBefore = ` For ${servers}. May contain passwords.`;
   visit(document, {
     Scalar(_, node) {
       if (String(node.value).startsWith("$")) node.type ??= "QUOTE_DOUBLE";

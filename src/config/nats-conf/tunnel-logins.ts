@@ -46,8 +46,8 @@ export class TunnelLogins {
     return this.#isHashed ? this.#own : "";
   }
 
-  /** For the URLs in the tunnels' file. A tunnel that checks no password adds none either: whoever reaches
-   *  it could use that login. */
+  /** For the URLs in the tunnels' file. A tunnel that checks no password adds none either, because any
+   *  peer that reaches the tunnel could use that login. */
   atTunnel(region: Region): string {
     if (this.#own === "") return "";
     const login = loginOf(region) || this.#own;

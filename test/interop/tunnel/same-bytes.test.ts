@@ -149,7 +149,7 @@ async function start(kind: Kind): Promise<void> {
     accounts: ACCOUNTS,
     jetstream: true,
     top: () => ({ max_payload: 8_000_000 }),
-    // A link as short as these compresses only if it is told to. A busy machine lets events grow old.
+    // `auto` would not compress at this round trip. On a busy machine, events could exceed `max_age`.
     entry: (region) => ({ link: { compression: region === "north" ? "off" : 3, max_age: 0 } }),
   });
   const { cluster } = recorded;
