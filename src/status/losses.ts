@@ -10,8 +10,8 @@ import { leafKey } from "../server/statistics/totals.ts";
 import { Losses } from "../wan/lanes/losses.ts";
 import { connectionsOf } from "./region-links.ts";
 
-/** Maximum number of accounts that an entry names. */
-const ACCOUNTS_MAX = 5;
+/** Maximum number of accounts that an entry of dropped or denied messages names. */
+export const ACCOUNTS_MAX = 5;
 
 /** Returns one entry for each region, leaf node, hub or route, the latest loss first. `timeText` formats a
  *  time of the server's clock. */

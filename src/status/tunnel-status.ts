@@ -9,9 +9,7 @@ import { partsOfAccountKey } from "../server/statistics/totals.ts";
 import type { DialedSession } from "../tunnel/dialed-session.ts";
 import type { TunnelSession } from "../tunnel/session.ts";
 import type { Tunnel } from "../tunnel/tunnel.ts";
-
-/** Maximum number of accounts that an entry names. */
-const ACCOUNTS_MAX = 5;
+import { ACCOUNTS_MAX } from "./losses.ts";
 
 /** The name of the nats-server that a socket leads to. A peer has chosen it. */
 export function serverNameOf({ serverName, serverId }: TunnelSession): string {
