@@ -313,10 +313,11 @@ export class Driver implements TurnHost, TickerHost {
     let kept = 0;
     for (let i = 0; i < list.length; i++) {
       const egress = list[i]!;
-      const link = egress.pendingBytes < leastBytes ? null : this.#links.get(egress);
+      const isSmall = egress.pendingBytes < leastBytes;
+      const link = isSmall ? undefined : this.#links.get(egress);
       // Flushing may close the session. It would then process its last received bytes, while another session
       // may be in the middle of a message.
-      if (link === null || link?.hasDeferredInput) list[kept++] = egress;
+      if (isSmall || link?.hasDeferredInput) list[kept++] = egress;
       else {
         egress.dirty = false;
         link?.flush();
