@@ -1,10 +1,10 @@
 // The switchover before a reload that would interrupt messages.
 
 import type { AppliedPlan } from "../config/plan.ts";
-import type { Pair } from "../failover/failover.ts";
-import { lossLine } from "../failover/status.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { Log } from "../lib/log.ts";
+import type { Pair } from "../sidecar/failover/failover.ts";
+import { lossLine } from "../sidecar/failover/status.ts";
 import type { SwitchoverResult } from "./switch-over.ts";
 
 /** A standby that was reloaded just before needs about a second until nats-servers have dialed it again. */

@@ -3,7 +3,7 @@
 import type { Millis } from "../lib/clock.ts";
 import { leadsToAuthority, validityOf } from "../net/tls/certificate.ts";
 import type { TlsFiles } from "../net/tls/options.ts";
-import { isAddress } from "../sessions/common/tls-name.ts";
+import { isAddress } from "../sessions/dialing/tls-name.ts";
 import type { TlsUse } from "./tls-contexts.ts";
 
 const FOREIGN = "is not signed by an authority of ca_file";

@@ -1,8 +1,8 @@
 // A switchover that an operator has asked for, by `isthmus yield`, a stop or a reload, and its result.
 
-import type { MessageLoss, PlannedCause } from "../failover/status.ts";
 import type { Clock, Millis } from "../lib/clock.ts";
 import type { Core } from "../server/core.ts";
+import type { MessageLoss, PlannedCause } from "../sidecar/failover/status.ts";
 
 /** How often to look whether a switchover has ended. Each of its steps has a time limit. */
 const LOOK_MILLIS: Millis = 20;

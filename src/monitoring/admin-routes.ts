@@ -1,10 +1,10 @@
 // Routes of the admin API and their handlers. Every answer but a tap is JSON.
 
-import { lossLine, type MessageLoss } from "../failover/status.ts";
 import { bytesOf } from "../lib/bytes.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { Level } from "../lib/log.ts";
 import { isValidSubject } from "../protocol/subject/subject.ts";
+import { lossLine, type MessageLoss } from "../sidecar/failover/status.ts";
 import { Query } from "./common/query.ts";
 import type { Sliced } from "./common/slices.ts";
 

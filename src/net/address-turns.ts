@@ -1,7 +1,7 @@
 // Chooses among the addresses of a host name. A remote stays with the address that it used last. After a
 // failed attempt it begins with the next one, so an address that accepts and closes cannot hide the others.
 
-import type { Outage } from "../sessions/common/outage.ts";
+import type { Outage } from "../sessions/dialing/outage.ts";
 
 /** Names that are remembered for one remote, which may announce any number. Over it, all are forgotten. */
 const NAMES_MAX = 1_000;

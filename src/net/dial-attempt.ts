@@ -6,7 +6,7 @@ import type { Socket } from "bun";
 import { after, type Millis } from "../lib/clock.ts";
 import { LOOKUP_MILLIS } from "../lib/limits.ts";
 import { authority, dialFault, type SystemError } from "../lib/system-error.ts";
-import type { Outage } from "../sessions/common/outage.ts";
+import type { Outage } from "../sessions/dialing/outage.ts";
 import { inTurn } from "./address-turns.ts";
 import type { Driver } from "./driver.ts";
 import { Link } from "./link/link.ts";

@@ -2,7 +2,7 @@
 // no record of what a peer has received: that follows from the store before and after the change, and from
 // the peer's row in src/sessions/common/receivers.ts.
 
-import { MatchBudget, Payer } from "../border/match-budget.ts";
+import { MatchBudget, Payer } from "../border/budgets/match-budget.ts";
 import { hashBytes, hashStart } from "../lib/hash.ts";
 import { isLoopSubject, isPrefixedSpace } from "../protocol/subject/reserved.ts";
 import type { Interest, SharedInterest } from "../sessions/common/core.ts";

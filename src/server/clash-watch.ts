@@ -2,7 +2,6 @@
 // the clashes reviewed, tells the standby of them, and lists them as problems. A standby cannot find them
 // itself: the cluster shows it the regions' interest as its own.
 
-import type { ReportedClash } from "../failover/status.ts";
 import type { Millis } from "../lib/clock.ts";
 import { CLASH_MILLIS } from "../lib/limits.ts";
 import { regionOf } from "../lib/region-name.ts";
@@ -11,6 +10,7 @@ import type { RoutingHost } from "../routing/receivers/host.ts";
 import { shownName } from "../routing/receivers/name-clashes.ts";
 import type { GatewayRemotes } from "../sessions/gateway/remotes.ts";
 import type { LeafRemotes } from "../sessions/leaf/remotes.ts";
+import type { ReportedClash } from "../sidecar/failover/status.ts";
 
 const TICK_MILLIS: Millis = 1_000;
 /** The heartbeats of one second repeat about this many bytes of the list, and then go on to the next part. */

@@ -1,7 +1,6 @@
 // The clients of the server, and the calls that their sessions make.
 
 import type { LoginAnswer } from "../accounts/login.ts";
-import type { Pair } from "../failover/failover.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { Connect } from "../protocol/connect.ts";
 import type { ClientHost } from "../sessions/client/host.ts";
@@ -10,6 +9,7 @@ import { ClientSession } from "../sessions/client/session.ts";
 import type { Subscription, SubscriptionTable } from "../sessions/client/subscriptions.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
 import { InterestKind } from "../sessions/common/kind.ts";
+import type { Pair } from "../sidecar/failover/failover.ts";
 import type { ConfiguredUsers } from "./auth/configured-users.ts";
 import type { OpenSocket, PeerContext } from "./common/context.ts";
 import type { CoreOptions } from "./options.ts";

@@ -2,8 +2,8 @@
 // tests drive it.
 
 import { SharedFilters } from "../accounts/permissions/permission.ts";
-import { Refusals } from "../border/refusals.ts";
-import { Failover, type Pair } from "../failover/failover.ts";
+import { Refusals } from "../border/budgets/refusals.ts";
+import { ReplyKeys } from "../border/reply-keys.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
 import type { Random } from "../lib/random.ts";
 import { regionOf } from "../lib/region-name.ts";
@@ -17,7 +17,6 @@ import { NONE } from "../routing/receivers/targets.ts";
 import type { ClientSession } from "../sessions/client/session.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
 import { DirtyList, Egress } from "../sessions/common/egress.ts";
-import { ReplyKeys } from "../sessions/common/reply-keys.ts";
 import type { Address, Connection, Session } from "../sessions/common/session.ts";
 import type { SwitchoverGroup } from "../sessions/common/switchover-group.ts";
 import { type CertificateNames, CLEAR, type SessionTransport } from "../sessions/common/transport.ts";
@@ -26,6 +25,7 @@ import type { GatewayOutbound } from "../sessions/gateway/outbound.ts";
 import type { DialRequest, GatewayRemotes } from "../sessions/gateway/remotes.ts";
 import type { LeafDialRequest } from "../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../sessions/leaf/session.ts";
+import { Failover, type Pair } from "../sidecar/failover/failover.ts";
 import { Tunnel } from "../tunnel/tunnel.ts";
 import { Backpressure } from "../wan/backpressure.ts";
 import { LaneQueue } from "../wan/lanes/lane-queue.ts";

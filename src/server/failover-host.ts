@@ -1,7 +1,7 @@
-// Gives src/failover what it needs of the server.
+// Gives sidecar/failover what it needs of the server.
 
-import type { FailoverHost } from "../failover/failover.ts";
 import type { Forwarder } from "../routing/forward.ts";
+import type { FailoverHost } from "../sidecar/failover/failover.ts";
 import type { ClashWatch } from "./clash-watch.ts";
 import type { Clients } from "./clients.ts";
 import type { Gateways } from "./gateways/gateways.ts";

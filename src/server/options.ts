@@ -30,7 +30,7 @@ export interface CoreOptions {
   readonly credentialsFiles?: readonly CredentialsStatus[];
   /** Absent or null: this server is alone in its cluster. */
   readonly route?: RouteOptions | null;
-  /** Maximum match cost of each account; see src/border/match-budget.ts. */
+  /** Maximum match cost of each account; see src/border/budgets/match-budget.ts. */
   readonly matchCostMax: number;
   /** Number of cache entries; a power of two. */
   readonly cacheSlots: number;

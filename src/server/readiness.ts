@@ -1,11 +1,11 @@
 // When a new server is ready: when its peer could stop now, and nothing would be lost. Upgrades wait for it.
 // See docs/develop/decisions/0044-readiness.md.
 
-import type { Failover, Pair } from "../failover/failover.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { regionOf } from "../lib/region-name.ts";
-import type { Remote } from "../sessions/common/remotes.ts";
+import type { Remote } from "../sessions/dialing/remotes.ts";
 import type { LeafRemote } from "../sessions/leaf/remotes.ts";
+import type { Failover, Pair } from "../sidecar/failover/failover.ts";
 import type { Tunnel } from "../tunnel/tunnel.ts";
 import type { GatewayState } from "./gateways/reached-regions.ts";
 import type { Leafs } from "./leafs/leafs.ts";

@@ -2,7 +2,7 @@
 // sent interest. On a `tunnel_port` the peer is a server of our cluster. On `listen` it is a tunnel or a
 // nats-server of another region. Source: gateway.md §1.2, §1.4.
 
-import type { UnfinishedMessage } from "../border/unfinished-message.ts";
+import type { UnfinishedMessage } from "../border/budgets/unfinished-message.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { Count } from "../lib/counters.ts";
 import { HELD_BYTES_MAX, INPUT_BYTES, UNKNOWN_LINE_BYTES } from "../lib/limits.ts";
@@ -10,11 +10,16 @@ import { connect, readConnect } from "../protocol/connect.ts";
 import { type Fields, gatewayInfo } from "../protocol/documents.ts";
 import { Op } from "../protocol/op.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
-import { type ActionOf, BEFORE_LOGIN, Handshake, type HandshakeTable } from "../sessions/common/handshake.ts";
 import { Kind } from "../sessions/common/kind.ts";
 import type { Connection } from "../sessions/common/session.ts";
 import { type GatewayLogin, ownerOf } from "../sessions/gateway/admission.ts";
 import { offersResumable, optionsOf } from "../sessions/gateway/options.ts";
+import {
+  type ActionOf,
+  BEFORE_LOGIN,
+  Handshake,
+  type HandshakeTable,
+} from "../sessions/inter-server/handshake.ts";
 import { SHARED_LIMIT } from "../wan/backpressure.ts";
 import { lineOf } from "./addresses.ts";
 import { refusalAt } from "./admission.ts";

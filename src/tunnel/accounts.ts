@@ -1,7 +1,7 @@
 // The accounts of one tunneled connection: their rules, their counts, and their interest modes. A tunnel acts
 // on no mode. It follows them for monitoring, by the table that a dialer uses.
 
-import type { Charge } from "../border/allowance.ts";
+import type { Charge } from "../border/budgets/allowance.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { NameTable } from "../lib/intern.ts";
 import { NO_INTEREST_BYTES_MAX } from "../lib/limits.ts";

@@ -6,7 +6,7 @@ import { loginFor } from "../accounts/passwords.ts";
 import type { Millis } from "../lib/clock.ts";
 import { KEPT_TEXT_MAX, REGION_URL_MAX } from "../lib/limits.ts";
 import { printable } from "../lib/printable.ts";
-import type { ServerUrl } from "../sessions/common/server-url.ts";
+import type { ServerUrl } from "../sessions/dialing/server-url.ts";
 import { lineOf } from "./addresses.ts";
 import { Dial, type DialFailure } from "./dial.ts";
 import type { DialedSession } from "./dialed-session.ts";

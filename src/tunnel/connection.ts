@@ -4,7 +4,7 @@
 //   outbound:  our nats-server ──▶ tunnel_port │ accepted ─ relay ─ dialed │ ══▶ the region
 //   inbound:   our nats-server ◀── tunnel.urls │ dialed ─ relay ─ accepted │ ◀══ listen
 
-import { UnfinishedMessage } from "../border/unfinished-message.ts";
+import { UnfinishedMessage } from "../border/budgets/unfinished-message.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { type Fields, text } from "../protocol/documents.ts";
 import { REPORTS_FIELD } from "../protocol/report.ts";

@@ -4,9 +4,9 @@
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { REDIAL_MILLIS } from "../lib/limits.ts";
 import { shuffled } from "../lib/random.ts";
-import { pauseFactor } from "../sessions/common/outage.ts";
-import { ResumableRemote } from "../sessions/common/resumable-remotes.ts";
-import type { ServerUrl } from "../sessions/common/server-url.ts";
+import { pauseFactor } from "../sessions/dialing/outage.ts";
+import { ResumableRemote } from "../sessions/dialing/resumable-remotes.ts";
+import type { ServerUrl } from "../sessions/dialing/server-url.ts";
 import { urlKey } from "../sessions/gateway/options.ts";
 import type { Side } from "./addresses.ts";
 import { Dial, type DialEvents, type DialFailure } from "./dial.ts";

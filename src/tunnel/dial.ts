@@ -4,9 +4,9 @@
 import type { Millis } from "../lib/clock.ts";
 import { text } from "../protocol/documents.ts";
 import { type DownReason, reasonOfDial } from "../sessions/common/close.ts";
-import type { Outage } from "../sessions/common/outage.ts";
-import type { ServerUrl } from "../sessions/common/server-url.ts";
-import { tlsNameOf } from "../sessions/common/tls-name.ts";
+import type { Outage } from "../sessions/dialing/outage.ts";
+import type { ServerUrl } from "../sessions/dialing/server-url.ts";
+import { tlsNameOf } from "../sessions/dialing/tls-name.ts";
 import { urlKey } from "../sessions/gateway/options.ts";
 import type { DialRequest } from "../sessions/gateway/remotes.ts";
 import type { Destination } from "./destination.ts";

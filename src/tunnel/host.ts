@@ -1,6 +1,6 @@
 // What a tunnel uses of its server: buffers, tables, password checks and sockets.
 
-import type { Refusals } from "../border/refusals.ts";
+import type { Refusals } from "../border/budgets/refusals.ts";
 import type { Clock, Millis } from "../lib/clock.ts";
 import type { Log } from "../lib/log.ts";
 import type { CloseReason } from "../sessions/common/close.ts";

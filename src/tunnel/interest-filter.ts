@@ -5,7 +5,7 @@
 // lines that it has withheld, and the queue groups that it has passed. Plain interest that a new rule denies
 // stays with the dialer, whose messages are then denied here.
 
-import type { Charge } from "../border/allowance.ts";
+import type { Charge } from "../border/budgets/allowance.ts";
 import { latin1TextOf } from "../lib/bytes.ts";
 import type { Frame } from "../protocol/frame.ts";
 import type { TunnelAccount } from "./accounts.ts";

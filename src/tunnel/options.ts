@@ -1,7 +1,7 @@
 // Options of a tunnel, as plain values: those of gateways, and the keys that only a tunnel has.
 
 import type { Millis } from "../lib/clock.ts";
-import type { ServerUrl } from "../sessions/common/server-url.ts";
+import type { ServerUrl } from "../sessions/dialing/server-url.ts";
 import type { GatewayOptions } from "../sessions/gateway/options.ts";
 
 export interface TunnelOptions extends GatewayOptions {

@@ -1,8 +1,8 @@
 // Passes the lines of a connection whose dialer has logged in: messages from the accepted socket to the
 // dialed one, and interest the other way. Rules filter both, and each INFO gets other addresses.
 
-import { Charge } from "../border/allowance.ts";
-import type { RegionBudget } from "../border/region-budget.ts";
+import { Charge } from "../border/budgets/allowance.ts";
+import type { RegionBudget } from "../border/budgets/region-budget.ts";
 import type { Millis } from "../lib/clock.ts";
 import { Count } from "../lib/counters.ts";
 import { commandAccount, type Fields, gatewayInfo } from "../protocol/documents.ts";

@@ -1,6 +1,6 @@
 // A connection as the source of messages: the full links for which it is not read at the moment.
 
-import type { ClusterBacklog, Output } from "../border/cluster-backlog.ts";
+import type { ClusterBacklog, Output } from "../border/budgets/cluster-backlog.ts";
 import type { LaneQueue } from "./lanes/lane-queue.ts";
 
 interface LinkOutput extends Output {

@@ -54,11 +54,12 @@ test("a file imports from its own folder and from lower layers only", () => {
 });
 
 test("the rest of src imports two files of failover", () => {
-  const outside = sources.filter(({ path }) => folderOf(path) !== "failover");
+  const isFailover = (path: string): boolean => path.startsWith("src/sidecar/failover/");
+  const outside = sources.filter(({ path }) => !isFailover(path));
   const used = outside.flatMap(({ imports }) => imports.map(({ file }) => file));
-  expect([...new Set(used.filter((file) => folderOf(file) === "failover"))].sort()).toEqual([
-    "src/failover/failover.ts",
-    "src/failover/status.ts",
+  expect([...new Set(used.filter(isFailover))].sort()).toEqual([
+    "src/sidecar/failover/failover.ts",
+    "src/sidecar/failover/status.ts",
   ]);
 });
 

@@ -1,7 +1,7 @@
 // The record of what limits have refused.
 
 import { expect, test } from "bun:test";
-import { REFUSAL_MILLIS, Refusals } from "../../src/border/refusals.ts";
+import { REFUSAL_MILLIS, Refusals } from "../../src/border/budgets/refusals.ts";
 
 const US = { region: "us", account: "", what: "subscriptions", key: "budget.memory" };
 

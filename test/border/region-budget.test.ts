@@ -2,7 +2,11 @@
 
 import { describe, expect, spyOn, test } from "bun:test";
 import fc from "fast-check";
-import { type BudgetOptions, DEFAULT_BUDGET, UNTRUSTED_BUDGET } from "../../src/border/region-budget.ts";
+import {
+  type BudgetOptions,
+  DEFAULT_BUDGET,
+  UNTRUSTED_BUDGET,
+} from "../../src/border/budgets/region-budget.ts";
 import { readConfiguration } from "../../src/config/read/read.ts";
 import { Count } from "../../src/lib/counters.ts";
 import { hash6 } from "../../src/lib/digest.ts";

@@ -1,7 +1,7 @@
 // The resumable links of a region are charged to its budget when they begin.
 
 import { expect, test } from "bun:test";
-import { UNTRUSTED_BUDGET } from "../../src/border/region-budget.ts";
+import { UNTRUSTED_BUDGET } from "../../src/border/budgets/region-budget.ts";
 import { openFrame } from "../../src/net/resumable/frame.ts";
 import { PLAIN_LINK } from "../../src/sessions/common/resumable.ts";
 import { DrivenServer, MemorySocket } from "../net/driven-server.ts";

@@ -1,7 +1,7 @@
 // A core without sockets that gets its input as bytes, and the data that the monitoring reads from its
 // surroundings.
 
-import { DEFAULT_BUDGET } from "../../src/border/region-budget.ts";
+import { DEFAULT_BUDGET } from "../../src/border/budgets/region-budget.ts";
 import type { Running } from "../../src/config/running.ts";
 import type { Millis } from "../../src/lib/clock.ts";
 import { Log, SILENT } from "../../src/lib/log.ts";

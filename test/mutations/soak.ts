@@ -52,7 +52,7 @@ export const SOAK_MUTATIONS: readonly SoakMutation[] = [
   },
   {
     what: "late: the failover timeout is 6 seconds instead of 2",
-    file: "src/failover/times.ts",
+    file: "src/sidecar/failover/times.ts",
     from: "FAILOVER_TIMEOUT_MILLIS: Millis = 2_000",
     to: "FAILOVER_TIMEOUT_MILLIS: Millis = 6_000",
     options: ["--hours=0.003", "--only=freeze: the active server$"],

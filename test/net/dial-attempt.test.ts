@@ -5,7 +5,7 @@ import { DialAttempt } from "../../src/net/dial-attempt.ts";
 import { Driver } from "../../src/net/driver.ts";
 import { type Sockets, SYSTEM_SOCKETS } from "../../src/net/link/sockets.ts";
 import { TlsContext } from "../../src/net/tls/context.ts";
-import { Outage } from "../../src/sessions/common/outage.ts";
+import { Outage } from "../../src/sessions/dialing/outage.ts";
 import { until } from "../lab/wait.ts";
 import { TestServer } from "../support/test-server.ts";
 import { ALL_CLEAR, Rig } from "./fake-core.ts";

@@ -2,11 +2,11 @@
 // advances by the work itself, so nothing here depends on the machine.
 
 import { expect, spyOn, test } from "bun:test";
-import { Cluster } from "../../src/failover/cluster.ts";
-import type { Election } from "../../src/failover/election.ts";
-import type { Hub } from "../../src/failover/hub.ts";
 import { DirectSocketReader } from "../../src/net/link/direct-socket-reader.ts";
 import { TurnQueue } from "../../src/net/link/turn-queue.ts";
+import { Cluster } from "../../src/sidecar/failover/cluster.ts";
+import type { Election } from "../../src/sidecar/failover/election.ts";
+import type { Hub } from "../../src/sidecar/failover/hub.ts";
 import { complete, start, type TestServerOptions, url } from "../support/test-server.ts";
 import { DrivenServer, MemorySocket } from "./driven-server.ts";
 

@@ -3,7 +3,7 @@
 
 import type { LeafDialTarget } from "../../src/net/server-core.ts";
 import type { TlsOptions } from "../../src/net/tls/options.ts";
-import { Outage } from "../../src/sessions/common/outage.ts";
+import { Outage } from "../../src/sessions/dialing/outage.ts";
 import type { LeafProxy, LeafRemoteOptions, LeafUrl } from "../../src/sessions/leaf/options.ts";
 import type { FakeSession } from "./fake-core.ts";
 

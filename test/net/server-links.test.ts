@@ -9,8 +9,8 @@ import { SYSTEM_SOCKETS } from "../../src/net/link/sockets.ts";
 import type { TcpInfo } from "../../src/net/linux/socket-options.ts";
 import { ServerLinks } from "../../src/net/server-links.ts";
 import { Kind } from "../../src/sessions/common/kind.ts";
-import { LinkProgress } from "../../src/sessions/common/link-progress.ts";
 import type { Session } from "../../src/sessions/common/session.ts";
+import { LinkProgress } from "../../src/wan/link-progress.ts";
 
 const COUNTS = ["acknowledgedBytes", "sentBytes", "retransmittedBytes", "bufferLimitedMillis"] as const;
 

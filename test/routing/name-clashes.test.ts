@@ -2,12 +2,12 @@
 // that no job is lost.
 
 import { describe, expect, test } from "bun:test";
-import { readHeartbeat } from "../../src/failover/heartbeat.ts";
 import { ACCOUNT_CLASHES_MAX, CLASH_MILLIS } from "../../src/lib/limits.ts";
 import { problemsOf } from "../../src/monitoring/problems/problems.ts";
 import type { Session } from "../../src/sessions/common/session.ts";
 import { switchoverGroupName } from "../../src/sessions/common/switchover-group.ts";
-import { presenceOf, Scene } from "../failover/scene.ts";
+import { readHeartbeat } from "../../src/sidecar/failover/heartbeat.ts";
+import { presenceOf, Scene } from "../sidecar/failover/scene.ts";
 import type { Peer } from "../support/peer.ts";
 import { complete, start, TestServer } from "../support/test-server.ts";
 

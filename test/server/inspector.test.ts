@@ -4,7 +4,7 @@
 import { expect, test } from "bun:test";
 import { problemsOf, problemsOfAccount } from "../../src/monitoring/problems/problems.ts";
 import type { LeafSession } from "../../src/sessions/leaf/session.ts";
-import { interestIn } from "../failover/scene.ts";
+import { interestIn } from "../sidecar/failover/scene.ts";
 import type { Peer } from "../support/peer.ts";
 import { complete, leafInfoOf, start, TestServer, url } from "../support/test-server.ts";
 

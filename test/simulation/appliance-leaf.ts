@@ -1,7 +1,7 @@
 // Leaf node options of a simulated appliance: its listener and its remotes.
 
-import type { CompressionMode } from "../../src/sessions/common/compression.ts";
 import { PLAIN_LINK } from "../../src/sessions/common/resumable.ts";
+import type { CompressionMode } from "../../src/sessions/inter-server/compression.ts";
 import type { LeafOptions, LeafRemoteOptions } from "../../src/sessions/leaf/options.ts";
 import { DEFAULT_LANE, type LinkOptions } from "../../src/wan/lanes/options.ts";
 import type { LinkPlan } from "./plan.ts";

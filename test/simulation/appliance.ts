@@ -1,6 +1,6 @@
 // An Isthmus server of a plan, with checks of its output buffers at each turn.
 
-import { DEFAULT_BUDGET } from "../../src/border/region-budget.ts";
+import { DEFAULT_BUDGET } from "../../src/border/budgets/region-budget.ts";
 import { LARGE_BLOCK_BYTES, SNAPSHOT_SLICE_BYTES } from "../../src/lib/limits.ts";
 import type { CoreOptions } from "../../src/server/options.ts";
 import type { ResumableOptions } from "../../src/sessions/common/resumable.ts";

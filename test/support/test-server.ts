@@ -1,6 +1,6 @@
 // A server without sockets, driven by text in virtual time, for the session tests.
 
-import { DEFAULT_BUDGET } from "../../src/border/region-budget.ts";
+import { DEFAULT_BUDGET } from "../../src/border/budgets/region-budget.ts";
 import type { Millis } from "../../src/lib/clock.ts";
 import { Count } from "../../src/lib/counters.ts";
 import { Log } from "../../src/lib/log.ts";

@@ -1,7 +1,7 @@
 // On a full link, requests, responses and JetStream's messages pause their source and are not dropped.
 
 import { describe, expect, test } from "bun:test";
-import { DEFAULT_BUDGET } from "../../src/border/region-budget.ts";
+import { DEFAULT_BUDGET } from "../../src/border/budgets/region-budget.ts";
 import { statusLines } from "../../src/cli/status.ts";
 import { Count } from "../../src/lib/counters.ts";
 import { INPUT_PAUSE_MILLIS } from "../../src/lib/limits.ts";

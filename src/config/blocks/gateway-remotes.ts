@@ -1,6 +1,6 @@
 // The `gateways` of `gateway`: remote clusters, with their URLs, rules and links.
 
-import type { BudgetOptions } from "../../border/region-budget.ts";
+import type { BudgetOptions } from "../../border/budgets/region-budget.ts";
 import { namesServer, regionOf } from "../../lib/region-name.ts";
 import type { ByRemote, GatewayOptions } from "../../sessions/gateway/options.ts";
 import {

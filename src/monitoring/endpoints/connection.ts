@@ -14,9 +14,9 @@ import type {
 import type { Core } from "../../server/core.ts";
 import type { EndedSession } from "../../server/statistics/ended.ts";
 import type { ClientSession } from "../../sessions/client/session.ts";
-import type { CompressibleSession } from "../../sessions/common/compressible-session.ts";
 import { Kind } from "../../sessions/common/kind.ts";
 import type { Session } from "../../sessions/common/session.ts";
+import type { CompressibleSession } from "../../sessions/inter-server/compressible-session.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import { dateText, rttText, timeText, uptimeText } from "../common/format.ts";
 import { omitEmpty } from "../common/response.ts";

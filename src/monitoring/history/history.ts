@@ -1,13 +1,13 @@
 // What the server remembers for the dashboard: the traffic of the last hour, and events. It is sampled in
 // slices, and kept only in memory; see decision 43.
 
-import { CHANGE_REASONS, type ChangeCause } from "../../failover/status.ts";
 import { dateOf, type Millis } from "../../lib/clock.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import { PRODUCT_VERSION } from "../../lib/version.ts";
 import type { EventKind, Historyz, ServerEvent } from "../../monitoring-api/shapes/history.ts";
 import type { Problem } from "../../monitoring-api/shapes/servers.ts";
 import type { Core } from "../../server/core.ts";
+import { CHANGE_REASONS, type ChangeCause } from "../../sidecar/failover/status.ts";
 import { gatewayOptionsOf } from "../../status/region-links.ts";
 import type { Sliced } from "../common/slices.ts";
 import type { HistorySource } from "../common/source.ts";

@@ -1,8 +1,8 @@
 // Metrics of whole regions: whether the others can be reached, and which server of ours is active.
 
-import { CHANGE_REASONS, type ChangeCause, type PairStatus } from "../../failover/status.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import type { Core } from "../../server/core.ts";
+import { CHANGE_REASONS, type ChangeCause, type PairStatus } from "../../sidecar/failover/status.ts";
 import { gatewayOptionsOf, statesOf } from "../../status/region-links.ts";
 import { whyInactive } from "../endpoints/region.ts";
 import type { MetricsWriter } from "./catalogue.ts";

@@ -5,7 +5,7 @@ import { regionOf } from "../../lib/region-name.ts";
 import { credentialsProblems } from "../../server/auth/credentials-problems.ts";
 import type { Core } from "../../server/core.ts";
 import { regionStates } from "../../server/gateways/region-states.ts";
-import type { Remote } from "../../sessions/common/remotes.ts";
+import type { Remote } from "../../sessions/dialing/remotes.ts";
 import type { LeafRemote } from "../../sessions/leaf/remotes.ts";
 import type { RemoteOutage } from "../../status/tunnel-outages.ts";
 import { timeText } from "../common/format.ts";

@@ -3,11 +3,11 @@
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { Core } from "../../server/core.ts";
 import type { Direction } from "../../server/statistics/region-connection.ts";
-import { type Bottleneck, RECONNECT_MILLIS } from "../../sessions/common/link-progress.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import { connectionsOf } from "../../status/region-links.ts";
+import { type Bottleneck, RECONNECT_MILLIS } from "../../wan/link-progress.ts";
 import { timeText } from "../common/format.ts";
 import type { Found } from "./kinds.ts";
 

@@ -1,7 +1,7 @@
 // Finds out from the kernel's counts which limit of TCP keeps messages waiting for one connection.
 
 import type { Millis } from "../../lib/clock.ts";
-import type { Bottleneck } from "../../sessions/common/link-progress.ts";
+import type { Bottleneck } from "../../wan/link-progress.ts";
 import type { TcpInfo } from "../linux/socket-options.ts";
 
 /** Counts are compared over periods of this length. A cause begins and ends with two periods that agree. */

@@ -19,7 +19,7 @@ const DOLLAR = 0x24;
 export const ROUTING_PREFIX_BYTES = 19;
 const OLD_ROUTING_PREFIX_BYTES = 9;
 
-/** Where the active sidecar shows itself in its cluster: src/failover/presence.ts. */
+/** Where the active sidecar shows itself in its cluster: src/sidecar/failover/presence.ts. */
 export const PRESENCE_PREFIX = "$LDS.REGION.";
 
 function startsWith(buf: Uint8Array, from: number, to: number, prefix: Uint8Array): boolean {

@@ -1,5 +1,5 @@
 // What happens to the subject and the reply of a message at the border to a region: under an allow list,
-// replies get a tag and responses lose it (src/sessions/gateway/reply-tag.ts). And a region may use only its
+// replies get a tag and responses lose it (src/border/reply-tag.ts). And a region may use only its
 // own routing prefix. The reasons are in docs/develop/decisions/0035-allow-is-a-boundary.md.
 
 import { enteringHeaders } from "../../border/stream-headers.ts";

@@ -1,6 +1,6 @@
 // What routing uses of the server besides the core that sessions use: connections, subscriptions, imports.
 
-import type { MatchBudget, MatchBudgetHost } from "../../border/match-budget.ts";
+import type { MatchBudget, MatchBudgetHost } from "../../border/budgets/match-budget.ts";
 import type { SubscriptionTable } from "../../sessions/client/subscriptions.ts";
 import type { SessionCore } from "../../sessions/common/core.ts";
 import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";

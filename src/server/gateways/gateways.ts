@@ -1,6 +1,5 @@
 // The gateway connections of the server, inbound and outbound, and the calls that their sessions make.
 
-import type { Pair } from "../../failover/failover.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import { dateOf, type Millis } from "../../lib/clock.ts";
 import { isOwnRegion } from "../../lib/region-name.ts";
@@ -29,6 +28,7 @@ import type { LeafRemotes } from "../../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
 import { AccountIdentities, type IdentitiesContext } from "../../sidecar/account-identities.ts";
+import type { Pair } from "../../sidecar/failover/failover.ts";
 import type { OpenSocket, PeerContext } from "../common/context.ts";
 import { closeOlderInbounds } from "../common/returning-peers.ts";
 import type { Routes } from "../routes/routes.ts";

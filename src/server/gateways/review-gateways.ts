@@ -3,7 +3,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { loginFor } from "../../accounts/passwords.ts";
-import { INTEREST_KEY, MEMORY_KEY } from "../../border/region-budget.ts";
+import { INTEREST_KEY, MEMORY_KEY } from "../../border/budgets/region-budget.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { configuredFor, isOwnRegion } from "../../lib/region-name.ts";
 import { refusalOf } from "../../sessions/gateway/admission.ts";

@@ -56,7 +56,7 @@ export class DuplicateLinks {
     const { core } = this;
     const { account, cluster, isHub } = session;
     // Two hubs with one name are usually two clusters. If they are one, the presence subscriptions in the
-    // cluster reveal it (src/failover/conflicts.ts).
+    // cluster reveal it (src/sidecar/failover/conflicts.ts).
     if (cluster === "" || !isHub || core.gateways === null || core.system.events === null) return;
     const name = digest(core.accounts.text(account), cluster);
     const row = core.system.advertise(subjectOf(this.serverId, name));

@@ -2,7 +2,6 @@
 
 import { isDeepStrictEqual } from "node:util";
 import type { LoginAnswer } from "../../accounts/login.ts";
-import type { Failover, Pair } from "../../failover/failover.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { CLUSTER_PING_MILLIS_MAX } from "../../lib/limits.ts";
@@ -27,6 +26,7 @@ import { type LeafDialRequest, LeafRemotes } from "../../sessions/leaf/remotes.t
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import { LeafSolicited } from "../../sessions/leaf/solicited.ts";
 import { wrongAccount } from "../../sidecar/cluster-account.ts";
+import type { Failover, Pair } from "../../sidecar/failover/failover.ts";
 import type { AccountsOptions } from "../auth/options.ts";
 import { boundsOf } from "../auth/options.ts";
 import type { OpenSocket, PeerContext } from "../common/context.ts";

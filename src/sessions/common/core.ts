@@ -3,7 +3,8 @@
 // protocol.
 
 import type { SharedFilters } from "../../accounts/permissions/permission.ts";
-import type { Refusals } from "../../border/refusals.ts";
+import type { Refusals } from "../../border/budgets/refusals.ts";
+import type { ReplyKeys } from "../../border/reply-keys.ts";
 import type { Generations } from "../../interest/generation.ts";
 import type { InterestRow, InterestStore } from "../../interest/store.ts";
 import type { Arena } from "../../lib/arena.ts";
@@ -16,7 +17,6 @@ import type { S2Buffers } from "../../protocol/s2/s2-buffers.ts";
 import type { Backpressure } from "../../wan/backpressure.ts";
 import type { Inboxes } from "../../wan/lanes/inboxes.ts";
 import type { InterestKind } from "./kind.ts";
-import type { ReplyKeys } from "./reply-keys.ts";
 import type { Session } from "./session.ts";
 import type { SwitchoverGroup } from "./switchover-group.ts";
 

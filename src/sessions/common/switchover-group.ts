@@ -1,5 +1,5 @@
 // What forwarding and the gateways know of a switchover between two servers beside one cluster. It is
-// described in src/failover/switchover.ts.
+// described in src/sidecar/failover/switchover.ts.
 
 import { bytesOf, rangeEquals } from "../../lib/bytes.ts";
 import { hash6 } from "../../lib/digest.ts";

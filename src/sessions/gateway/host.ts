@@ -1,6 +1,6 @@
 // What gateway sessions use of the server besides its core, and what they report to it.
 
-import type { RegionBudget } from "../../border/region-budget.ts";
+import type { RegionBudget } from "../../border/budgets/region-budget.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { AccountIdentity } from "../../protocol/account-identity.ts";
 import type { GatewayInfo } from "../../protocol/documents.ts";

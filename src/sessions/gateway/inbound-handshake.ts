@@ -7,8 +7,8 @@ import { IDENTITY_FIELD, readIdentity } from "../../protocol/account-identity.ts
 import { type Connect, connect, readConnect } from "../../protocol/connect.ts";
 import { gatewayInfo } from "../../protocol/documents.ts";
 import { HEARTBEAT_FIELD } from "../../protocol/gateway-writer.ts";
-import { type ActionOf, BEFORE_LOGIN, Handshake, type HandshakeTable } from "../common/handshake.ts";
 import type { ResumableOptions } from "../common/resumable.ts";
+import { type ActionOf, BEFORE_LOGIN, Handshake, type HandshakeTable } from "../inter-server/handshake.ts";
 import { ownerOf } from "./admission.ts";
 import type { GatewayInbound } from "./inbound.ts";
 import { InboundMemory } from "./inbound-memory.ts";

@@ -1,8 +1,8 @@
 // What an inbound gateway connection uses of its region's budget.
 
-import { Charge } from "../../border/allowance.ts";
-import type { RegionBudget } from "../../border/region-budget.ts";
-import { UnfinishedMessage } from "../../border/unfinished-message.ts";
+import { Charge } from "../../border/budgets/allowance.ts";
+import type { RegionBudget } from "../../border/budgets/region-budget.ts";
+import { UnfinishedMessage } from "../../border/budgets/unfinished-message.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import { routingPrefixBytes } from "../../protocol/subject/reserved.ts";

@@ -11,9 +11,9 @@ import type { InterestLine } from "../../protocol/interest-writer.ts";
 import { isPrefixedSpace } from "../../protocol/subject/reserved.ts";
 import type { SessionCore } from "../common/core.ts";
 import type { Egress } from "../common/egress.ts";
-import { InterestSender } from "../common/interest-sender.ts";
 import { RECEIVERS } from "../common/receivers.ts";
 import type { GroupChange } from "../common/switchover-group.ts";
+import { InterestSender } from "../inter-server/interest-sender.ts";
 import type { SubjectRules } from "./rules.ts";
 
 /** queues: the queue groups, sent when a connection is registered. plain: the lines between the commands

@@ -1,7 +1,7 @@
 // The set of subjects for which a gateway has sent "no interest" (RS-), used in optimistic mode. Source:
 // gateway.md §3.3, §3.4.
 
-import type { Charge } from "../../border/allowance.ts";
+import type { Charge } from "../../border/budgets/allowance.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import { NO_INTEREST_BYTES_MAX } from "../../lib/limits.ts";
 import { covers } from "../../protocol/subject/match.ts";

@@ -1,13 +1,13 @@
 // Options of gateway connections, as plain values.
 
-import { type BudgetOptions, PENDING_PART } from "../../border/region-budget.ts";
+import { type BudgetOptions, PENDING_PART } from "../../border/budgets/region-budget.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { configuredFor, isOwnRegion, regionOf } from "../../lib/region-name.ts";
 import { authority } from "../../lib/system-error.ts";
 import type { GatewayIdentity } from "../../protocol/gateway-writer.ts";
 import type { LinkOptions } from "../../wan/lanes/options.ts";
 import { isPlain, type ResumableOptions } from "../common/resumable.ts";
-import { parseServerUrl, type ServerUrl } from "../common/server-url.ts";
+import { parseServerUrl, type ServerUrl } from "../dialing/server-url.ts";
 import type { GatewayRuleOptions } from "./rules.ts";
 
 export interface RemoteOptions {

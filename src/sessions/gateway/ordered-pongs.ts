@@ -5,7 +5,7 @@
 import type { Millis } from "../../lib/clock.ts";
 import { PONG_LINE } from "../../protocol/gateway-writer.ts";
 import type { Egress } from "../common/egress.ts";
-import { OutputBarrier } from "../common/output-barrier.ts";
+import { OutputBarrier } from "../inter-server/output-barrier.ts";
 
 /** If more PINGs wait, the oldest is answered at once. An Isthmus server sends one for each `ping_interval`,
  *  and one for each step of a switchover. */

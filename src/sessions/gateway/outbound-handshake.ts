@@ -9,8 +9,8 @@ import { isOwnRegion } from "../../lib/region-name.ts";
 import { type GatewayInfo, gatewayInfo } from "../../protocol/documents.ts";
 import { connectLine, HEARTBEAT_FIELD } from "../../protocol/gateway-writer.ts";
 import { REPORT_FIELD, readReport } from "../../protocol/report.ts";
-import { type ActionOf, Handshake, type HandshakeTable } from "../common/handshake.ts";
 import { isPlain, type ResumableOptions } from "../common/resumable.ts";
+import { type ActionOf, Handshake, type HandshakeTable } from "../inter-server/handshake.ts";
 import { comparesAccounts, urlKey } from "./options.ts";
 import type { GatewayOutbound } from "./outbound.ts";
 

@@ -1,8 +1,8 @@
 // What an outbound gateway connection uses of its region's budget.
 
-import { Charge } from "../../border/allowance.ts";
-import { InterestCharge } from "../../border/interest-charge.ts";
-import type { RegionBudget } from "../../border/region-budget.ts";
+import { Charge } from "../../border/budgets/allowance.ts";
+import { InterestCharge } from "../../border/budgets/interest-charge.ts";
+import type { RegionBudget } from "../../border/budgets/region-budget.ts";
 import type { GatewayOutbound } from "./outbound.ts";
 
 export class OutboundMemory {

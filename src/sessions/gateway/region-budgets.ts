@@ -1,8 +1,8 @@
 // The budgets of all regions. Messages, tables and interest are charged before they are stored. What a
 // connection holds besides them is measured here at each tick.
 
-import type { Refusals } from "../../border/refusals.ts";
-import { MEMORY_KEY, RegionBudget } from "../../border/region-budget.ts";
+import type { Refusals } from "../../border/budgets/refusals.ts";
+import { MEMORY_KEY, RegionBudget } from "../../border/budgets/region-budget.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import type { Session } from "../common/session.ts";

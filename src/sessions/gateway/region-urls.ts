@@ -3,8 +3,8 @@
 // Regions pass on to each other all URLs that they know. A URL from a third party must therefore expire, or
 // it would outlive the configuration that listed it.
 
-import type { ServerUrl } from "../common/server-url.ts";
-import { isAddress } from "../common/tls-name.ts";
+import type { ServerUrl } from "../dialing/server-url.ts";
+import { isAddress } from "../dialing/tls-name.ts";
 import { parseGatewayUrl, urlKey } from "./options.ts";
 
 /** region: one of the region's own servers. gossip: any other server; never for a listed region. */

@@ -1,7 +1,7 @@
 // Handles the interest that a remote gateway sends over an outbound connection. It reads single lines, and
 // batches with WebAssembly. Source: gateway.md §3.
 
-import { MEMORY_KEY } from "../../border/region-budget.ts";
+import { MEMORY_KEY } from "../../border/budgets/region-budget.ts";
 import { ACCOUNT_MAX, TEMPLATE_BYTES } from "../../interest/wasm/interest-layout.ts";
 import { CR, LF } from "../../lib/ascii.ts";
 import { bytesOf, rangeEquals, textOf } from "../../lib/bytes.ts";

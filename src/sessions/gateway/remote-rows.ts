@@ -1,6 +1,6 @@
 // Stores a remote cluster's interest as rows of the interest store, from single lines or from batches.
 
-import { INTEREST_KEY } from "../../border/region-budget.ts";
+import { INTEREST_KEY } from "../../border/budgets/region-budget.ts";
 import { bytesOf, latin1TextOf } from "../../lib/bytes.ts";
 import { hashBytes, hashStart } from "../../lib/hash.ts";
 import { hasWhiteSpace, isValidSubject } from "../../protocol/subject/subject.ts";

@@ -10,15 +10,15 @@ import { shuffled } from "../../lib/random.ts";
 import { namesServer, regionOf } from "../../lib/region-name.ts";
 import type { GatewayInfo } from "../../protocol/documents.ts";
 import type { CloseReason } from "../common/close.ts";
-import type { Outage } from "../common/outage.ts";
-import type { RemotesContext } from "../common/remotes.ts";
+import type { Outage } from "../dialing/outage.ts";
+import type { RemotesContext } from "../dialing/remotes.ts";
 import {
   type ReachedServer,
   type RemoteEvent,
   ResumableRemote,
   ResumableRemotes,
-} from "../common/resumable-remotes.ts";
-import type { ServerUrl } from "../common/server-url.ts";
+} from "../dialing/resumable-remotes.ts";
+import type { ServerUrl } from "../dialing/server-url.ts";
 import { entryOf, type GatewayOptions, isRemoved, urlKey } from "./options.ts";
 import type { GatewayOutbound } from "./outbound.ts";
 import type { RegionLimits } from "./region-limits.ts";

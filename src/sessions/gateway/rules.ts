@@ -6,6 +6,7 @@
 
 import { allowsNamedSubjects } from "../../accounts/permissions/named-subjects.ts";
 import type { Permission, SubjectFilter } from "../../accounts/permissions/permission.ts";
+import { ReplyTag } from "../../border/reply-tag.ts";
 import { actsOutside } from "../../border/stream-headers.ts";
 import { bytesOf, rangeEquals, textOf } from "../../lib/bytes.ts";
 import { PARTS_BYTES_MAX } from "../../lib/limits.ts";
@@ -14,7 +15,6 @@ import type { Frame } from "../../protocol/frame.ts";
 import { collides, intersection } from "../../protocol/subject/match.ts";
 import { behindPrefixes, isLoopSubject, isPrefixedSpace } from "../../protocol/subject/reserved.ts";
 import type { SessionCore } from "../common/core.ts";
-import { ReplyTag } from "./reply-tag.ts";
 
 /** One rule of the configuration: lists of subjects, and where they are. */
 export interface RuleOptions {

@@ -2,7 +2,7 @@
 // rules allow, and our login. Decision 36 has the reasons.
 
 import { configuredFor, isOwnRegion, regionOf } from "../../lib/region-name.ts";
-import type { ServerUrl } from "../common/server-url.ts";
+import type { ServerUrl } from "../dialing/server-url.ts";
 import { entryOf, type GatewayOptions } from "./options.ts";
 
 /** Whether a region could gain something under another name: some have rules or a login of their own. */

@@ -3,7 +3,7 @@
 // answers there with its own.
 
 import { regionOf } from "../../lib/region-name.ts";
-import type { ServerUrl } from "../common/server-url.ts";
+import type { ServerUrl } from "../dialing/server-url.ts";
 import { type GatewayOptions, urlKey } from "./options.ts";
 
 export class UrlOwners {

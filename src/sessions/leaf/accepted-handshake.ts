@@ -6,7 +6,7 @@ import type { Millis } from "../../lib/clock.ts";
 import { readConnect } from "../../protocol/connect.ts";
 import { type LeafConnect, leafConnect, leafInfo } from "../../protocol/leaf-documents.ts";
 import { leafInfoLine } from "../../protocol/leaf-writer.ts";
-import { type ActionOf, BEFORE_LOGIN, Handshake, type HandshakeTable } from "../common/handshake.ts";
+import { type ActionOf, BEFORE_LOGIN, Handshake, type HandshakeTable } from "../inter-server/handshake.ts";
 import type { LeafAccepted } from "./accepted.ts";
 import { closeForEarlyFault, connectRefusal, ownerOf } from "./admission.ts";
 

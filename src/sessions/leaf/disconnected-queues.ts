@@ -3,8 +3,8 @@
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { SessionCore } from "../common/core.ts";
-import type { OwnedRows } from "../common/owned-rows.ts";
 import { UNREACHABLE_MILLIS } from "../common/resumable.ts";
+import type { OwnedRows } from "../inter-server/owned-rows.ts";
 
 export class DisconnectedQueues {
   deadline: Millis = NEVER;

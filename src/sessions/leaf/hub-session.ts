@@ -1,5 +1,5 @@
 // A connection to a hub, from the end of its handshake on. On a server with gateways it begins as a standby:
-// it sends no interest, keeps that of the hub aside, and reads presence subscriptions. src/failover may then
+// it sends no interest, keeps that of the hub aside, and reads presence subscriptions. The failover may then
 // call startForwarding(), and later stopForwarding().
 
 import { bytesOf, textOf } from "../../lib/bytes.ts";

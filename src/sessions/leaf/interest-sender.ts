@@ -2,15 +2,15 @@
 // leafnode.md §3.
 //
 // Normally each subject goes out with its own queue groups. A switchover has other lines, in addition or
-// instead, see src/failover/switchover.ts.
+// instead, see src/sidecar/failover/switchover.ts.
 
 import type { Cursor } from "../../interest/store.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import { isLoopSubject } from "../../protocol/subject/reserved.ts";
 import type { SessionCore } from "../common/core.ts";
-import { InterestSender } from "../common/interest-sender.ts";
 import { interestForLeaf, RECEIVERS } from "../common/receivers.ts";
 import { Lines } from "../common/switchover-group.ts";
+import { InterestSender } from "../inter-server/interest-sender.ts";
 import type { LeafHost } from "./host.ts";
 import type { LeafSession } from "./session.ts";
 

@@ -1,6 +1,6 @@
 // URLs of hubs, as configured and as hubs announce them.
 
-import { decoded } from "../common/server-url.ts";
+import { decoded } from "../dialing/server-url.ts";
 import type { LeafRemoteOptions, LeafUrl } from "./options.ts";
 
 /** The same text for every spelling of a host and port. */

@@ -2,9 +2,9 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import type { LinkOptions } from "../../wan/lanes/options.ts";
-import type { CompressionOptions } from "../common/compression.ts";
 import type { ResumableOptions } from "../common/resumable.ts";
-import type { ServerUrl } from "../common/server-url.ts";
+import type { ServerUrl } from "../dialing/server-url.ts";
+import type { CompressionOptions } from "../inter-server/compression.ts";
 
 /** The URL of a hub. A user without a password is a token (leafnode.md §2.2). */
 export interface LeafUrl extends ServerUrl {
@@ -20,7 +20,7 @@ export interface LeafIdentity {
   /** The nats-server version whose behavior is implemented. */
   readonly version: string;
   readonly cluster: string;
-  /** The cluster name for logging in at hubs, if it is another one: see src/failover/presence.ts. */
+  /** The cluster name for logging in at hubs, if it is another one: see src/sidecar/failover/presence.ts. */
   readonly loginCluster?: string;
   readonly maxPayload: number;
 }

@@ -3,11 +3,11 @@
 import type { Millis } from "../../lib/clock.ts";
 import type { Random } from "../../lib/random.ts";
 import type { CloseReason } from "../common/close.ts";
-import { pauseFactor } from "../common/outage.ts";
-import type { RemotesContext } from "../common/remotes.ts";
-import { type ReachedServer, ResumableRemote, ResumableRemotes } from "../common/resumable-remotes.ts";
 import type { Session } from "../common/session.ts";
-import { tlsNameOf } from "../common/tls-name.ts";
+import { pauseFactor } from "../dialing/outage.ts";
+import type { RemotesContext } from "../dialing/remotes.ts";
+import { type ReachedServer, ResumableRemote, ResumableRemotes } from "../dialing/resumable-remotes.ts";
+import { tlsNameOf } from "../dialing/tls-name.ts";
 import { Fence, type FenceOrder } from "./fence.ts";
 import { HubUrls } from "./hub-urls.ts";
 import { leafUrlKey, withCredentials } from "./leaf-url.ts";

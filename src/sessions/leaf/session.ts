@@ -18,12 +18,12 @@ import {
 } from "../../protocol/subject/reserved.ts";
 import { LEAF } from "../../protocol/verbs.ts";
 import type { CloseReason } from "../common/close.ts";
-import { CompressibleSession } from "../common/compressible-session.ts";
 import { InterestKind, Kind } from "../common/kind.ts";
-import { OwnedRows } from "../common/owned-rows.ts";
-import { ReplyInterest } from "../common/reply-interest.ts";
 import type { WayBack } from "../common/routed-replies.ts";
 import type { Connection } from "../common/session.ts";
+import { CompressibleSession } from "../inter-server/compressible-session.ts";
+import { OwnedRows } from "../inter-server/owned-rows.ts";
+import { ReplyInterest } from "../inter-server/reply-interest.ts";
 import { DisconnectedQueues } from "./disconnected-queues.ts";
 import type { LeafContext, LeafHost } from "./host.ts";
 import { LeafInterestSender } from "./interest-sender.ts";

@@ -4,7 +4,7 @@
 import type { Connect } from "../../protocol/connect.ts";
 import type { RouteInfo } from "../../protocol/route-documents.ts";
 import type { CloseReason } from "../common/close.ts";
-import type { ServerUrl } from "../common/server-url.ts";
+import type { ServerUrl } from "../dialing/server-url.ts";
 import type { RouteOptions } from "./options.ts";
 import { UNNAMED } from "./remote-interest.ts";
 

@@ -10,7 +10,7 @@ import { type Connect, connect, readConnect } from "../../protocol/connect.ts";
 import { type RouteInfo, routeInfo } from "../../protocol/route-documents.ts";
 import { routeConnectLine, routeInfoLine } from "../../protocol/route-writer.ts";
 import { DEDICATED_ROUTE, OLD_ROUTE } from "../../protocol/verbs.ts";
-import { type ActionOf, BEFORE_LOGIN, Handshake, type HandshakeTable } from "../common/handshake.ts";
+import { type ActionOf, BEFORE_LOGIN, Handshake, type HandshakeTable } from "../inter-server/handshake.ts";
 import { clusterRefusal, connectRefusal, serverRefusal, slotRefusal } from "./admission.ts";
 import type { RouteSession } from "./session.ts";
 

@@ -4,8 +4,8 @@
 import { bytesOf } from "../../lib/bytes.ts";
 import type { InterestLine } from "../../protocol/interest-writer.ts";
 import type { SessionCore } from "../common/core.ts";
-import { InterestSender } from "../common/interest-sender.ts";
 import { RECEIVERS } from "../common/receivers.ts";
+import { InterestSender } from "../inter-server/interest-sender.ts";
 import type { RouteSession } from "./session.ts";
 
 interface RouteSnapshot {

@@ -3,8 +3,8 @@
 import type { Permission } from "../../accounts/permissions/permission.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { RouteIdentity } from "../../protocol/route-writer.ts";
-import type { CompressionOptions } from "../common/compression.ts";
-import { parseServerUrl, type ServerUrl } from "../common/server-url.ts";
+import { parseServerUrl, type ServerUrl } from "../dialing/server-url.ts";
+import type { CompressionOptions } from "../inter-server/compression.ts";
 
 export interface RouteOptions {
   readonly identity: RouteIdentity;

@@ -5,7 +5,7 @@ import { bytesOf, textOf } from "../../lib/bytes.ts";
 import { ROUTE_INTEREST_MAX } from "../../lib/limits.ts";
 import type { SessionCore } from "../common/core.ts";
 import { InterestKind } from "../common/kind.ts";
-import { OwnedRows } from "../common/owned-rows.ts";
+import { OwnedRows } from "../inter-server/owned-rows.ts";
 import type { RouteHost } from "./host.ts";
 import type { RouteSession } from "./session.ts";
 

@@ -6,9 +6,9 @@ import { IMPLICIT_ROUTE_MAX, REDIAL_MILLIS, REDIAL_MILLIS_MAX } from "../../lib/
 import { authority } from "../../lib/system-error.ts";
 import type { GossipMode, PoolSlot } from "../../protocol/route-documents.ts";
 import type { CloseReason } from "../common/close.ts";
-import { Remote, Remotes, type RemotesContext } from "../common/remotes.ts";
-import type { ServerUrl } from "../common/server-url.ts";
-import { isAddress, tlsNameOf } from "../common/tls-name.ts";
+import { Remote, Remotes, type RemotesContext } from "../dialing/remotes.ts";
+import type { ServerUrl } from "../dialing/server-url.ts";
+import { isAddress, tlsNameOf } from "../dialing/tls-name.ts";
 import type { RouteOptions } from "./options.ts";
 import type { RouteSession, Solicited } from "./session.ts";
 

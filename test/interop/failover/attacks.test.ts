@@ -2,11 +2,16 @@
 // secret, move no role, and keep no server from taking over.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
-import type { Heartbeat } from "../../../src/failover/heartbeat.ts";
-import { hasValidMac, type Presence, presenceSubject, readPresence } from "../../../src/failover/presence.ts";
-import { FAILOVER_TIMEOUT_MILLIS } from "../../../src/failover/times.ts";
 import { digest } from "../../../src/lib/digest.ts";
 import { HEARTBEAT_FIELD } from "../../../src/protocol/gateway-writer.ts";
+import type { Heartbeat } from "../../../src/sidecar/failover/heartbeat.ts";
+import {
+  hasValidMac,
+  type Presence,
+  presenceSubject,
+  readPresence,
+} from "../../../src/sidecar/failover/presence.ts";
+import { FAILOVER_TIMEOUT_MILLIS } from "../../../src/sidecar/failover/times.ts";
 import type { JsonObject } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { documentOf } from "../../lab/raw/gateway-frames.ts";

@@ -2,7 +2,7 @@
 // moment.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { FAILOVER_TIMEOUT_MILLIS } from "../../../src/failover/times.ts";
+import { FAILOVER_TIMEOUT_MILLIS } from "../../../src/sidecar/failover/times.ts";
 import { describeKind } from "../../lab/member.ts";
 import { metricsAt, monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";

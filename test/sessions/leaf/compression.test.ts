@@ -2,8 +2,8 @@
 
 import { describe, expect, test } from "bun:test";
 import { textOf } from "../../../src/lib/bytes.ts";
-import type { CompressionMode } from "../../../src/sessions/common/compression.ts";
-import { levelFor, negotiated } from "../../../src/sessions/common/compression.ts";
+import type { CompressionMode } from "../../../src/sessions/inter-server/compression.ts";
+import { levelFor, negotiated } from "../../../src/sessions/inter-server/compression.ts";
 import { BytePeer, documentOf, interest } from "../../support/leaf-peer.ts";
 import { connectOf, leafInfoOf, TestServer } from "../../support/test-server.ts";
 

@@ -4,11 +4,11 @@ import { describe, expect, test } from "bun:test";
 import { Log } from "../../../src/lib/log.ts";
 import { SeededRandom } from "../../../src/lib/random.ts";
 import type { CloseReason } from "../../../src/sessions/common/close.ts";
-import { LinkProgress } from "../../../src/sessions/common/link-progress.ts";
 import { parseLeafUrl } from "../../../src/sessions/leaf/leaf-url.ts";
 import type { LeafRemoteOptions } from "../../../src/sessions/leaf/options.ts";
 import { type LeafDialRequest, type LeafRemote, LeafRemotes } from "../../../src/sessions/leaf/remotes.ts";
 import type { LeafSolicited } from "../../../src/sessions/leaf/solicited.ts";
+import { LinkProgress } from "../../../src/wan/link-progress.ts";
 
 function optionsOf(
   urls: readonly string[],

@@ -1,10 +1,10 @@
 // A deployment that watches the election in east: who is active, whether a change had a cause, and whether
 // all is well in the end.
 
-import { forwards } from "../../../src/failover/roles.ts";
-import type { RegionRole } from "../../../src/failover/status.ts";
-import { DOUBT_MILLIS, FAILOVER_TIMEOUT_MILLIS } from "../../../src/failover/times.ts";
 import type { Millis } from "../../../src/lib/clock.ts";
+import { forwards } from "../../../src/sidecar/failover/roles.ts";
+import type { RegionRole } from "../../../src/sidecar/failover/status.ts";
+import { DOUBT_MILLIS, FAILOVER_TIMEOUT_MILLIS } from "../../../src/sidecar/failover/times.ts";
 import { type DeployedServer, Deployment } from "../deployment.ts";
 import { plansOf, type RegionLayout } from "./layout.ts";
 

@@ -1,9 +1,9 @@
 // What can happen to a server of east, or around it.
 
-import { presenceSubject, readPresence } from "../../../src/failover/presence.ts";
-import { DOUBT_MILLIS } from "../../../src/failover/times.ts";
 import { textOf } from "../../../src/lib/bytes.ts";
 import type { Millis } from "../../../src/lib/clock.ts";
+import { presenceSubject, readPresence } from "../../../src/sidecar/failover/presence.ts";
+import { DOUBT_MILLIS } from "../../../src/sidecar/failover/times.ts";
 import type { DeployedServer } from "../deployment.ts";
 import { Outlet } from "../frames.ts";
 import type { End } from "../network.ts";

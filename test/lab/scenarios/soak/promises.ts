@@ -1,7 +1,7 @@
 // What the guides promise during faults, and which messages break it. Each message must arrive once, in order
 // and on time, unless a fault makes an exception for its path and its time.
 
-import { FAILOVER_TIMEOUT_MILLIS } from "../../../../src/failover/times.ts";
+import { FAILOVER_TIMEOUT_MILLIS } from "../../../../src/sidecar/failover/times.ts";
 import {
   type Delivery,
   deliveryOf,

@@ -1,0 +1,82 @@
+// Limits the match cost of each account: the work that its interest can cause for one message. The interest
+// store counts the cost, and this file decides who may add to it. See
+// docs/develop/decisions/0051-match-cost.md.
+
+import type { Millis } from "../../lib/clock.ts";
+import { Shares } from "../../lib/shares.ts";
+import type { Refusals } from "./refusals.ts";
+
+/** A payer is the id of a connection to a region, or one of these two. */
+export const Payer = {
+  /** The cluster, and all clients, leaf nodes and routes of this server. */
+  OwnRegion: 0,
+  /** Subscriptions of other accounts, which a stream import repeats in this one. */
+  Importers: -1,
+} as const;
+
+export interface MatchBudgetHost {
+  readonly refusals: Refusals;
+  readonly accounts: { text(account: number): string };
+  readonly options: { readonly matchCostMax: number };
+  /** The open connections to regions. */
+  readonly outbounds: readonly { readonly id: number; readonly region: string | null }[];
+  hasAccount(account: number): boolean;
+  now(): Millis;
+}
+
+/** What one payer uses in one account. It outlasts a closed connection until the last row is removed. */
+interface Charges {
+  /** null: the payer is no region. */
+  readonly region: string | null;
+  /** The owner in `Shares`. */
+  readonly owner: number;
+  units: number;
+}
+
+export class MatchBudget {
+  readonly #accounts = new Map<number, { readonly shares: Shares; readonly payers: Map<number, Charges> }>();
+  /** The owner in `Shares` of each region, and of the two other payers. None is 0, which may use all. */
+  readonly #owners = new Map<string | number, number>();
+
+  constructor(private readonly host: MatchBudgetHost) {}
+
+  /** Returns the match cost of an account. */
+  of(account: number): number {
+    return this.#accounts.get(account)?.shares.used ?? 0;
+  }
+
+  /** Adds units to what a payer uses, or gives them back if negative. Returns false, and records the refusal,
+   *  if the payer's region would use more than remains free. */
+  charge(account: number, payer: number, units: number): boolean {
+    const books = this.#accounts.get(account) ?? {
+      shares: new Shares(0),
+      payers: new Map<number, Charges>(),
+    };
+    const { shares, payers } = books;
+    const charges = payers.get(payer) ?? this.#newCharges(payer);
+    shares.capacity = this.host.options.matchCostMax;
+    if (units < 0) shares.give(charges.owner, -units);
+    else if (!shares.take(charges.owner, units)) return this.#refuse(account, charges);
+    charges.units += units;
+    if (charges.units > 0) payers.set(payer, charges);
+    else payers.delete(payer);
+    if (payers.size > 0) this.#accounts.set(account, books);
+    else this.#accounts.delete(account);
+    return true;
+  }
+
+  #newCharges(payer: number): Charges {
+    const region = this.host.outbounds.find(({ id }) => id === payer)?.region ?? null;
+    const key = region ?? Math.min(payer, Payer.OwnRegion);
+    if (!this.#owners.has(key)) this.#owners.set(key, this.#owners.size + 1);
+    return { region, owner: this.#owners.get(key)!, units: 0 };
+  }
+
+  #refuse(account: number, { region }: Charges): false {
+    const { host } = this;
+    const name = host.hasAccount(account) ? host.accounts.text(account) : "";
+    const refusal = { region: region ?? "", account: name, what: "subscriptions", key: "max_match_cost" };
+    host.refusals.add(refusal, host.now());
+    return false;
+  }
+}

@@ -1,0 +1,49 @@
+// Remembers what a limit has refused recently, so that a problem can name the peer and the key to change.
+
+import { AgedMap } from "../../lib/aged-map.ts";
+import type { Millis } from "../../lib/clock.ts";
+
+/** A refusal is listed for this long after its last repetition. */
+export const REFUSAL_MILLIS: Millis = 60_000;
+
+/** Maximum number of different refusals that are remembered. Beyond it the oldest is forgotten. */
+const REFUSALS_MAX = 1_000;
+
+/** Equal fields are the same refusal. No field contains text that a peer has chosen. */
+export interface BudgetRefusal {
+  /** The region, as `gateway.gateways` names it; "*" for those that it does not list; "" if the limit is
+   *  that of an account. */
+  readonly region: string;
+  /** An account of this server; "" if the limit is that of a whole region. */
+  readonly account: string;
+  /** What was refused, in the plural: "subscriptions". */
+  readonly what: string;
+  /** The configuration key that sets the limit. */
+  readonly key: string;
+}
+
+export interface RecentRefusal extends BudgetRefusal {
+  count: number;
+  at: Millis;
+}
+
+export class Refusals {
+  readonly #recent = new AgedMap<string, RecentRefusal>(REFUSALS_MAX, () => 0);
+
+  /** Counts one refused message or subscription. */
+  add(refusal: BudgetRefusal, now: Millis): void {
+    const id = `${refusal.key} ${refusal.what} ${refusal.region} ${refusal.account}`;
+    const recent = this.#recent;
+    recent.dropWhile(({ at }) => now - at >= REFUSAL_MILLIS);
+    const entry = recent.get(id) ?? { ...refusal, count: 0, at: now };
+    entry.count++;
+    entry.at = now;
+    recent.set(id, entry);
+    recent.dropWhile(() => recent.size > REFUSALS_MAX);
+  }
+
+  /** Returns the refusals that were repeated within REFUSAL_MILLIS, the latest one last. */
+  recent(now: Millis): RecentRefusal[] {
+    return [...this.#recent.values()].filter(({ at }) => now - at < REFUSAL_MILLIS);
+  }
+}

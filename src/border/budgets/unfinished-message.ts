@@ -1,0 +1,70 @@
+// Reserves memory for the large message that is arriving on one connection of a region. It reserves the full
+// size at once, so a message that has room can always end. Without room the connection is not read, and TCP
+// slows its sender down.
+
+import type { Millis } from "../../lib/clock.ts";
+import { INPUT_PAUSE_MILLIS, UNRESERVED_MESSAGE_BYTES } from "../../lib/limits.ts";
+import { Charge } from "./allowance.ts";
+import { MEMORY_KEY, type RegionBudget } from "./region-budget.ts";
+
+export class UnfinishedMessage {
+  /** none: no large message is arriving. late: it has waited too long, and is refused with its next bytes. */
+  #state: "none" | "waits" | "reserved" | "late" = "none";
+  #bytes = 0;
+  #waitsUntil: Millis = 0;
+  readonly #charge: Charge;
+
+  constructor(private readonly budget: RegionBudget) {
+    this.#charge = new Charge(budget.messages);
+  }
+
+  get waits(): boolean {
+    return this.#state === "waits";
+  }
+
+  get reservedBytes(): number {
+    return this.#charge.bytes;
+  }
+
+  /** Call it after each part of a message that has `bytes` with its line. Returns false, and reports it, if
+   *  the message must be skipped. */
+  keeps(bytes: number, now: Millis): boolean {
+    const { budget } = this;
+    if (bytes <= UNRESERVED_MESSAGE_BYTES) return true;
+    if (this.#state === "late" || (this.#state === "none" && bytes > budget.messageBytesMax)) {
+      budget.refuse("messages", MEMORY_KEY, now);
+      this.end();
+      return false;
+    }
+    if (this.#state !== "none") return true;
+    this.#state = "waits";
+    this.#bytes = bytes;
+    this.#waitsUntil = now + INPUT_PAUSE_MILLIS;
+    budget.waiting.add(this);
+    this.retry();
+    return true;
+  }
+
+  /** Ends the wait if there is room now. */
+  retry(): void {
+    if (this.#charge.take(this.#bytes)) this.#stopWaiting("reserved");
+  }
+
+  /** Ends the wait if it is too long. */
+  tick(now: Millis): void {
+    if (now >= this.#waitsUntil) this.#stopWaiting("late");
+  }
+
+  /** @hot The message is complete or skipped, or its connection is closed. */
+  end(): void {
+    if (this.#state === "none") return;
+    this.#stopWaiting("none");
+    this.#charge.clear();
+    this.budget.admitWaiting();
+  }
+
+  #stopWaiting(state: "none" | "reserved" | "late"): void {
+    this.#state = state;
+    this.budget.waiting.delete(this);
+  }
+}

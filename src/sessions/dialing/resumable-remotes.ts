@@ -1,0 +1,177 @@
+// Regions and hubs, whose sessions can outlast a connection: decides whether a new connection continues the
+// resumable link of the session before.
+//
+// When the connection of a link breaks, `remote.session` stays, and the remote is dialed again. The new
+// connection has a session of its own for the handshake, `remote.next`. If it reaches the same process, it
+// hands its connection to the link and ends. If it reaches another one, it takes the place of the session.
+
+import { type Millis, NEVER } from "../../lib/clock.ts";
+import { HISTORY_MAX } from "../../lib/limits.ts";
+import { Ring } from "../../lib/ring.ts";
+import { RECONNECT_MILLIS } from "../../wan/link-progress.ts";
+import { type CloseReason, reasonOfError } from "../common/close.ts";
+import type { Session } from "../common/session.ts";
+import { Remote, Remotes } from "./remotes.ts";
+
+/** An entry in the history of a remote, for monitoring. */
+export interface RemoteEvent {
+  readonly at: Millis;
+  readonly what: "connected" | "standby" | "closed" | "dial failed" | "paused" | "resumed";
+  readonly why: string;
+}
+
+/** The server that a session reached, by its INFO. It has a new id after each start. */
+export interface ReachedServer {
+  readonly id: string;
+  readonly name: string;
+}
+
+export abstract class ResumableRemote<S, More extends string = never> extends Remote<S, More> {
+  /** The session that tries to continue the resumable link of `session`, until the peer has answered. The
+   *  state is "dialing" meanwhile. */
+  next: S | null = null;
+  everConnected = false;
+  /** Number of sessions after the first one, and the id of the last. */
+  reconnects = 0;
+  sessionId = 0;
+  /** Number of connections that continued a resumable link. */
+  resumptions = 0;
+  /** Why and when the last session ended; "" if none has. */
+  lastClose = "";
+  lastCloseAt: Millis = 0;
+  /** The last session that ended in a stall: its server, and when the stall began and the session ended. */
+  stall: { readonly serverId: string; readonly since: Millis; readonly endedAt: Millis } | null = null;
+  readonly history = new Ring<RemoteEvent>(HISTORY_MAX);
+}
+
+export abstract class ResumableRemotes<
+  S extends Session,
+  R extends ResumableRemote<S, string>,
+> extends Remotes<S, R> {
+  protected abstract serverOf(session: S): ReachedServer;
+  /** What the log calls the connection and its peer. */
+  protected abstract wordsFor(session: S): { readonly connection: string; readonly peer: string };
+  /** The remote's session has ended, and no dial is under way: plans the next one. */
+  protected abstract lost(remote: R, session: S, now: Millis): void;
+
+  /** Returns undefined for a session that we did not dial, or no longer need. */
+  remoteOf(session: Session): R | undefined {
+    for (const remote of this.all.values()) {
+      if (remote.session === session || remote.next === session) return remote;
+    }
+    return undefined;
+  }
+
+  override opened(remote: R, session: S): void {
+    remote.next = remote.session === null ? null : session;
+    if (remote.next === null) super.opened(remote, session);
+    else remote.enter("dialing");
+  }
+
+  /** A dialed server has sent its INFO. Returns the session whose resumable link the connection continues;
+   *  null if it begins anew; "elsewhere" if another server has the link, and `session` is now closed.
+   *  `isResumable`: both ends want a link. */
+  earlierSession(session: S, isResumable: boolean, now: Millis): S | "elsewhere" | null {
+    const remote = this.remoteOf(session);
+    if (remote?.next !== session) return null;
+    const earlier = remote.session!;
+    const [wanted, reached] = [this.serverOf(earlier), this.serverOf(session)];
+    if (isResumable && reached.id === wanted.id) return earlier;
+    const hasRestarted = reached.name === wanted.name;
+    const what = hasRestarted ? "was started again" : `does not answer, but "${reached.name}" does`;
+    const why = `"${wanted.name}" ${what}`;
+    remote.next = null;
+    // A resumable link that only needs a new login still has its connection, and keeps it.
+    if (earlier.disconnectedAt === NEVER) {
+      session.isReplaced = true;
+      session.close("Not Resumed", null, true);
+      this.dialFailed(remote, why, now);
+      return "elsewhere";
+    }
+    earlier.refuse("Not Resumed", why, null);
+    earlier.lastError = why;
+    super.opened(remote, session);
+    return null;
+  }
+
+  /** The session's resumable link lost its connection, or an attempt to continue it failed. */
+  paused(session: Session, why: string, now: Millis): void {
+    const remote = this.remoteOf(session);
+    // A closed session, such as a refused one, has nothing to continue. Its end plans the next dial.
+    if (remote?.session !== session || session.closing !== null) return;
+    if (session.disconnectedAt === now) {
+      const { connection, peer } = this.wordsFor(remote.session);
+      const text = `${connection} is lost: ${why} - messages wait for the next one`;
+      this.log.warn(`${session.name} - ${text}`, { ...session.fields, peer, reason: why });
+    }
+    if (remote.next?.isReplaced === true) return this.refused(session, why, now);
+    remote.outage.closed(why, session.lastActivity, now);
+    remote.reason = reasonOfError(why) ?? "Read Error";
+    remote.history.pushOver({ at: now, what: "paused", why });
+    this.renew(remote, now);
+  }
+
+  /** Dials the resumable link's server at once: after a cut, or to log in again while the connection
+   *  works. */
+  renew(remote: R, now: Millis): void {
+    if (remote.state === "dialing") return;
+    remote.enter("waiting", now);
+    this.tick(now);
+  }
+
+  /** The connection that was to continue a resumable link has failed. The link stays as it is. */
+  refused(session: Session, why: string, now: Millis): void {
+    const remote = this.remoteOf(session);
+    if (remote === undefined) return;
+    remote.next = null;
+    this.dialFailed(remote, why, now);
+  }
+
+  /** The session's resumable link continues on a new connection. Call it before `disconnectedAt` is reset. */
+  resumed(session: Session, now: Millis): void {
+    const remote = this.remoteOf(session);
+    if (remote?.session !== session) return;
+    const { name, disconnectedAt, fields } = session;
+    const { connection, peer } = this.wordsFor(remote.session);
+    const seconds = ((now - disconnectedAt) / 1_000).toFixed(1);
+    const what = disconnectedAt === NEVER ? "logged in again" : `resumed after ${seconds} s`;
+    this.log.info(`${name} - ${connection} ${what}`, { ...fields, peer });
+    remote.next = null;
+    remote.enter("connected");
+    remote.resumptions++;
+    remote.lastError = "";
+    remote.outage.end(now);
+    remote.history.pushOver({ at: now, what: "resumed", why: "" });
+  }
+
+  /** A session has ended. Not for one that handed its connection to a resumable link (`isReplaced`). */
+  ended(session: S, reason: CloseReason, now: Millis): void {
+    const remote = this.remoteOf(session);
+    if (remote === undefined) return;
+    const { next, state } = remote;
+    if (session === next) return this.refused(session, session.lastError || reason, now);
+    remote.next = null;
+    remote.lastClose = reason;
+    remote.lastCloseAt = now;
+    const { stalledSince: since } = session.progress;
+    if (since !== NEVER) remote.stall = { serverId: this.serverOf(session).id, since, endedAt: now };
+    this.closed(remote, session, reason, now);
+    // A dial or handshake that is under way now leads to a new session. A connection that was already handed
+    // to the resumable link has ended with it.
+    if (state !== "dialing" || next?.isReplaced === true) this.lost(remote, session, now);
+    else if (next !== null) this.opened(remote, next);
+  }
+
+  /** `detail` is for the history. */
+  protected override connected(remote: R, now: Millis, detail = ""): void {
+    super.connected(remote, now);
+    const { session, stall } = remote;
+    const isAtOnce = session !== null && stall !== null && now - stall.endedAt < RECONNECT_MILLIS;
+    if (isAtOnce && stall.serverId === this.serverOf(session).id) session.progress.inherit(stall.since);
+    // A standby that forwards again does so in the same session.
+    if (remote.everConnected && session?.id !== remote.sessionId) remote.reconnects++;
+    remote.sessionId = session?.id ?? 0;
+    remote.everConnected = true;
+    remote.history.pushOver({ at: now, what: "connected", why: detail });
+  }
+}

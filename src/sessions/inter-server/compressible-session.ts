@@ -1,0 +1,74 @@
+// The base class of sessions whose connection can be compressed with S2: leaf nodes and routes. Source:
+// leafnode.md §9, route.md §6.
+
+import type { Millis } from "../../lib/clock.ts";
+import { S2_BLOCK_BYTES_MAX, S2_UNKNOWN_BLOCK_BYTES_MAX } from "../../lib/limits.ts";
+import { S2Decoder } from "../../protocol/s2/s2-decoder.ts";
+import { S2Encoder } from "../../protocol/s2/s2-encoder.ts";
+import { ProtocolSession } from "../common/protocol-session.ts";
+import {
+  type AgreedMode,
+  type CompressionMode,
+  type CompressionOptions,
+  levelFor,
+  negotiated,
+} from "./compression.ts";
+
+const MINUS = 0x2d;
+
+export abstract class CompressibleSession extends ProtocolSession {
+  /** The compression that the peer announced, or the level that we use, for monitoring. */
+  compression = "off";
+  decoder: S2Decoder | null = null;
+  encoder: S2Encoder | null = null;
+  /** null: the level does not depend on the round-trip time. */
+  #levels: CompressionOptions | null = null;
+
+  override receive(chunk: Uint8Array, now: Millis): void {
+    this.lastActivity = now;
+    // The peer gave up before it read our INFO, so its -ERR is plain. No S2 stream begins with this byte.
+    if (this.decoder?.inBytes === 0 && chunk[0] === MINUS) this.decoder = null;
+    if (this.decoder === null) return this.read(chunk, now);
+    const fault = this.decoder.feed(chunk, (plain) => this.read(plain, now), this.mayDecode);
+    this.undecoded = this.decoder.unread;
+    if (fault === null || this.closing !== null) return;
+    this.log.error(`${this.name} - Invalid compression: ${fault}`, { ...this.fields, reason: "Parse Error" });
+    this.lastError = fault;
+    this.close("Parse Error");
+  }
+
+  /** Returns the mode to use if the peer announced `theirs`. If that is unknown, closes the connection and
+   *  returns null. */
+  agreeOn(own: CompressionMode, theirs: string): AgreedMode | null {
+    const agreed = negotiated(own, theirs);
+    if (agreed === null) this.close("Protocol Violation", `unsupported route compression mode "${theirs}"`);
+    return agreed;
+  }
+
+  /** From the next byte on, both directions are S2. Source: leafnode.md §9.2. */
+  compress(options: CompressionOptions, mode: Exclude<AgreedMode, "off">, now: Millis): void {
+    this.#levels = mode === "s2_auto" ? options : null;
+    const level = mode === "s2_auto" ? levelFor(options, now - this.startedAt) : mode;
+    this.decoder = new S2Decoder(S2_UNKNOWN_BLOCK_BYTES_MAX, this.core.s2Buffers);
+    this.encoder = new S2Encoder(level);
+    this.egress.encodeWith(this.encoder);
+    this.readsPlain = false;
+    this.compression = level;
+  }
+
+  /** The peer is trusted now: it may send blocks as large as any server's. */
+  allowLargeBlocks(): void {
+    if (this.decoder !== null) this.decoder.blockMax = S2_BLOCK_BYTES_MAX;
+  }
+
+  /** Handles PONG. With s2_auto, its round-trip time selects the level. */
+  protected pong(now: Millis): void {
+    if (!this.keepalive.pong(now) || this.encoder === null || this.#levels === null) return;
+    this.encoder.level = levelFor(this.#levels, this.keepalive.rttMillis);
+    this.compression = this.encoder.level;
+  }
+
+  protected onClosing(): void {
+    this.decoder?.stop();
+  }
+}

@@ -1,0 +1,24 @@
+// A point in the output of a connection. Protocol lines overtake the messages that wait in lanes, so a line
+// that must arrive behind earlier messages is written only when its barrier is passed.
+
+import { type Millis, NEVER } from "../../lib/clock.ts";
+import type { Egress } from "../common/egress.ts";
+
+export class OutputBarrier {
+  readonly #position: number;
+  /** The messages before the barrier had all moved to the lanes at this time; NEVER: none has. */
+  #sortedAt: Millis = NEVER;
+
+  constructor(private readonly egress: Egress) {
+    this.#position = egress.position;
+  }
+
+  /** Whether each earlier message was sent or dropped. Later messages may still wait. */
+  isPassed(now: Millis): boolean {
+    const { lanes, sentBytes, pendingBytes } = this.egress;
+    if (lanes === null || pendingBytes === 0) return true;
+    if (lanes.bytes === 0) return this.#sortedAt !== NEVER || sentBytes >= this.#position;
+    this.#sortedAt = Math.min(this.#sortedAt, now);
+    return lanes.ageMillis() < now - this.#sortedAt;
+  }
+}

@@ -1,0 +1,397 @@
+// Decides the role of this server. It is given the peer's heartbeats, what the cluster shows and the time,
+// and detects the events of the table in roles.ts. It does no I/O: pair.ts acts on the role.
+//
+// The active server stays active until it fails, yields, or the standby is better (reach.ts). If neither is
+// active, the better one takes over; if both are, the later term stays. The smaller name breaks ties.
+// "Rule N" refers to the list in failover.ts.
+
+import { assert } from "../../lib/assert.ts";
+import type { Millis } from "../../lib/clock.ts";
+import { arePeers, namesServer } from "../../lib/region-name.ts";
+import { causesOf, Damping } from "./damping.ts";
+import type { Heartbeat } from "./heartbeat.ts";
+import type { PresenceEvent } from "./hub.ts";
+import { Peer } from "./peer.ts";
+import { accountsBehind, compareReach, type Reach, regionsBehind } from "./reach.ts";
+import { forwards, type RegionEvent, ROLES } from "./roles.ts";
+import type { ChangeCause, PlannedCause, RegionRole } from "./status.ts";
+import {
+  ABSENT_MILLIS,
+  AWAKE_PROBES,
+  DEFER_MILLIS,
+  DEGRADED_MILLIS,
+  DOUBT_MILLIS,
+  FAILOVER_TIMEOUT_MILLIS,
+  LOGINS_MILLIS,
+  PROBES_DESPITE_STALLS,
+  PROBES_MIN,
+  PROBES_WITH_PRESENCE,
+  REPLACEABLE_MILLIS,
+  STEP_MILLIS_MAX,
+  SWITCHOVER_GRACE_MILLIS,
+} from "./times.ts";
+
+const LONG_AGO: Millis = Number.NEGATIVE_INFINITY;
+
+/** What the server sees at one step. */
+export interface Situation {
+  readonly now: Millis;
+  readonly reach: Reach;
+  /** A connection to the cluster forwards, and the cluster responds on it. */
+  readonly isForwarding: boolean;
+  /** When a login at the cluster last succeeded while others waited for their turn. */
+  readonly loginsAdvancedAt: Millis;
+  /** withdrawing: the leaving server can no longer go back. */
+  readonly switchover: "none" | "running" | "withdrawing" | "over" | "stuck";
+  /** The names of the accounts that `reach` counts as down. */
+  downAccounts(): readonly string[];
+  /** Whether the cluster had authentic presence subscriptions of the named server, and has removed all. */
+  isPresenceGone(name: string): boolean;
+  /** Whether the cluster has a presence subscription of such a server, with any MAC. */
+  hasPresence(isAuthor: (name: string) => boolean): boolean;
+}
+
+export class Election {
+  role: RegionRole;
+  /** When this server took its role. */
+  since: Millis;
+  /** Why the role last changed. It describes the server that was active, which may be this one. */
+  cause: ChangeCause = "start";
+  /** A server that becomes active takes the highest term that it knows, plus one. */
+  term = 0;
+  /** The other server of the region; null until they have met. */
+  peer: Peer | null = null;
+  /** Rule 1: the peer, while it may still be connected to the cluster as the active server. */
+  replaced: Peer | null = null;
+  readonly damping = new Damping();
+  #steppedAt: Millis;
+  /** How long the leader has been silent, this server has been degraded, and there has been no leader. */
+  #silentMillis = 0;
+  #degradedMillis = 0;
+  #leaderlessMillis = 0;
+  /** Probes that the cluster has read: since the last reply, and since this process last paused or lost the
+   *  cluster. */
+  #unansweredProbes = 0;
+  #awakeProbes = 0;
+  /** When the last heartbeat, probe or reply of the peer arrived. */
+  #peerAliveAt = LONG_AGO;
+  /** When a server with a smaller name last probed, and so was about to take over too. */
+  #precededAt = LONG_AGO;
+  /** The last step at which this server forwarded. */
+  #forwardedAt = LONG_AGO;
+  /** The last heartbeat that showed a third server in the region, which may be this one. */
+  #third = { name: "", at: LONG_AGO };
+  #planned: PlannedCause | null = null;
+
+  /** `name`: the gateway name of this server. Without a slash it has no peer, and is always active. */
+  constructor(
+    readonly name: string,
+    now: Millis,
+  ) {
+    this.role = namesServer(name) ? "candidate" : "active";
+    this.since = this.#steppedAt = now;
+  }
+
+  /** The *leader* of a standby or a successor: its peer, which was active when last seen. Else null. */
+  get leader(): Peer | null {
+    return this.role === "standby" || this.role === "joining" ? this.peer : null;
+  }
+
+  // ---- who the peer is ----
+
+  /** Whether the named server is the peer, or can become it. Any other server is a conflicting one. */
+  mayBePeer(name: string, now: Millis): boolean {
+    return arePeers(this.name, name) && (name === this.peer?.name || !this.#isPaired(now));
+  }
+
+  /** Returns the field `peer` of our heartbeats. */
+  pairedWith(now: Millis): string | null {
+    return this.#isPaired(now) ? this.peer!.name : this.#isThird(now) ? null : "";
+  }
+
+  /** Returns the name of a third server in the region, which may be this server; "" for none. */
+  third(now: Millis): string {
+    const { name, at } = this.#third;
+    if (name !== this.name) return now - at < FAILOVER_TIMEOUT_MILLIS ? name : "";
+    // As the third server, wait so long that the survivor of the pair takes over first.
+    return now - at < ABSENT_MILLIS && !this.#isPaired(now) ? name : "";
+  }
+
+  /** A third server does not take over. */
+  #isThird(now: Millis): boolean {
+    return this.third(now) === this.name;
+  }
+
+  /** False once the peer is absent, has another peer, or is disconnected and no longer the leader. */
+  #isPaired(now: Millis): boolean {
+    if (this.role === "leaving" || this.role === "joining") return true;
+    if (this.peer?.heartbeat == null) return false;
+    const { heartbeat, isLinked, isForwarding, seenAt } = this.peer;
+    const isThere = isLinked || (isForwarding && this.role !== "active");
+    return isThere && now - seenAt < ABSENT_MILLIS && this.#wantsUs(heartbeat);
+  }
+
+  /** Whether the author of the heartbeat has this server as its peer, or has none. */
+  #wantsUs({ peer }: Heartbeat): boolean {
+    return peer === "" || peer === this.name;
+  }
+
+  #adopt(name: string): Peer {
+    if (this.peer?.name === name) return this.peer;
+    this.replaced = null;
+    this.peer = new Peer(name);
+    return this.peer;
+  }
+
+  // ---- inputs ----
+
+  /** Returns false if the author is a server of the region, but not the peer. */
+  onHeartbeat(name: string, heartbeat: Heartbeat, now: Millis): boolean {
+    if (!this.#isPaired(now)) {
+      const wantsUs = this.#wantsUs(heartbeat);
+      if (!wantsUs && heartbeat.peer !== null) this.#third = { name: this.name, at: now };
+      // A third server follows the active one. It must not pair with a server that has just restarted.
+      if (forwards(heartbeat.role) || (wantsUs && !this.#isThird(now))) this.#adopt(name);
+    } else if (name !== this.peer!.name) this.#third = { name, at: now };
+    if (name !== this.peer?.name) return false;
+    this.peer.onHeartbeat(heartbeat, now);
+    const { echo, time, damping = [] } = heartbeat;
+    if (echo !== null) this.damping.merge(damping, time, Math.min(echo, now));
+    this.#peerAliveAt = now;
+    return true;
+  }
+
+  /** A probe or a reply of a server for which mayBePeer() holds. */
+  onPresence(event: PresenceEvent, now: Millis): void {
+    const { gateway, presence, isAuthentic } = event;
+    const { peer, role } = this;
+    this.#peerAliveAt = now;
+    // Rule 8: ignore it without a valid MAC, unless we have no heartbeat and do not know who is active.
+    const knowsLeader =
+      peer?.isAuthentic === true && peer.recentHeartbeat(now)?.role !== "standby" && !this.#isThird(now);
+    const isGuessing = role === "candidate" || (role === "standby" && !knowsLeader);
+    if (!isAuthentic && (peer?.recentHeartbeat(now) != null || !isGuessing)) return;
+    if (presence.term !== null) this.#adopt(gateway).onReply(event);
+    else if (gateway < this.name && peer?.recentHeartbeat(now, DOUBT_MILLIS) == null) this.#precededAt = now;
+  }
+
+  /** The cluster has read one more of our probes. */
+  onProbeRead(): void {
+    this.#unansweredProbes++;
+    this.#awakeProbes++;
+  }
+
+  /** Makes the next step begin a switchover. Returns null, or why there can be none. */
+  yield(cause: PlannedCause, seen: Situation): string | null {
+    const refusal = this.whyNoSwitchover(cause, seen);
+    if (refusal === null) this.#planned = cause;
+    return refusal;
+  }
+
+  // ---- outputs ----
+
+  whyNoSwitchover(cause: PlannedCause, { now, reach }: Situation): string | null {
+    if (this.role === "leaving") return null;
+    if (this.role !== "active") {
+      const active = this.leader === null ? "" : ` but a standby; "${this.leader.name}" is active`;
+      return `this server is not active${active}`;
+    }
+    const standby = this.#ablePeer(now);
+    if (standby === null) return "there is no standby that is connected to this server and to the cluster";
+    const [region] = regionsBehind(standby, reach);
+    if (region === undefined || cause === "stop") return null;
+    return `the standby "${this.peer!.name}" does not reach "${region}"`;
+  }
+
+  /** Rule 2: whether to probe at the cluster, because no heartbeat says which server is active. */
+  needsProbes(now: Millis): boolean {
+    if (this.role === "active" || this.role === "leaving") return false;
+    return this.leader?.isForwarding !== true || this.leader.recentHeartbeat(now, DOUBT_MILLIS) === null;
+  }
+
+  /** Whether the peer was alive shortly before this time, or after it. */
+  hadPeerAt(at: Millis): boolean {
+    return this.#peerAliveAt >= at - ABSENT_MILLIS;
+  }
+
+  /** Rule 4: the time since the last step, without the time in which this process was stalled. */
+  awakeMillis(now: Millis): Millis {
+    return Math.min(now - this.#steppedAt, STEP_MILLIS_MAX);
+  }
+
+  // ---- steps ----
+
+  /** Makes at most one transition, and returns its event. Call it at least five times a second. */
+  step(seen: Situation): RegionEvent | null {
+    this.#advanceTimers(seen);
+    let happened: RegionEvent | null = null;
+    for (const [event, role] of Object.entries(ROLES[this.role]) as [RegionEvent, RegionRole][]) {
+      const cause = this.#events[event](seen);
+      if (cause === null) continue;
+      if (this.role === "active" && cause === "degraded" && seen.reach.accountsUp > 0)
+        for (const each of this.#whyWorse(seen)) this.damping.count(each, seen.now);
+      this.#enter(role, cause, seen.now);
+      happened = event;
+      break;
+    }
+    this.#planned = null;
+    this.#steppedAt = seen.now;
+    if (seen.isForwarding) this.#forwardedAt = seen.now;
+    return happened;
+  }
+
+  /** Each returns the cause if its event has happened, else null. */
+  readonly #events: Record<RegionEvent, (seen: Situation) => ChangeCause | null> = {
+    superseded: ({ now }) => (this.#isSuperseded(now) ? "conflict" : null),
+    noLeader: (seen) => (this.#isOurTurn(seen) ? this.#whyNoLeader(seen) : null),
+    unsure: (seen) => this.#whyUnsure(seen),
+    yields: (seen) => this.#planned ?? (this.#isLongDegraded && this.#isWorse(seen) ? "degraded" : null),
+    invited: (seen) => this.#whyInvited(seen),
+    left: ({ switchover }) => (switchover === "over" ? this.cause : null),
+    stuck: ({ switchover, now }) => {
+      // A busy successor is alive as long as its heartbeats arrive, however old their echo is.
+      const isSilent = now - this.#peerAliveAt >= FAILOVER_TIMEOUT_MILLIS + SWITCHOVER_GRACE_MILLIS;
+      const isGone = isSilent || !this.peer!.isLinked;
+      return switchover === "stuck" || (switchover === "running" && isGone) ? "silent" : null;
+    },
+  };
+
+  #enter(role: RegionRole, cause: ChangeCause, now: Millis): void {
+    const { peer, role: before } = this;
+    assert(peer !== null || role === "candidate" || role === "active", "this role needs a peer");
+    assert(role !== "active" || !this.#isThird(now), "a third server stays out");
+    const hasLeft = cause === "gone" || (before === "joining" && peer!.heartbeat?.role === "standby");
+    this.replaced = role === "active" && before !== "candidate" && !hasLeft ? peer : null;
+    if (role === "active") this.term = Math.max(this.term, peer?.term ?? 0) + 1;
+    if (role === "joining") this.term = peer!.term;
+    this.role = role;
+    this.cause = cause;
+    this.since = now;
+    this.#silentMillis = this.#degradedMillis = this.#leaderlessMillis = this.#unansweredProbes = 0;
+  }
+
+  #advanceTimers(seen: Situation): void {
+    const { now, reach } = seen;
+    const { leader, replaced } = this;
+    const awake = this.awakeMillis(now);
+    const hasNoCluster = reach.accountsUp === 0;
+    // Rule 4: the leader may have sent heartbeats during the stall, which are too old to count now.
+    if (now - this.#steppedAt >= REPLACEABLE_MILLIS) this.#silentMillis = this.#unansweredProbes = 0;
+    if (awake < now - this.#steppedAt || hasNoCluster) this.#awakeProbes = 0;
+    this.#silentMillis = Math.min(this.#silentMillis + awake, now - (leader?.seenAt ?? LONG_AGO));
+    if (leader?.isForwarding === true && now - leader.seenAt < DOUBT_MILLIS) this.#unansweredProbes = 0;
+    // Rule 5: the probes that were pending reach the leader only when the cluster is back.
+    if (hasNoCluster) this.#silentMillis = this.#unansweredProbes = 0;
+    this.#degradedMillis = hasNoCluster || this.#isWorse(seen) ? this.#degradedMillis + awake : 0;
+    const hasLeader = forwards(this.role) || this.#whyNoLeader(seen) === null;
+    this.#leaderlessMillis = hasLeader ? 0 : this.#leaderlessMillis + awake;
+    if (replaced?.isForwarding === false && replaced.seenAt > this.since + DOUBT_MILLIS) this.replaced = null;
+  }
+
+  /** Of two active servers, the later term stays, and then the smaller name. */
+  #isSuperseded(now: Millis): boolean {
+    const { peer, role } = this;
+    if (peer?.claimsToForward(now) !== true) return false;
+    if (role === "candidate") return true;
+    if (peer.term !== this.term) return peer.term > this.term;
+    // The two sides of a switchover have the same term.
+    return role === "active" && peer.name < this.name;
+  }
+
+  /** Returns why the peer is not active; null if it is, or may be, or this server could not replace it. */
+  #whyNoLeader({ now, reach, isPresenceGone, hasPresence }: Situation): ChangeCause | null {
+    const { peer, leader } = this;
+    if (reach.accountsUp === 0 || this.#isThird(now)) return null;
+    // Rules 4 and 5.
+    const isUpToDate = this.#awakeProbes >= AWAKE_PROBES || this.#unansweredProbes >= PROBES_DESPITE_STALLS;
+    const hasProbed = this.#unansweredProbes >= PROBES_MIN && isUpToDate;
+    if (leader === null) {
+      if (peer?.claimsToForward(now) === true) return null;
+      if (peer?.recentHeartbeat(now) != null && peer.heartbeatAt >= this.since) return this.cause;
+      // A presence subscription shows that a server was active a moment ago. It gets the whole timeout.
+      const isPeer = (name: string): boolean => this.mayBePeer(name, now);
+      return hasProbed && (this.#unansweredProbes >= PROBES_WITH_PRESENCE || !hasPresence(isPeer))
+        ? this.cause
+        : null;
+    }
+    // After probes, an older heartbeat is enough: a leader that has become active again would have replied.
+    const resignation = leader.idleHeartbeat(now, hasProbed ? FAILOVER_TIMEOUT_MILLIS : DOUBT_MILLIS);
+    // "start": the leader has restarted, so its old process is gone.
+    if (resignation !== null) return resignation.cause === "start" ? "gone" : resignation.cause;
+    // A subscription with an unknown MAC may be from the leader's next process, if this one was stalled.
+    const isLeader = (name: string): boolean => name === leader.name;
+    if (!leader.isLinked && isPresenceGone(leader.name) && !hasPresence(isLeader)) return "gone";
+    return hasProbed && this.#silentMillis >= leader.timeoutMillis ? "silent" : null;
+  }
+
+  /** If both servers could take over, the better one goes first, and then the smaller name. */
+  #isOurTurn({ now, reach }: Situation): boolean {
+    if (this.role === "joining" || this.#leaderlessMillis >= DEFER_MILLIS) return true;
+    if (now - this.#precededAt < DOUBT_MILLIS) return false;
+    const other = this.#ablePeer(now);
+    if (other === null) return true;
+    const order = compareReach(reach, other);
+    return order === 0 ? this.name < this.peer!.name : order < 0;
+  }
+
+  /** Returns the cause for which the peer may be taking over from this server; null if it cannot be. */
+  #whyUnsure(seen: Situation): ChangeCause | null {
+    const { now, reach, isForwarding } = seen;
+    if (!this.hadPeerAt(Math.max(this.#forwardedAt, this.since))) return null;
+    // After a stall or a cut, the messages in our sockets would arrive behind those of the peer.
+    const isCutOff = reach.accountsUp === 0 && now - this.#peerAliveAt >= REPLACEABLE_MILLIS;
+    if (this.#wasStalled(seen) || isCutOff) return "silent";
+    const hasNothingToForward = reach.accountsUp === 0 || reach.reaches.length === 0;
+    if (this.#isLongDegraded && hasNothingToForward) return "degraded";
+    // A leaving server that has lost the cluster must probe before it is active again.
+    if (this.role === "leaving" && !isForwarding) return this.cause;
+    // Rule 6: all our connections to the cluster had ended, and a new one waits.
+    const isBack = !isForwarding && reach.accountsUp > 0 && this.#forwardedAt >= this.since;
+    return isBack && !this.#isPeerIdle(now) ? "gone" : null;
+  }
+
+  /** Whether the peer has just said that it does not forward. */
+  #isPeerIdle(now: Millis): boolean {
+    return this.peer?.idleHeartbeat(now, DOUBT_MILLIS) != null;
+  }
+
+  /** Returns why the leader switches over to this server; null if it does not, or if it is the better one. */
+  #whyInvited({ now, reach }: Situation): ChangeCause | null {
+    const leader = this.leader?.recentHeartbeat(now);
+    if (leader?.role !== "leaving" || leader.peer !== this.name || leader.group === "") return null;
+    const isReady = reach.accountsUp > 0 && (leader.cause === "stop" || compareReach(reach, leader) <= 0);
+    return isReady ? leader.cause : null;
+  }
+
+  /** Rule 7: a peer that knows of the switchover waits longer. Its echo shows that it does. */
+  #wasStalled({ now, switchover }: Situation): boolean {
+    const isKnown =
+      switchover !== "none" && (this.role !== "leaving" || this.peer!.heartbeatAt >= this.since);
+    return now - this.#steppedAt >= REPLACEABLE_MILLIS + (isKnown ? SWITCHOVER_GRACE_MILLIS : 0);
+  }
+
+  /** For DEGRADED_MILLIS, this server has had no cluster, or has been worse than the standby. */
+  get #isLongDegraded(): boolean {
+    return this.#degradedMillis >= DEGRADED_MILLIS;
+  }
+
+  /** Rule 12: whether the standby is better, for a cause that is not damped. */
+  #isWorse(seen: Situation): boolean {
+    return this.#whyWorse(seen).some((cause) => this.damping.pauseMillis(cause, seen.now) === 0);
+  }
+
+  /** What we are missing, if the standby is better. Only a recent heartbeat shows that it has checked. */
+  #whyWorse({ now, reach: all, loginsAdvancedAt, downAccounts }: Situation): string[] {
+    // Rule 14: a standby that is ahead in its logins is no better, and a switchover would slow down both.
+    const reach = now - loginsAdvancedAt < LOGINS_MILLIS ? { ...all, accountsDown: 0 } : all;
+    const standby = this.#ablePeer(now, DEGRADED_MILLIS);
+    if (standby === null || compareReach(reach, standby) <= 0) return [];
+    return causesOf(regionsBehind(reach, standby), accountsBehind(reach, standby) > 0 ? downAccounts() : []);
+  }
+
+  /** Returns the peer's recent heartbeat if it could take over; else null. */
+  #ablePeer(now: Millis, withinMillis?: Millis): Heartbeat | null {
+    const heartbeat = this.peer?.idleHeartbeat(now, withinMillis) ?? null;
+    return heartbeat !== null && heartbeat.accountsUp > 0 ? heartbeat : null;
+  }
+}

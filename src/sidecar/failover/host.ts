@@ -1,0 +1,57 @@
+// All that this folder needs of the server.
+
+import type { Millis } from "../../lib/clock.ts";
+import type { Log } from "../../lib/log.ts";
+import type { SessionCore } from "../../sessions/common/core.ts";
+import type { Session } from "../../sessions/common/session.ts";
+import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
+import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
+import type { HubLogin } from "../../sessions/leaf/fence.ts";
+import type { HubSession } from "../../sessions/leaf/hub-session.ts";
+import type { LeafRemotes } from "../../sessions/leaf/remotes.ts";
+import type { ReportedClash } from "./status.ts";
+
+export interface FailoverHost {
+  readonly core: Pick<
+    SessionCore,
+    "now" | "random" | "accounts" | "queues" | "switchoverGroups" | "stale" | "isSystem" | "replyKeys"
+  >;
+  readonly log: Log;
+  /** Asks for a tick after this time. */
+  wakeIn(millis: Millis): void;
+
+  // ---- this server ----
+  /** Its gateway name. */
+  readonly name: string;
+  /** Whether it has routes to other servers, which then have the same gateway name. */
+  isClustered(): boolean;
+  /** The clients and leaf nodes that have connected to it. */
+  downstream(): Iterable<Session>;
+  /** Equal JetStream names. The active server finds them, and the standby learns them from heartbeats. */
+  readonly clashes: {
+    readonly report: readonly ReportedClash[];
+    heard(report: readonly ReportedClash[], now: Millis): void;
+  };
+
+  // ---- the cluster ----
+  /** The names with which this server logs in there. */
+  login(): HubLogin;
+  hubRemotes(): Pick<LeafRemotes, "ofAccounts" | "logins" | "stop"> | null;
+  /** The accounts that have no remote, because their file in a folder of credentials is unusable. */
+  accountsWithoutRemote(): string[];
+  /** Whether a connection must not forward yet, because the imports of its account are still being read. */
+  awaitsImports(session: HubSession, now: Millis): boolean;
+
+  // ---- the regions ----
+  inbounds(): ReadonlySet<GatewayInbound>;
+  outbounds(): readonly GatewayOutbound[];
+  /** The names of the gateways in the configuration, and of all that this server dials. */
+  configuredGateways(): readonly string[];
+  dialedGateways(): readonly string[];
+  /** Whether that server has advertised interest outside the system account, which a standby does not. */
+  wantsMessages(outbound: GatewayOutbound): boolean;
+  /** Returns `Presence.regions` for the account; empty if its messages can cross to no region. */
+  regionHashes(account: number): readonly string[];
+  /** Until when responses can arrive that only this server can deliver. */
+  responsesDueUntil(): Millis;
+}

@@ -1,0 +1,394 @@
+// This server as one of the two of its region. Each step gives the election what the server sees, and acts on
+// the role: at the cluster, towards the peer, and towards regions, clients and leaf nodes.
+
+import { replyKeyOf } from "../../border/reply-keys.ts";
+import { assert } from "../../lib/assert.ts";
+import { type Millis, NEVER } from "../../lib/clock.ts";
+import { base62 } from "../../lib/random.ts";
+import { arePeers } from "../../lib/region-name.ts";
+import type { Session } from "../../sessions/common/session.ts";
+import { SWITCHOVER_PREFIX } from "../../sessions/common/switchover-group.ts";
+import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
+import type { HubSession } from "../../sessions/leaf/hub-session.ts";
+import { Cluster } from "./cluster.ts";
+import type { Election, Situation } from "./election.ts";
+import type { Fencing } from "./fence.ts";
+import { type HeartbeatState, readHeartbeat } from "./heartbeat.ts";
+import type { FailoverHost } from "./host.ts";
+import type { Hub, MacKeys, PresenceEvent } from "./hub.ts";
+import { PeerLinks, type PeerSession } from "./peer-links.ts";
+import { accountsBehind, OwnReach, type Reach, regionsBehind } from "./reach.ts";
+import { Reporter } from "./reporter.ts";
+import { forwards, type RegionEvent } from "./roles.ts";
+import type { PairStatus, PlannedCause, RegionRole } from "./status.ts";
+import { Switchover } from "./switchover.ts";
+import type { SwitchoverReport } from "./switchover-report.ts";
+import { SwitchoverSupervisor } from "./switchover-supervisor.ts";
+import { DOUBT_MILLIS, SCAN_MILLIS_PER_HUB } from "./times.ts";
+
+/** Longest time between two steps: normally, and during a switchover. */
+const STEP_MILLIS: Millis = 100;
+const SWITCHOVER_STEP_MILLIS: Millis = 10;
+
+/** A step looks at each connection to the cluster, so steps are at least this far apart for each one. */
+const PAUSE_MILLIS_PER_HUB: Millis = 0.1;
+
+const GROUP_CHARACTERS = 22;
+
+/** A heartbeat names this many accounts that are down. Further ones are compared by their number. */
+const DOWN_NAMED_MAX = 16;
+
+/** How late an active server with a standby answers PINGs. It is more than the difference between a region's
+ *  round trips to the two servers, and less than the round trip to most regions. */
+const LATE_PONG_MILLIS: Millis = 20;
+
+/** After this time, nats-servers have closed their connections to a silent server. */
+const SILENT_CLOSED_MILLIS: Millis = 60_000;
+
+export class Pair {
+  readonly cluster: Cluster;
+  /** When to call tick() next; NEVER before the start and after the stop. */
+  deadline: Millis = NEVER;
+  readonly #links = new PeerLinks();
+  readonly #ownReach: OwnReach;
+  readonly #reporter: Reporter;
+  readonly #supervisor: SwitchoverSupervisor;
+  /** The current switchover, or the last one. */
+  #switchover: Switchover | null = null;
+  #wakesAt: Millis = NEVER;
+  #pausesUntil: Millis = 0;
+  #scansAt: Millis = 0;
+  #stoodDownAt: Millis = NEVER;
+
+  constructor(
+    private readonly host: FailoverHost,
+    readonly election: Election,
+    private readonly fencing: Fencing,
+    private readonly owner: MacKeys & { readonly hubs: ReadonlyMap<HubSession, Hub> },
+  ) {
+    this.cluster = new Cluster(election, () => this.stepSoon());
+    this.#ownReach = new OwnReach(host, this.cluster);
+    this.#reporter = new Reporter(election, host.log);
+    this.#supervisor = new SwitchoverSupervisor(host, election);
+  }
+
+  start(now: Millis): void {
+    this.deadline = now;
+  }
+
+  stop(): void {
+    this.deadline = NEVER;
+  }
+
+  get status(): PairStatus {
+    return this.#reporter.status(this.#reach, this.host.core.now());
+  }
+
+  get isForwarding(): boolean {
+    return forwards(this.election.role);
+  }
+
+  /** Whether a switchover from or to this server is under way. */
+  get isSwitchingOver(): boolean {
+    return this.deadline !== NEVER && (this.#supervisor.isLeaving || this.election.role === "joining");
+  }
+
+  /** Of the current or last switchover; null before the first. */
+  get report(): SwitchoverReport | null {
+    return this.#supervisor.report;
+  }
+
+  /** Whether this server forwards, and the peer could take over. False after the stop. */
+  get mayBeReplaced(): boolean {
+    return this.deadline !== NEVER && this.isForwarding && this.election.hadPeerAt(this.host.core.now());
+  }
+
+  /** The regions and accounts of our configuration that the peer has connected, and this server has not. null
+   *  without a recent heartbeat. An account counts until the peer says that it does not have it. */
+  get behindPeer(): { readonly regions: readonly string[]; readonly accounts: readonly string[] } | null {
+    const peer = this.election.peer?.recentHeartbeat(this.host.core.now()) ?? null;
+    if (peer === null) return null;
+    const reach = this.#reach;
+    const down = this.#downAccounts(reach);
+    const isFewer = accountsBehind({ ...reach, accountsDown: down.length }, peer) > 0;
+    const accounts = down.filter((account, at) =>
+      at < DOWN_NAMED_MAX ? countOf(account, down) > countOf(account, peer.alsoDown ?? []) : isFewer,
+    );
+    return { regions: regionsBehind(reach, peer), accounts };
+  }
+
+  /** Requests a switchover, whose result is in `report`. Returns null, or why there can be none. */
+  yield(cause: PlannedCause, now: Millis): string | null {
+    const refusal = this.election.whyNoSwitchover(cause, this.#situation(this.#reach, now));
+    if (refusal === null && this.election.role === "active") this.#supervisor.request(cause, now);
+    this.tick(now);
+    return refusal;
+  }
+
+  // ---- steps ----
+
+  /** Lets the election decide, and acts on the role. Early calls are harmless. */
+  tick(now: Millis): void {
+    if (this.deadline === NEVER) return;
+    const { election, cluster } = this;
+    this.deadline = now + STEP_MILLIS;
+    this.#pausesUntil = now + Math.floor(Math.min(STEP_MILLIS, cluster.count * PAUSE_MILLIS_PER_HUB));
+    if (now >= this.#wakesAt - 1) this.#wakesAt = NEVER;
+    const before = election.role;
+    const heard = election.peer?.recentHeartbeat(now) ?? null;
+    cluster.advanceTimers(election.awakeMillis(now), now);
+    this.#switchover?.tick(before === "active" ? null : heard, now);
+    const doubted = before === "standby" ? (heard?.missing ?? []) : [];
+    const seen = this.#situation(this.#ownReach.review(this.isForwarding, doubted, now), now);
+    this.#supervisor.beforeStep(seen);
+    const event = election.step(seen);
+    if (event !== null) this.#roleChanged(before, event, now);
+    const { role, leader } = election;
+    const isScan = now >= this.#scansAt;
+    if (isScan) this.#scan(now);
+    // A switchover to this server ends before one from it begins.
+    if (role === "leaving" && !this.#isSharing) this.#beginSwitchover("leaving", this.#newGroup(), now);
+    this.#supervisor.afterStep(this.#isSharing, now);
+    if (isScan) this.#assertInvariants();
+    cluster.send(now);
+    const reach = event === null ? seen.reach : this.#reach;
+    const showsLeader = leader !== null && cluster.shows(leader.name);
+    const probes = showsLeader || leader === null ? { probes: cluster.peerProbes } : {};
+    this.#links.send({ ...this.#state(reach, now), ...probes }, now);
+    this.#reporter.update(reach, showsLeader, now);
+    if (this.#isSharing || this.#supervisor.isLeaving) this.stepSoon(SWITCHOVER_STEP_MILLIS);
+  }
+
+  /** Acts on each connection to the cluster. While none has anything to do, the next scan can wait. */
+  #scan(now: Millis): void {
+    const { cluster, election } = this;
+    if (election.role === "standby") cluster.standBy(now);
+    const left = election.role === "active" ? this.fencing.activateAll(cluster.hubs, now) : "none";
+    this.#scansAt = left === "none" ? now + cluster.count * SCAN_MILLIS_PER_HUB : now;
+    if (left === "ready") this.stepSoon();
+  }
+
+  /** The invariants of one server. test/simulation/region checks those of the pair. */
+  #assertInvariants(): void {
+    const { role, replaced } = this.election;
+    assert(replaced === null || role === "active", "only the active server has replaced its peer");
+    assert(this.#isSharing || (role !== "leaving" && role !== "joining"), "a switchover is under way");
+    const { isForwarding } = this;
+    for (const { session, isAdmitted } of this.owner.hubs.values()) {
+      const isAllowed = (isForwarding && isAdmitted) || !session.ready || session.closing !== null;
+      assert(isAllowed, "a standby forwards on no connection");
+    }
+    assert(isForwarding || this.host.core.switchoverGroups.size === 0, "a standby is in no switchover");
+  }
+
+  /** Schedules a step. Several calls share it. */
+  stepSoon(millis: Millis = 0): void {
+    const now = this.host.core.now();
+    const at = Math.max(now + millis, this.#pausesUntil);
+    this.#scansAt = now;
+    if (this.deadline === NEVER) return;
+    this.deadline = Math.min(this.deadline, at);
+    if (at >= this.#wakesAt) return;
+    this.#wakesAt = at;
+    this.host.wakeIn(at - now);
+  }
+
+  #roleChanged(before: RegionRole, event: RegionEvent, now: Millis): void {
+    const { role, leader } = this.election;
+    this.#supervisor.roleChanged(event, this.#switchover, now);
+    if (role === "joining") this.#beginSwitchover("joining", leader!.heartbeat!.group, now);
+    if (role === "active") this.#switchover?.continueAlone(now);
+    // A connection that did not respond when the switchover began has not switched over.
+    if (event === "left" && this.cluster.hubs.some(({ session }) => this.#switchover!.hasLeftOut(session)))
+      this.report!.addOwn("an account was left out, because the cluster did not respond");
+    if (forwards(before) && !forwards(role)) this.#standDown(event === "left", now);
+    // Without -ERR, after which some client libraries would not reconnect.
+    if (role === "standby" || role === "leaving")
+      for (const each of this.host.downstream()) each.close("Standby");
+    if (forwards(before) !== forwards(role)) {
+      this.#dropStaleInbounds(before, now);
+      for (const session of this.host.inbounds()) session.roleChanged();
+    }
+    this.stepSoon();
+  }
+
+  /** A region may still hold messages for this server from before it stood down. They would arrive behind the
+   *  messages that the peer has forwarded since. So an inbound connection is dropped if it is disconnected,
+   *  or has not answered the PING that it got when this server stood down. */
+  #dropStaleInbounds(before: RegionRole, now: Millis): void {
+    const { role, name } = this.election;
+    const isBack = forwards(role);
+    const replacesPeer = before === "standby" && role === "active";
+    const isPongDue = replacesPeer || (isBack && now - this.#stoodDownAt >= DOUBT_MILLIS);
+    if (!isBack) this.#stoodDownAt = now;
+    for (const session of [...this.host.inbounds()]) {
+      if (session.disconnectedAt !== NEVER || (isPongDue && !session.isSynced)) drop(session);
+      else if (!isBack && session.ready && !arePeers(name, session.gateway)) session.sync();
+    }
+  }
+
+  /** Stops forwarding. Messages that still wait for a region would arrive behind those of the peer, so they
+   *  are dropped and counted. Some may be in the kernel, where only a reset reaches them. */
+  #standDown(isOrderly: boolean, now: Millis): void {
+    // A server that is about to stop would break its new connections off in their handshake.
+    if (this.election.cause === "stop") this.host.hubRemotes()?.stop();
+    this.cluster.standDown(isOrderly, now);
+    for (const session of [...this.host.outbounds()]) {
+      if (!session.isRegionPeer && !(isOrderly && this.#switchover!.hasDrained(session))) drop(session);
+    }
+    this.#switchover?.end();
+  }
+
+  #beginSwitchover(side: "leaving" | "joining", group: string, now: Millis): void {
+    assert(!this.#isSharing, "one switchover at a time");
+    this.#switchover?.release();
+    const hubs = this.cluster.responding.filter(({ session }) => session.ready === (side === "leaving"));
+    const { term, cause } = this.election;
+    const plan = { side, group, hubs, term, cause, report: this.report! };
+    this.#switchover = new Switchover(this.host, plan, now);
+  }
+
+  /** Random, so that no client of the cluster can join the group. */
+  #newGroup(): string {
+    return SWITCHOVER_PREFIX + base62(this.host.core.random, GROUP_CHARACTERS);
+  }
+
+  /** Whether this server is a member of a switchover's queue groups. */
+  get #isSharing(): boolean {
+    return this.#switchover !== null && this.#switchover.step !== "ended";
+  }
+
+  get #reach(): Reach {
+    return this.#ownReach.measure(this.isForwarding);
+  }
+
+  /** For readiness. An account is listed once for each of its remotes that is down. */
+  #downAccounts({ accountsDown }: Reach): string[] {
+    const down = accountsDown === 0 ? [] : this.#ownReach.downAccounts(this.isForwarding);
+    return [...this.host.accountsWithoutRemote(), ...down];
+  }
+
+  #situation(reach: Reach, now: Millis): Situation {
+    return {
+      now,
+      reach,
+      isForwarding: this.isForwarding && this.cluster.isForwarding,
+      loginsAdvancedAt: this.host.hubRemotes()?.logins?.advancedAt ?? Number.NEGATIVE_INFINITY,
+      switchover: this.#switchover?.progress(now) ?? "none",
+      downAccounts: () => this.#ownReach.downAccounts(this.isForwarding),
+      hasPresence: (isAuthor) => this.cluster.hasPresence(isAuthor),
+      isPresenceGone: (gateway) => this.cluster.isPresenceGone(gateway),
+    };
+  }
+
+  #state(reach: Reach, now: Millis): HeartbeatState {
+    const { election, host } = this;
+    const { role, term, cause } = election;
+    const switchover = this.#switchover;
+    const loss = this.#supervisor.successorLoss;
+    const steps = {
+      group: switchover?.step === "opens" ? switchover.group : "",
+      step: switchover?.step ?? "",
+      ...(loss === null ? {} : { loss }),
+    };
+    const { report } = host.clashes;
+    const clashes = role === "active" && report.length > 0 ? { clashes: report } : {};
+    const damping = election.damping.report(now);
+    const reports = { ...clashes, ...(damping.length > 0 ? { damping } : {}), ...this.#downFields(reach) };
+    const peer = election.pairedWith(now);
+    return { role, term, cause, peer, ...reach, ...steps, ...host.login(), ...reports, key: this.owner.key };
+  }
+
+  /** A server without any account is not ready whatever its peer has, so it names none. */
+  #downFields(reach: Reach): Pick<HeartbeatState, "down" | "alsoDown"> {
+    const own = this.#downAccounts(reach);
+    const down = reach.accountsUp > 0 && own.length > 0 ? { down: own.slice(0, DOWN_NAMED_MAX) } : {};
+    const asked = this.election.peer?.heartbeat?.down?.slice(0, DOWN_NAMED_MAX);
+    if (asked === undefined) return down;
+    const up = new Set(this.cluster.responding.map(({ session }) => session.options.account));
+    const alsoDown = asked.filter(
+      (account, at) => !up.has(account) || countOf(account, asked.slice(0, at)) < countOf(account, own),
+    );
+    return alsoDown.length === 0 ? down : { ...down, alsoDown };
+  }
+
+  // ---- the peer ----
+
+  /** Call it for each gateway connection whose handshake is done. */
+  linked(session: PeerSession): void {
+    if (!arePeers(this.election.name, session.gateway)) return;
+    this.#links.add(session);
+    this.stepSoon();
+  }
+
+  unlinked(session: PeerSession): void {
+    const { peer } = this.election;
+    if (!this.#links.remove(session) || peer?.name !== session.gateway) return;
+    peer.isLinked &&= this.#links.has(peer.heartbeat?.key);
+    this.stepSoon();
+  }
+
+  /** `value`: the heartbeat as parsed JSON, not yet validated. */
+  onHeartbeat(session: PeerSession, value: unknown, now: Millis): void {
+    const { election, host, owner } = this;
+    const { gateway } = session;
+    const heartbeat = readHeartbeat(value);
+    if (typeof heartbeat === "string") {
+      const why = `the heartbeat of "${gateway}" has an invalid "${heartbeat}"; run the same version on both servers`;
+      return session.refuse("Protocol Violation", why);
+    }
+    const before = election.peer?.name === gateway ? election.peer.heartbeat : null;
+    const kind = this.#links.onHeartbeat(session, heartbeat, Math.max(election.since, now - DOUBT_MILLIS));
+    if (kind === null || !election.onHeartbeat(gateway, heartbeat, now)) return;
+    if (before?.key !== heartbeat.key) host.core.replyKeys.learn(replyKeyOf(heartbeat.key));
+    if (election.role !== "active") host.clashes.heard(heartbeat.clashes ?? [], now);
+    if (before?.key !== owner.keyOf(gateway)) for (const hub of owner.hubs.values()) hub.verifyAgain();
+    if (before?.role !== heartbeat.role || (kind === "news" && now >= this.#pausesUntil)) this.tick(now);
+    else if (kind === "news") this.stepSoon();
+  }
+
+  onPresence(event: PresenceEvent, account: number, now: Millis): void {
+    if (event.isAuthentic && event.presence.term === null) this.cluster.onPeerProbe(event.presence.nonce);
+    if (!this.cluster.confirms(event, account)) return;
+    this.election.onPresence(event, now);
+    if (event.presence.term !== null && this.election.role !== "standby") this.stepSoon();
+  }
+
+  // ---- regions, clients and leaf nodes ----
+
+  /** The connection on which a standby delivers responses to requests that it forwarded while it was active.
+   *  There is none in the system account, where responses are for this server. */
+  standbyHub(account: number): HubSession | undefined {
+    if (this.election.role !== "standby" || this.host.core.isSystem(account)) return undefined;
+    return this.owner.hubs.keys().find((session) => session.account === account);
+  }
+
+  /** Refuses a new client or leaf node if the peer is active, so that it goes on to its next URL. */
+  admit(session: Session): void {
+    const { role, peer } = this.election;
+    if (peer === null || role === "candidate" || role === "active") return;
+    if (role === "standby" && !peer.claimsToForward(this.host.core.now())) return;
+    session.close("Standby", `Standby: "${peer.name}" is active`);
+  }
+
+  /** How late to answer a PING. A region sends a message for a queue group to the gateway that answered
+   *  fastest, and goes on for up to 46 seconds if that gateway freezes. The delay makes the standby look
+   *  nearer, so that it gets these messages as soon as it takes over. */
+  pongDelayOf({ keepalive, login }: GatewayInbound, now: Millis): Millis {
+    const { role, replaced, since } = this.election;
+    // After a failover, this server must stay nearer than the silent peer.
+    const hasReplaced = replaced !== null && now - since < SILENT_CLOSED_MILLIS;
+    if (role !== "active" || hasReplaced || keepalive.owesPong || !this.election.hadPeerAt(now)) return 0;
+    // The sender of a resumable link notices the silence itself.
+    return login !== null && login.asked.resumableVersion > 0 ? 0 : LATE_PONG_MILLIS;
+  }
+}
+
+function countOf(name: string, names: readonly string[]): number {
+  return names.filter((each) => each === name).length;
+}
+
+/** Closes by a reset, and drops what is pending. */
+function drop(session: Session): void {
+  session.close("Standby", null, true);
+}

@@ -1,0 +1,80 @@
+// What a server knows of its peer, the other server of its region: from heartbeats, and from replies to
+// probes.
+
+import type { Millis } from "../../lib/clock.ts";
+import type { HubLogin } from "../../sessions/leaf/fence.ts";
+import type { Heartbeat } from "./heartbeat.ts";
+import type { PresenceEvent } from "./hub.ts";
+import { forwards } from "./roles.ts";
+import { FAILOVER_TIMEOUT_MILLIS, SWITCHOVER_GRACE_MILLIS } from "./times.ts";
+
+export class Peer {
+  /** Its latest heartbeat, which it wrote after `heartbeatAt` on our clock. */
+  heartbeat: Heartbeat | null = null;
+  heartbeatAt: Millis = Number.NEGATIVE_INFINITY;
+  /** It has had a gateway connection ever since that heartbeat. */
+  isLinked = false;
+  /** Time of its latest heartbeat or probe reply. The fields below are from that message. */
+  seenAt: Millis = Number.NEGATIVE_INFINITY;
+  isForwarding = false;
+  term = 0;
+  /** False for a reply without a valid MAC. */
+  isAuthentic = false;
+  login: HubLogin = { name: "", cluster: "" };
+
+  /** `name`: its gateway name. */
+  constructor(readonly name: string) {}
+
+  onHeartbeat(heartbeat: Heartbeat, now: Millis): void {
+    if (heartbeat.echo === null) return;
+    // Rule 3: after a network failure, seconds of old heartbeats arrive at once. The echo shows their age.
+    const at = Math.min(heartbeat.echo, now);
+    // Each heartbeat arrives on two connections, and one of them may be from before a restart.
+    const isSameProcess = heartbeat.key === this.heartbeat?.key;
+    if (isSameProcess ? heartbeat.time < this.heartbeat!.time : at < this.heartbeatAt) return;
+    this.heartbeat = heartbeat;
+    this.isLinked = true;
+    this.heartbeatAt = Math.max(this.heartbeatAt, at);
+    if (this.heartbeatAt < this.seenAt) return;
+    this.seenAt = this.heartbeatAt;
+    this.isForwarding = forwards(heartbeat.role);
+    this.term = heartbeat.term;
+    this.isAuthentic = true;
+    this.login = heartbeat;
+  }
+
+  onReply({ presence, at, isAuthentic }: PresenceEvent): void {
+    if (at <= this.seenAt) return;
+    this.seenAt = at;
+    this.isForwarding = true;
+    this.term = isAuthentic ? (presence.term ?? 0) : 0;
+    this.isAuthentic = isAuthentic;
+    this.login = presence;
+  }
+
+  /** Returns its latest heartbeat if that is recent and its connection is still open; else null. */
+  recentHeartbeat(now: Millis, withinMillis = FAILOVER_TIMEOUT_MILLIS): Heartbeat | null {
+    return this.isLinked && now - this.heartbeatAt < withinMillis ? this.heartbeat : null;
+  }
+
+  /** The same for a server that is in a switchover itself. */
+  switchoverHeartbeat(now: Millis): Heartbeat | null {
+    return this.recentHeartbeat(now, FAILOVER_TIMEOUT_MILLIS + SWITCHOVER_GRACE_MILLIS);
+  }
+
+  /** Rule 7: after this silence it is replaced. */
+  get timeoutMillis(): Millis {
+    const { step = "" } = this.heartbeat ?? {};
+    return FAILOVER_TIMEOUT_MILLIS + (step === "" || step === "ended" ? 0 : SWITCHOVER_GRACE_MILLIS);
+  }
+
+  /** Whether it has said within the failover timeout that it forwards. */
+  claimsToForward(now: Millis): boolean {
+    return this.isForwarding && now - this.seenAt < FAILOVER_TIMEOUT_MILLIS;
+  }
+
+  /** Returns its recent heartbeat if that says that it does not forward; else null. */
+  idleHeartbeat(now: Millis, withinMillis = FAILOVER_TIMEOUT_MILLIS): Heartbeat | null {
+    return this.isForwarding ? null : this.recentHeartbeat(now, withinMillis);
+  }
+}

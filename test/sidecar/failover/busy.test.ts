@@ -1,0 +1,148 @@
+// Rule 13: a cluster whose PONG waits behind messages is busy, and not dead.
+
+import { expect, test } from "bun:test";
+import type { Millis } from "../../../src/lib/clock.ts";
+import { LOGINS_MAX } from "../../../src/sessions/leaf/login-queue.ts";
+import { BEGUN_MAX } from "../../../src/sidecar/failover/hub.ts";
+import { presenceOf, presencesIn, Scene } from "./scene.ts";
+
+/** The hub sends, but no PONG. `confirms`: it reads, and passes probes on to the peer. */
+function sendWithoutPong(scene: Scene, millis: Millis, confirms: boolean): Scene {
+  const { hub } = scene;
+  hub.answersPings = false;
+  for (let passed = 0; passed < millis && hub.ended === null; passed += 100) {
+    hub.send("LS+ busy", "LS- busy");
+    const probes = presencesIn(hub.received()).filter(({ term }) => term === null);
+    if (confirms && probes.length > 0)
+      scene.says = { ...scene.says, probes: probes.map(({ nonce }) => nonce) };
+    scene.pass(100);
+  }
+  return scene;
+}
+
+test("the active server stays while input arrives, and the peer confirms that the hub reads", () => {
+  const scene = sendWithoutPong(Scene.active(), 30_000, true);
+  expect([scene.role, scene.heartbeat?.accountsUp]).toEqual(["active", 1]);
+});
+
+test("it leaves four seconds after the hub has stopped reading, although input arrives", () => {
+  const scene = sendWithoutPong(Scene.active(), 3_800, false);
+  expect([scene.role, sendWithoutPong(scene, 500, false).role]).toEqual(["active", "candidate"]);
+});
+
+test("a confirmation counts once", () => {
+  const scene = sendWithoutPong(Scene.active(), 5_000, true);
+  expect(sendWithoutPong(scene, 4_300, false).role).toBe("candidate");
+});
+
+test.each([null, { probes: undefined as never }])(
+  "without a peer that could confirm, input alone counts",
+  (says) => {
+    const scene = Scene.active();
+    scene.says = says;
+    expect(sendWithoutPong(scene, 30_000, false).role).toBe("active");
+  },
+);
+
+test.each([
+  [true, null],
+  [false, "Stale Connection"],
+] as const)("a standby keeps a hub that sends, if that reads too: %p", (confirms, ended) => {
+  expect(sendWithoutPong(Scene.standby(), 6_000, confirms).hub.ended).toBe(ended);
+});
+
+test("heartbeats confirm the probes that have the peer's MAC", () => {
+  const scene = Scene.standby();
+  const probe = (nonce: string, key?: string): string => `LS+ ${presenceOf({ term: null, nonce }, key)}`;
+  scene.hub.send(probe("real"), probe("forged", "guess"));
+  expect(scene.pass(300).heartbeat?.probes).toEqual(["real"]);
+  expect(Scene.standby([]).pass(300).heartbeat).not.toHaveProperty("probes");
+});
+
+test("a connection that this server does not read responds, for however long", () => {
+  const scene = Scene.active();
+  const { hub } = scene;
+  let awaitsRoom = true;
+  Object.defineProperty(hub.session, "awaitsRoom", { get: () => awaitsRoom });
+  hub.session.setLimits(hub.session.egress.pendingMax, 1_000, 2, scene.server.now);
+  hub.answersPings = false;
+  expect([scene.pass(30_000).role, hub.ended]).toEqual(["active", null]);
+  awaitsRoom = false;
+  expect(scene.pass(2_200).role).toBe("candidate");
+});
+
+test("a switchover goes on while the heartbeats of a busy successor arrive late", () => {
+  const scene = Scene.active();
+  scene.pair.yield("yield", scene.server.now);
+  scene.pass(500).says = { role: "joining", term: 1, step: "learns", echo: scene.server.now };
+  expect(scene.pass(3_000).role).toBe("leaving");
+  scene.says = null;
+  expect(scene.pass(2_600).role).toBe("active");
+});
+
+/** A standby with this many connections to the cluster, each of which shows the active server. */
+function standbyWith(count: number) {
+  const scene = new Scene("A/1", [presenceOf()], ["$G", ...Array.from({ length: count - 1 }, () => "$SYS")]);
+  const hubs = [scene.hub, ...Array.from({ length: count - 1 }, () => scene.accept([presenceOf()]))];
+  return { scene: scene.meet({ role: "active", term: 1, accountsUp: count }), hubs };
+}
+
+test("fences that wait for a login are given up when the silent peer turns out to be gone", () => {
+  const { scene, hubs } = standbyWith(50);
+  scene.says = null;
+  scene.link!.disconnect();
+  expect(scene.pass(2_100).pair.status.changes).toEqual({ silent: 1 });
+  for (const hub of hubs) hub.send(`LS- ${presenceOf()}`);
+  expect([scene.logins().length, scene.logins()]).toEqual([LOGINS_MAX, []]);
+  expect(scene.pass(200).role).toBe("active");
+  expect(hubs.filter(({ session }) => !session.ready)).toEqual([]);
+});
+
+test.each([
+  ["its gateway connection stays", false, []],
+  ["its next process may be there", true, [`LS+ ${presenceOf({ nonce: "next" }, "new key")}`]],
+])("they go on if %s", (_, disconnects, lines) => {
+  const { scene, hubs } = standbyWith(50);
+  scene.says = null;
+  if (disconnects) scene.link!.disconnect();
+  scene.pass(2_100);
+  for (const hub of hubs) hub.send(`LS- ${presenceOf()}`, ...lines);
+  expect([scene.logins().length, scene.logins().length]).toEqual([LOGINS_MAX, LOGINS_MAX]);
+});
+
+/** Invites a standby with 250 connections. Returns how many of them forward after its first step. */
+function invite({ scene, hubs }: ReturnType<typeof standbyWith>): number {
+  scene.says = { ...scene.says, role: "leaving", cause: "yield", peer: "A/1", step: "opens", group: "G" };
+  expect(scene.pass(50).role).toBe("joining");
+  return hubs.filter(({ session }) => session.ready).length;
+}
+
+test("a successor begins with a hundred connections, and joins when all have begun", () => {
+  const { scene, hubs } = standbyWith(250);
+  expect(invite({ scene, hubs })).toBe(BEGUN_MAX);
+  expect(scene.pass(1_000).heartbeat?.step).toBe("waits");
+  expect(hubs.filter(({ session }) => !session.ready)).toEqual([]);
+});
+
+test("a successor fences no claim while the other server is still ending them one by one", () => {
+  const { scene, hubs } = standbyWith(4);
+  invite({ scene, hubs });
+  scene.pass(400).says = { ...scene.says, step: "offers" };
+  scene.pass(400).says = { role: "standby", term: 1, cause: "yield" };
+  for (const hub of hubs.slice(0, 3)) {
+    hub.send(`LS- ${presenceOf()}`);
+    expect([scene.pass(1_500).role, scene.logins()]).toEqual(["active", []]);
+  }
+  expect(scene.pass(1_000).logins()).toHaveLength(1);
+});
+
+test("if the other server fails meanwhile, each connection still gets our interest once", () => {
+  const { scene, hubs } = standbyWith(250);
+  invite({ scene, hubs });
+  scene.says = null;
+  scene.link!.disconnect();
+  for (const hub of hubs) hub.send(`LS- ${presenceOf()}`);
+  expect([scene.pass(2_000).role, scene.logins()]).toEqual(["active", []]);
+  const counts = hubs.map((hub) => hub.received().filter((line) => line === "LS+ _GR_.>").length);
+  expect(new Set(counts)).toEqual(new Set([1]));
+});
