@@ -26,7 +26,8 @@ export function parseCredentials(text: string): CredentialsFile | null {
   return seed === undefined || !isSeed(seed) ? null : { jwt, seed };
 }
 
-/** Returns the single lines between two lines of dashes, in order; blank lines may follow them. */
+/** Returns the content of each block, in order. A block is a line of dashes, one line of content, optional
+ *  blank lines, and another line of dashes. */
 function contentsOf(lines: readonly string[]): string[] {
   const found: string[] = [];
   for (const [i, line] of lines.entries()) {

@@ -20,7 +20,7 @@ const SHORT: Readonly<Record<string, string>> = { STREETADDRESS: "STREET", "2.5.
  * do not matter. Null if the text is not a distinguished name. Use the key only for comparison.
  */
 export function nameKey(text: string): string | null {
-  // A reload asks for each user, and few are such names.
+  // A reload calls this for every user, and few user names are distinguished names, so check cheaply first.
   const names = text.includes("=") ? read(text) : null;
   return names === null ? null : keyOf(names);
 }
@@ -78,7 +78,7 @@ function read(text: string): RelativeName[] | null {
 /** Collects the bytes of a type or value; removes surrounding spaces unless they are escaped. */
 class Part {
   readonly #bytes: number[] = [];
-  /** Number of bytes before trailing spaces that may have to be removed. */
+  /** Length of `#bytes` without its trailing unescaped spaces. */
   #kept = 0;
 
   plain(char: string): void {

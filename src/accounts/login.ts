@@ -65,12 +65,11 @@ export function expiryOf(identity: Identity | null): number {
   return seconds === 0 ? Number.POSITIVE_INFINITY : seconds * MILLIS;
 }
 
-/**
- * Returns the same on the scale of `now`. Do not store the result, because the wall clock may be adjusted.
- */
+/** Returns the time at which the login expires, on the scale of `clock.now()`; Infinity: never. Do not store
+ *  the result, because the wall clock may be adjusted. */
 export function endOf(identity: Identity | null, clock: Clock): Millis {
   const expiry = expiryOf(identity);
-  // Each tick asks this for every client, and reading the clocks would be most of its time.
+  // Each tick calls this for every client, so avoid reading the clocks for logins that never expire.
   return expiry === Number.POSITIVE_INFINITY ? expiry : timeOfDate(clock, expiry);
 }
 

@@ -1,15 +1,15 @@
-// Two passwords that are valid at the same time, so that both ends of a connection can be changed one after
-// the other.
+// Two passwords that are valid at the same time, so that a password can be rotated on one end of a connection
+// at a time.
 
 /** Separates passwords; none can contain it. */
 const LINE_END = "\n";
 
-/** Returns the password together with another one that is accepted too. Both may be hashes. */
+/** Joins the password and an optional second accepted password into one string. Both may be hashes. */
 export function withOther(password: string, other: string | undefined): string {
   return other === undefined ? password : password + LINE_END + other;
 }
 
-/** Returns the password to log in with elsewhere. */
+/** Returns the first of the joined passwords, which this server uses to log in to other servers. */
 export function currentOf(passwords: string): string {
   return passwords.split(LINE_END, 1)[0]!;
 }
@@ -30,8 +30,9 @@ export function isHash(password: string): boolean {
   return /^\$2[abxy]\$/.test(password);
 }
 
-/** Returns the user and password to send to a server: those of its URL, or else our own. A hash is left out:
- *  no server accepts it, and its receiver could guess the password offline. */
+/** Returns the user and password to send to a server: the credentials in its URL, or else our own. Our own
+ *  password is omitted if it is a hash: no server accepts a hash, and the receiver could use it to guess the
+ *  password offline. */
 export function loginFor(url: Login, own: Login): readonly [user: string | null, password: string | null] {
   if (url.user !== null) return [url.user, url.password];
   const password = own.password && currentOf(own.password);

@@ -1,4 +1,5 @@
-// Describes for the log who uses the admin socket, as far as the system tells it.
+// Describes the user and process behind an admin request for the log, as far as the operating system reveals
+// them.
 
 import { readFileSync } from "node:fs";
 import type { UnixPeer } from "../net/linux/unix-peers.ts";
@@ -14,7 +15,7 @@ export function askerOf(peers: readonly UnixPeer[]): string {
 
 function described({ pid, uid }: UnixPeer): string {
   const login = Number(textOf(`/proc/${pid}/loginuid`) || NO_LOGIN);
-  // Of a person who became another user, for example by sudo.
+  // Also name the login user if the person has switched users, for example with sudo.
   const before = login === NO_LOGIN || login === uid ? "" : `, logged in as ${userOf(login)}`;
   return `${userOf(uid)}${before} (process ${pid})`;
 }

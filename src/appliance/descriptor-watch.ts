@@ -1,5 +1,5 @@
-// Closes the monitoring ports while no file descriptor is free. Bun accepts their connections itself and
-// would retry in a busy loop.
+// Closes the monitoring ports while no file descriptor is free. Bun's HTTP server accepts the connections of
+// these ports, and would retry a failed accept in a busy loop.
 
 import type { Millis } from "../lib/clock.ts";
 import type { Log } from "../lib/log.ts";
@@ -10,7 +10,7 @@ import type { Descriptors } from "../net/descriptors.ts";
 const RECOVERY_MILLIS: Millis = 1_000;
 
 export class DescriptorWatch {
-  /** The closed listeners, and when descriptors were last short. */
+  /** The closed listeners, and for each the last time at which too few descriptors were free. */
   readonly #closed = new Map<PortOwner, Millis>();
 
   /** `listeners` returns the current monitoring listeners. */
@@ -20,8 +20,10 @@ export class DescriptorWatch {
     private readonly log: Log,
   ) {}
 
-  /** Call it several times a second. Closes the ports late, since they are needed for diagnosis: most
-   *  reserved descriptors are for them. */
+  /**
+   * Call it several times a second. The ports are needed for diagnosis, so they may use most of the reserved
+   * descriptors before they are closed.
+   */
   check(now: Millis): void {
     const isShort = this.descriptors.free() <= this.descriptors.reserved / 4;
     const listeners = this.listeners();

@@ -5,9 +5,9 @@ import { advertisedAddress, type ListenerAddresses } from "../config/blocks/list
 import type { BoundAddress } from "../config/schema/address.ts";
 
 /**
- * Returns the advertised address. Without one, the listen address; for 0.0.0.0 and :: the first address of
- * the machine that other machines can use. If there is none, the listen address is returned as it is.
- * Source: nats-server, setGatewayInfoHostPort.
+ * Returns the advertised address. If none is configured, returns the listen address. The wildcard addresses
+ * 0.0.0.0 and :: are replaced by the first address of this machine that other machines can use, if there is
+ * one. Source: nats-server, setGatewayInfoHostPort.
  */
 export function gatewayAddress(
   { listen, advertise }: ListenerAddresses,

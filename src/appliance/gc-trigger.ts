@@ -1,12 +1,14 @@
-// Requests garbage collections when memory has grown. Bun gives each read a new buffer, collects less and
-// less often while the heap looks stable, and counts memory reserved by WebAssembly as heap; a busy server
-// would otherwise accumulate a hundred MiB of garbage.
+// Requests garbage collections when memory has grown. Bun allocates a new buffer for each read. It collects
+// less and less often while the heap looks stable, and it counts the memory that WebAssembly reserves as
+// heap. Without these requests, a busy server would accumulate a hundred MiB of garbage.
 
 import type { Millis } from "../lib/clock.ts";
 import { residentBytes } from "../monitoring/process-meter.ts";
 
 const CHECK_MILLIS: Millis = 200;
-/** The growth that justifies a collection. That of a large heap takes longer, so it is a share. */
+/**
+ * Collect when memory has grown by this factor. It is relative, because collecting a large heap takes longer.
+ */
 const GROWTH = 1.1;
 
 export class GcTrigger {

@@ -9,7 +9,8 @@ export function logMachineWarnings(log: Log, core: Pick<Core, "options" | "fastP
     log.warn(
       "The fast path is off, because WebAssembly has no SIMD here: use a processor with AVX, or ARM64",
     );
-  // Only leaf nodes and routes use S2, and loading the compressor leaves a file in the temporary folder.
+  // Loading the compressor leaves a file in the temporary folder. So load it only if there are leaf nodes or
+  // routes, the only connections that use S2.
   const compress = (core.options.leaf ?? core.options.route) && snappy();
   if (compress instanceof Error) {
     const why = `the compressor cannot be loaded (${compress.message})`;

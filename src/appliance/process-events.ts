@@ -53,9 +53,9 @@ export function handleSignals(server: Signalled, exit: (code: number) => void): 
   });
 }
 
-/** Handles uncaught exceptions in timers, promises and runtime callbacks. They are logged and the server
- *  continues, since all background work is repeated; a violated invariant ends the process. `exit` ends the
- *  process. */
+/** Handles uncaught exceptions in timers, promises and runtime callbacks. Such an exception is logged and the
+ *  server continues, because all background work is periodic and will run again. Only a failed assertion ends
+ *  the process, by a call of `exit`. */
 export function handleUncaughtErrors({ log }: Pick<Signalled, "log">, exit: (code: number) => void): void {
   const caught = (error: unknown): void => {
     try {

@@ -18,8 +18,10 @@ export class RunFiles {
 
   constructor(private readonly log: Log) {}
 
-  /** Writes the files of this configuration; `use` removes those no longer configured. Throws the system's
-   *  error, after restoring the previous files. */
+  /**
+   * Writes the files of this configuration. The returned `use` removes the files that are no longer
+   * configured. If a write fails, restores the previous files and throws the system's error.
+   */
   stage(configuration: Configuration, ports: Ports, monitor: MonitorPorts): Staged {
     const before = this.#written;
     const next = textsOf(configuration, ports, monitor);

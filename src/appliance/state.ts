@@ -57,7 +57,10 @@ function* coreState(core: Core): Sliced<object> {
   };
 }
 
-/** The accounts whose cache entries were invalidated most often: shows a cache that does not help. */
+/**
+ * The accounts whose cache entries were invalidated most often. A high count shows that the cache is of
+ * little use for that account.
+ */
 function* generationsOf({ accounts, users, generations }: Core): Sliced<object> {
   const { items } = yield* pick(users.own, { order: [(id) => generations.of(id)], limit: ACCOUNTS_MAX });
   return Object.fromEntries(items.map((account) => [accounts.text(account), generations.of(account)]));

@@ -8,18 +8,23 @@ import { openUnixDatagram } from "../net/linux/unix-datagram.ts";
 /** Time between two notifications, unless the watchdog needs them sooner. Unit: milliseconds. */
 const NOTIFY_MILLIS = 1_000;
 
-/** systemd ignores a datagram above 4,096 bytes, and a character has up to three. */
+/**
+ * Maximum length of the status. systemd ignores a datagram above 4,096 bytes, and a character takes up to
+ * three bytes.
+ */
 const STATUS_CHARACTERS_MAX = 1_000;
 
-/** Call it when the listeners accept; it does nothing without systemd. The timer runs on the thread that
- *  forwards, so the watchdog starves if that thread hangs. */
+/**
+ * Starts the notifications; call it once the listeners are open. It does nothing without systemd. The timer
+ * runs on the thread that forwards messages, so systemd's watchdog fires if that thread hangs.
+ */
 export function notifySystemd(source: MonitorSource): void {
   const { NOTIFY_SOCKET: path, WATCHDOG_USEC: watchdogMicros } = process.env;
   const send = path === undefined ? null : openUnixDatagram(path);
   if (send === null) return;
   let isAnnounced = false;
   const notify = (): void => {
-    // Only once: systemd would take another READY for the end of a reload.
+    // Send READY only once, because systemd would interpret a second one as the end of a reload.
     if (!isAnnounced) isAnnounced = send("READY=1");
     send("WATCHDOG=1");
     send(`STATUS=${printable(statusOf(source)).slice(0, STATUS_CHARACTERS_MAX)}`);
@@ -29,7 +34,7 @@ export function notifySystemd(source: MonitorSource): void {
   notify();
 }
 
-/** The line of `systemctl status`. Unlike READY, it has the readiness of /readyz. */
+/** The status line for `systemctl status`. Unlike READY=1, it shows readiness as /readyz defines it. */
 function statusOf(source: MonitorSource): string {
   const { error } = readyz(source).body;
   const readiness = error === undefined ? "ready" : `not ready: ${error}`;

@@ -1,17 +1,18 @@
 // A region under an allow list does not learn a pattern that is wider than the list, such as
-// `*.patients.bob`. It gets the parts that the list contains, such as `public.patients.bob`. Several patterns
-// can have the same part, and the part can be a subscription too, so this records which of them still need
-// its line.
+// `*.patients.bob`. It gets the *parts*: the intersections of the pattern with the list, such as
+// `public.patients.bob`. Several patterns can have the same part, and the part can be a subscription too, so
+// this class records which patterns still need each part to be advertised.
 
 export class AdvertisedParts {
-  /** The patterns that need each line. Only a line that a wider pattern needs has an entry. */
+  /** For each advertised part, the patterns that need it. Only parts of a wider pattern have an entry. */
   readonly #patterns = new Map<string, Set<string>>();
 
   get isEmpty(): boolean {
     return this.#patterns.size === 0;
   }
 
-  /** `scope` names account and queue group. `isSubscribed` says whether the part itself is wanted there. */
+  /** Records that `pattern` needs `part`. `scope` names the account and the queue group. `isSubscribed` says
+   *  whether the part itself has a subscription in that scope. */
   add(scope: string, part: string, pattern: string, isSubscribed: () => boolean): void {
     const key = `${scope} ${part}`;
     const patterns = this.#patterns.get(key);
@@ -19,7 +20,7 @@ export class AdvertisedParts {
     else if (pattern !== part) this.#patterns.set(key, new Set(isSubscribed() ? [pattern, part] : [pattern]));
   }
 
-  /** Returns true if the line of the part must be withdrawn. The pattern need not have been added. */
+  /** Returns true if the interest in the part must be withdrawn. The pattern need not have been added. */
   remove(scope: string, part: string, pattern: string): boolean {
     const key = `${scope} ${part}`;
     const patterns = this.#patterns.get(key);

@@ -1,15 +1,16 @@
-// The keys of the MACs in reply tags (src/border/reply-tag.ts). A response may come to another
-// server than the one that tagged its reply, so the servers of a region or cluster learn each other's keys.
+// The keys of the MACs in reply tags (src/border/reply-tag.ts). A response may arrive at a
+// different server from the one that tagged its reply, so the servers of a region or cluster learn each
+// other's keys.
 
 import { digest } from "../lib/digest.ts";
 
-/** A MAC begins with the id of its key. The rest has 96 bits. */
+/** A MAC begins with the id of its key. The digest that follows has 96 bits. */
 const ID_CHARACTERS = 6;
 const DIGEST_CHARACTERS = 16;
 export const MAC_CHARACTERS = ID_CHARACTERS + DIGEST_CHARACTERS;
 
-/** Keys of other servers, including those from before their restarts. Over it, the oldest is forgotten, and
- *  responses with its tags are denied. */
+/** Maximum number of keys of other servers, including keys from before their restarts. Beyond it, the oldest
+ *  key is forgotten, and responses with tags of that key are denied. */
 const KEYS_MAX = 256;
 
 export class ReplyKeys {
@@ -41,7 +42,7 @@ export class ReplyKeys {
     const key = this.own.startsWith(id) ? this.own : this.#others.get(id);
     if (key === undefined) return false;
     const right = macOf(key, texts);
-    // In constant time.
+    // Compare in constant time.
     let difference = mac.length ^ right.length;
     for (let i = 0; i < right.length; i++) difference |= mac.charCodeAt(i) ^ right.charCodeAt(i);
     return difference === 0;

@@ -1,6 +1,7 @@
-// The tag with which a response passes an allow list. A request that crosses with the reply `_INBOX.a.1` gets
-// `_INBOX.<word>.<MAC>.a.1` instead. A message to that subject may cross the same border the other way, and
-// gets `_INBOX.a.1` back. No state is kept. See docs/develop/decisions/0035-allow-is-a-boundary.md.
+// The tag with which a response passes an allow list. When a request with the reply `_INBOX.a.1` crosses, its
+// reply is rewritten to `_INBOX.<word>.<MAC>.a.1`. A message to that subject may cross the same border the
+// other way, and its subject is then changed back to `_INBOX.a.1`. No state is kept. See
+// docs/develop/decisions/0035-allow-is-a-boundary.md.
 
 import { DOT } from "../lib/ascii.ts";
 import { bytesOf, latin1TextOf, rangeEquals } from "../lib/bytes.ts";
@@ -11,7 +12,7 @@ import { MAC_CHARACTERS, type ReplyKeys } from "./reply-keys.ts";
 /** A longer reply gets no tag, so that a tag never makes a line too long. Unit: bytes. */
 const REPLY_BYTES_MAX = 1_024;
 
-/** Whose responses a tag lets pass. */
+/** The scope of a tag: the account, regions and direction of the responses that it lets pass. */
 export interface Crossing {
   readonly account: string;
   readonly ownRegion: string;
@@ -22,11 +23,13 @@ export interface Crossing {
 
 export class ReplyTag {
   readonly way: Crossing["way"];
-  /** With its dot. It names the region that gets the response, so that each draws only its own. */
+  /** Subject token, with trailing dot, that names the receiving region, so that its subscription matches only
+   *  its own responses. */
   readonly #word: string;
   readonly #wordBytes: Uint8Array;
   readonly #scope: readonly string[];
-  /** The last subject with a right MAC: the rules and the border ask for the same one in turn. */
+  /** The last subject whose MAC was valid. It is cached because each response is verified twice in a row:
+   *  when the rules check its subject, and when its tag is removed. */
   #verified = "";
 
   constructor(
@@ -44,7 +47,8 @@ export class ReplyTag {
     return INBOX_PREFIXES.map((prefix) => bytesOf(`${prefix}${this.#word}>`));
   }
 
-  /** Returns the reply with the tag, behind the same routing prefixes; null if it is no inbox. */
+  /** Returns the reply with the tag inserted, and its routing prefixes kept; null if the reply is not an
+   *  inbox, or is too long. */
   add(buf: Uint8Array, from: number, to: number): Uint8Array | null {
     const start = behindPrefixes(buf, from, to);
     const at = start + inboxPrefixBytes(buf, start, to);
@@ -53,8 +57,8 @@ export class ReplyTag {
     return joined(buf, from, at, `${this.#word}${mac}.`, at, to);
   }
 
-  /** Returns the pattern for the tagged replies that this pattern would match without their tags; null if it
-   *  is not one of inboxes. */
+  /** Converts a pattern of inboxes into the pattern that matches the same replies once they are tagged.
+   *  Returns null for any other pattern. */
   addToPattern(buf: Uint8Array, from: number, to: number): Uint8Array | null {
     const at = from + inboxPrefixBytes(buf, from, to);
     return at === from || to - from > REPLY_BYTES_MAX
@@ -62,8 +66,8 @@ export class ReplyTag {
       : joined(buf, from, at, `${this.#word}*.`, at, to);
   }
 
-  /** @hot Returns the subject without the tag, behind the same routing prefixes; null unless it has this tag
-   *  with the right MAC. */
+  /** @hot Returns the subject with the tag removed, and its routing prefixes kept; null unless the subject
+   *  has this tag with a valid MAC. */
   remove(buf: Uint8Array, from: number, to: number): Uint8Array | null {
     const start = behindPrefixes(buf, from, to);
     const at = start + inboxPrefixBytes(buf, start, to);
@@ -74,7 +78,7 @@ export class ReplyTag {
     return this.#isRight(buf, start, at, rest, to) ? joined(buf, from, at, "", rest, to) : null;
   }
 
-  /** The tag is buf[at, rest). */
+  /** Verifies the MAC of the subject buf[from, to), whose tag is buf[at, rest). */
   #isRight(buf: Uint8Array, from: number, at: number, rest: number, to: number): boolean {
     const subject = latin1TextOf(buf, from, to);
     if (subject === this.#verified) return true;

@@ -1,5 +1,6 @@
-// Keeps a region under an allow list from the other subjects of a stream that stores one of its subjects.
-// Some headers make a stream reveal or delete messages whatever their subject. The reasons are in
+// A stream may store both subjects that a region's allow list permits and subjects that it does not. Some
+// headers make a stream reveal or delete stored messages whatever their subject. This file keeps the region
+// from using such headers to reach subjects outside its list. The reasons are in
 // docs/develop/decisions/0037-named-subjects.md.
 
 import { allowsStored } from "../accounts/permissions/named-subjects.ts";
@@ -14,8 +15,8 @@ import { actsOnStored, HeaderUse, SUBJECT_HEADERS } from "../protocol/subject-he
 const CRLF = bytesOf("\r\n");
 const BLOCK_END = bytesOf("\r\n\r\n");
 
-/** @hot Reports whether a stream that takes the message would act on a subject outside the allow list. It
- *  assumes so of headers that are too large to read. */
+/** @hot Reports whether a stream that takes the message would act on a subject outside the allow list.
+ *  Headers that are too large to inspect count as doing so. */
 export function actsOutside(filter: SubjectFilter, frame: Frame): boolean {
   if (frame.headerBytes <= 0) return false;
   if (frame.headerBytes > UNTRUSTED_HEADER_BYTES_MAX) return true;
@@ -28,14 +29,16 @@ export function actsOutside(filter: SubjectFilter, frame: Frame): boolean {
   return false;
 }
 
-/** Returns the header block with which a message enters under an allow list; null if it keeps its own. */
+/** Returns the rewritten headers for a message that enters under an allow list; null if they need no
+ *  change. */
 export function enteringHeaders(frame: Frame): Uint8Array | null {
   if (frame.headerBytes <= 0 || frame.headerBytes > UNTRUSTED_HEADER_BYTES_MAX) return null;
   return headersOfCopy(frame) ?? completedHeaders(frame);
 }
 
-/** Returns the header block with the blank line that it lacks at its end; null if it has one. nats-server
- *  adds a header in place of the last two bytes, which would lengthen a value that has been checked. */
+/** If the header block lacks its final blank line, returns a copy with that line added; otherwise null. When
+ *  nats-server appends a header, it overwrites the last two bytes of the block. Without the blank line, the
+ *  new text would extend a header value that we have already checked. */
 function completedHeaders({ buf, payloadFrom, headerBytes }: Frame): Uint8Array | null {
   const to = payloadFrom + headerBytes;
   if (rangeEquals(buf, Math.max(payloadFrom, to - BLOCK_END.length), to, BLOCK_END)) return null;
@@ -44,9 +47,11 @@ function completedHeaders({ buf, payloadFrom, headerBytes }: Frame): Uint8Array 
 }
 
 /**
- * If the message is a copy of a stored one and has such headers, returns its header block with their values
- * emptied, which nats-server takes for absent. Returns null for any other message. A copy keeps the headers
- * with which it was published, and a mirror would wait forever for a copy that is dropped.
+ * Handles a copy of a stored message, such as a delivery to a mirror. A copy keeps the headers with which the
+ * original was published, including those that act on stored messages. We cannot drop the copy because of
+ * these headers: a mirror would wait for that message for ever. So this returns the header block with their
+ * values emptied; nats-server treats an empty header as absent. Returns null if the message is not a copy, or
+ * has no such headers.
  */
 function headersOfCopy(frame: Frame): Uint8Array | null {
   const { buf, payloadFrom, replyTo } = frame;

@@ -6,7 +6,8 @@ import { EXIT_REFUSED, type Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 import type { ServerClient } from "./server-client.ts";
 
-/** Time limit for a response. A yield can wait for full links for minutes. Unit: milliseconds. */
+/** Time limit for a response. It is long, because a switchover can wait for minutes until congested links
+ *  have drained. Unit: milliseconds. */
 export const RESPONSE_MILLIS = 300_000;
 
 interface Reloaded extends Partial<AppliedPlan> {

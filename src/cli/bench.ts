@@ -22,7 +22,7 @@ const LOGIN: readonly (readonly [key: keyof ClientLogin, takes: string, variable
   ["tlsca", "file", "NATS_CA", "Certificate authority"],
 ];
 
-/** The flags of each way to log in. */
+/** The flags, grouped by authentication method. */
 const METHODS = [["user", "password"], ["token"], ["creds"], ["nkey", "jwt", "seed"]];
 
 const DURATION = { takes: "duration", pattern: /^(?=.*[1-9])\d{1,4}(?:\.\d+)?[sm]?$/ };
@@ -90,7 +90,11 @@ export async function bench({ flags, environment }: Invocation, out: Out): Promi
   }
 }
 
-/** A flag with the prefix replaces the one without. It also hides those of the other ways to log in. */
+/**
+ * Returns the login for one endpoint. A flag with `prefix`, such as --to-user, overrides the same flag
+ * without the prefix, --user. It also disables the unprefixed flags of other authentication methods, such as
+ * --creds.
+ */
 function loginOf(
   prefix: string,
   flags: Invocation["flags"],

@@ -20,7 +20,7 @@ export async function explainMessage(
   return 0;
 }
 
-/** Rows as a table, then the other lines, each with what is below it. */
+/** Formats the lines that have cells as a table, followed by the other lines with their children indented. */
 function printed(lines: readonly ExplanationLine[]): string[] {
   const rows = lines.flatMap(({ cells }) => (cells === undefined ? [] : [cells]));
   const others = lines.filter(({ cells }) => cells === undefined);

@@ -1,4 +1,4 @@
-// Output of commands: prints text until everything is written, and formats rows as aligned columns.
+// Output of commands: writes text completely, even to a slow pipe, and formats rows as aligned columns.
 
 import { printable } from "../lib/printable.ts";
 
@@ -23,7 +23,7 @@ export class Out {
     this.write("stdout", (isRedrawn ? CLEAR : "") + lines.map((line) => `${printable(line)}\n`).join(""));
   }
 
-  /** The same for a text, which may have several lines. */
+  /** Prints a text, which may have several lines, with its control characters escaped. */
   line(text: string): void {
     this.lines(text.split("\n"), false);
   }

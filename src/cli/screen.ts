@@ -9,15 +9,20 @@ export interface Screen {
   readonly rows: number;
 }
 
-/** A cell keeps this width, even if its table is then too wide. */
+/** Minimum width of a cell. It is not cut further, even if the table is then too wide. */
 const CELL_COLUMNS_MIN = 10;
 
-/** The terminal, less a row for the prompt. A smaller terminal or a pipe counts as 80 by 24. */
+/**
+ * Returns the terminal's size, minus one row for the prompt. A smaller terminal or a pipe counts as 80 by 24.
+ */
 export function screenOf({ columns = 0, rows = 0 }: Partial<Screen>): Screen {
   return { columns: Math.max(80, columns), rows: Math.max(24, rows) - 1 };
 }
 
-/** Returns what `draw` makes of the largest limit, from `limitMax` down to 1, that fits into `rows` lines. */
+/**
+ * Calls `draw` with limits from `limitMax` down to 1, and returns the first result that fits into `rows`
+ * lines.
+ */
 export function largestFitting(rows: number, limitMax: number, draw: (limit: number) => string[]): string[] {
   for (let limit = Math.min(rows, limitMax); ; limit--) {
     const lines = draw(limit);
@@ -31,13 +36,14 @@ export function cut(text: string, columns: number): string {
   return Bun.stringWidth(shown) <= columns ? shown : Bun.sliceAnsi(shown, 0, columns, "…");
 }
 
-/** Breaks the text into lines. All but the first are indented by four, so no text can pose as a heading. */
+/** Breaks the text into lines. All lines but the first are indented by four spaces, so that a part of a
+ *  peer's text cannot look like a heading. */
 export function wrapped(text: string, columns: number, indent = "  "): string[] {
   const lines = Bun.wrapAnsi(printable(text), columns - 4, { hard: true }).split("\n");
   return lines.map((line, at) => (at === 0 ? indent : "    ") + line);
 }
 
-/** As `table`, with the longest cells cut until it fits. */
+/** Formats rows like `table`, and truncates the longest cells until the table fits into `columns`. */
 export function narrowTable(rows: readonly string[][], columns: number, rightFrom?: number): string[] {
   for (let width = columns; ; width--) {
     const cells = rows.map((row) => row.map((text) => cut(text, width)));

@@ -4,7 +4,7 @@ import type { Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 import type { ServerClient } from "./server-client.ts";
 
-/** A line of the tap, described in docs/operate/admin.md. */
+/** A line of the tap, described in docs/reference/endpoints.md. */
 interface Line {
   readonly links?: readonly string[];
   readonly dropped?: number;

@@ -5,17 +5,20 @@ import type { LoadRequest, LoadResult } from "./load-worker.ts";
 import type { Loaded } from "./read/read.ts";
 import { ConfigurationError } from "./schema/diagnostic.ts";
 
-/** An executable has this file as its second entry point; see packaging/executable.ts. */
+/** The compiled executable includes load-worker.ts as its second entry point; see packaging/executable.ts. */
 const WORKER_FILE = new URL("./load-worker.ts", import.meta.url);
 
-/** Free file descriptors that a thread needs for its event loop, its modules and the file. With fewer than
- *  two, Bun ends the process. */
+/** Number of free file descriptors that the worker thread needs for its event loop, its modules and the
+ *  configuration file. If fewer than two are free when a worker starts, Bun ends the whole process. */
 const DESCRIPTORS_MIN = 8;
 
 const TOO_LONG = "the configuration was not loaded in time; check that its files can be read";
 
-/** The thread ends with the call, or when a blocked read returns. Rejects with ConfigurationError, or with an
- *  Error if the thread fails or `timeout` aborts. */
+/**
+ * Loads the configuration in a worker thread. The thread is terminated when this call ends; if it is blocked
+ * in a read, it exits when that read returns. Rejects with ConfigurationError, or with an Error if the thread
+ * fails or `timeout` aborts.
+ */
 export async function loadInWorker(request: LoadRequest, timeout?: AbortSignal): Promise<Loaded> {
   if (!hasDescriptors()) throw new Error("too few file descriptors are free; raise the limit (ulimit -n)");
   const worker = new Worker(WORKER_FILE, { smol: true });

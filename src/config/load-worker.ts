@@ -6,11 +6,11 @@ import { ConfigurationError, type Diagnostic } from "./schema/diagnostic.ts";
 
 export interface LoadRequest extends LoadOptions {
   readonly file: string | null;
-  /** Loaded instead of the file. */
+  /** If set, this text is loaded instead of the file. */
   readonly text?: string | undefined;
 }
 
-/** A copy between threads keeps only plain data, so an error travels as its diagnostics. */
+/** Messages between threads keep only plain data, so a ConfigurationError is sent as its diagnostics. */
 export type LoadResult = { readonly loaded: Loaded } | { readonly diagnostics: readonly Diagnostic[] };
 
 addEventListener("message", ({ data }) => postMessage(load(data)));

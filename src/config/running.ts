@@ -6,11 +6,11 @@ import type { BoundAddress } from "./schema/address.ts";
 
 /** A snapshot: reloads and renewed certificates change it. */
 export interface Running {
-  /** With the ports in use, see withPorts(). */
+  /** The configuration with the ports in use; see withPorts(). */
   readonly configuration: Configuration;
   /** `sha256:` and hexadecimal digits. */
   readonly digest: string;
-  /** In milliseconds since 1970, like `notAfter`. */
+  /** When the configuration was loaded, in milliseconds since 1970 (like `notAfter`). */
   readonly loadedAt: Millis;
   /** The last reload failed, so an older configuration is in use. */
   readonly reloadFailed: boolean;
@@ -23,7 +23,7 @@ export interface Running {
 /** The port of each listener; ignored for listeners that do not exist. */
 export type Ports = Readonly<Record<"client" | "gateway" | "leaf" | "route" | "webSocket", number>>;
 
-/** The configuration with these ports where it asks for any free one. */
+/** Returns the configuration with each port 0 (any free port) replaced by the port in use. */
 export function withPorts(configuration: Configuration, ports: Ports): Configuration {
   const { client, cluster, gateway, leaf, webSocket } = configuration;
   const at = <T extends { readonly listen: BoundAddress }>(block: T, port: number): T => ({

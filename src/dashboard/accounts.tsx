@@ -84,7 +84,7 @@ function columnsOf(side: "out" | "in", now: number): Column<GatewayAccountInfo>[
           {
             title: "On the wire this month",
             isFigure: true,
-            // Without history there is only the current month.
+            // The request does not ask for history, so `months` has only the current month.
             cell: ({ usage }: GatewayAccountInfo) => sentText(Object.values(usage?.months ?? {})[0]),
           },
         ]

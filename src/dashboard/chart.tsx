@@ -16,7 +16,7 @@ export interface ChartProps {
   readonly title: string;
   readonly at: readonly number[];
   readonly lines: readonly Line[];
-  /** Minimum value at the top of the chart. */
+  /** The y axis extends at least to this value. */
   readonly least: number;
   text(value: number | null): string;
 }

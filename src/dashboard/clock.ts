@@ -14,8 +14,10 @@ export function clock(at: number | null, now: number): string {
   return today ? time : `${then.toLocaleDateString(LANGUAGE, { day: "2-digit", month: "short" })} ${time}`;
 }
 
-/** Returns English for a language that Intl rejects: with the system locale C.UTF-8, Chromium's is
- *  en-US@posix. */
+/**
+ * Returns the canonical language tag, or "en" if Intl rejects the tag. For example, Chromium reports the
+ * invalid tag en-US@posix if the system locale is C.UTF-8.
+ */
 export function languageOf(tag: string | undefined): string {
   try {
     return Intl.getCanonicalLocales(tag)[0] ?? "en";

@@ -4,7 +4,7 @@ import { regionOf } from "../lib/region-name.ts";
 import { many } from "../monitoring-api/format.ts";
 import type { ListedServer } from "../monitoring-api/shapes/servers.ts";
 
-/** Its region or cluster; the name of the server if it has none. */
+/** Returns the server's region or cluster, or its own name if it has neither. */
 export function clusterOf({ cluster, name }: ListedServer): string {
   return regionOf(cluster) || name;
 }
@@ -23,7 +23,7 @@ export function softwareText(servers: readonly ListedServer[]): string {
     .join(", ");
 }
 
-/** What people should know of the state of these servers; "" if all are running. */
+/** Describes the servers that are silent or in lame duck mode; "" if all are running. */
 export function troubleText(servers: readonly ListedServer[]): string {
   const silent = servers.filter(({ state }) => state === "silent").length;
   const lame = servers.filter(({ state }) => state === "lame duck").length;

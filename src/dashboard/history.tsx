@@ -7,7 +7,10 @@ import { urlOf } from "./api.ts";
 import { Chart, type Line } from "./chart.tsx";
 import { useAsked } from "./hooks.ts";
 
-/** `name`: a key of /historyz. `sum`: for a series of many peers, what follows the title. */
+/**
+ * `name`: the key of a series in /historyz. `sum`: for a series that sums many peers, text to append to the
+ * title.
+ */
 export function HistoryCharts({ name, sum }: { name: string; sum?: string }): JSX.Element | null {
   const { answer } = useAsked<Historyz>(urlOf("historyz", { series: name }));
   if (answer === null) return null;

@@ -33,7 +33,7 @@ interface Wanted {
 
 export function InterestPage(): JSX.Element {
   const { picture } = useLive();
-  // /routez has no pages of subjects.
+  // Routes are left out, because /routez cannot page its subjects.
   const links = (picture?.links ?? []).filter(
     ({ kind, state }) => kind !== "route" && (state === "up" || state === "oneway"),
   );
@@ -58,7 +58,7 @@ export function InterestPage(): JSX.Element {
   );
 }
 
-/** What is left of the page for a tunnel. */
+/** The page for a tunnel, which stores no interest: only the explain form. */
 export function ExplainPage(): JSX.Element {
   const links = useLive().picture?.links ?? [];
   const gateway = useFirst((busiestOf(links) ?? links[0])?.name ?? null);
@@ -72,7 +72,7 @@ export function ExplainPage(): JSX.Element {
   );
 }
 
-/** Returns null until it is known. */
+/** Returns the account with the most messages to this gateway; null until it is known. */
 function useBusiestAccount(gateway: string | null): string | null {
   const { picture } = useLive();
   const busiest = { gw_name: gateway ?? "", accs: true, limit: 2, sort: "messages" };
@@ -159,7 +159,8 @@ function AccountField(props: {
         value={account}
         list="accounts"
         onValue={onAccount}
-        // A suggestion that comes later must not change the text under the user's hands.
+        // Pin the current value on focus, so that a later suggestion does not replace it while the user
+        // types.
         onFocus={() => onAccount(account)}
       />
       <datalist id="accounts">

@@ -1,5 +1,5 @@
-// Corrects a browser language that Intl rejects. uPlot passes it to Intl when it is loaded, which would leave
-// the page blank, so this file must be imported first.
+// Corrects a browser language that Intl rejects. While uPlot loads, it passes the language to Intl, and an
+// exception there would leave the page blank. So this file must be imported before uPlot.
 
 import { languageOf } from "./clock.ts";
 

@@ -10,15 +10,17 @@ export interface LinkRow extends Readonly<Record<Rate, number | null>> {
   readonly key: string;
   readonly name: string;
   readonly state: Card["state"];
-  /** Bytes on the wire; null for leaf nodes, of which they are not counted by day. */
+  /** Bytes on the wire; null for leaf nodes, whose bytes are not counted by day or month. */
   readonly dayBytes: number | null;
   readonly monthBytes: number | null;
 }
 
 export type Figure = Exclude<keyof LinkRow, "key" | "name" | "state">;
 
-/** Returns a row for each gateway, route, and cluster behind leaf node links: the largest figure first, or by
- *  name. */
+/**
+ * Returns a row for each gateway, each route, and each cluster that leaf node links lead to. The rows are
+ * sorted by name, or by the figure `order`, largest first.
+ */
 export function rowsOf(cards: readonly Card[], history: Historyz, order: Figure | "name"): LinkRow[] {
   const row = (link: LinkSummary, { name, state }: Pick<Card, "name" | "state"> = link): LinkRow => ({
     key: link.key,

@@ -13,10 +13,11 @@ import { ask, type Params, urlOf } from "./api.ts";
 
 export const POLL_MILLIS = 2_000;
 
-/** A failed poll is reported when the data is older than this: a busy server misses one now and then. */
+/** A failed poll is reported only if the data is older than this, because a busy server refuses a poll now
+ *  and then. */
 const FRESH_MILLIS = 3 * POLL_MILLIS;
 
-/** Maximum number of accepted leaf nodes requested, the busiest ones. */
+/** Maximum number of accepted leaf nodes to request. The server returns the busiest ones. */
 const LEAFS_MAX = 50;
 
 /** Maximum number of leaf node remotes requested. */

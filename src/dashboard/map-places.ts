@@ -6,7 +6,7 @@ import type { Card } from "./cards.ts";
 /** The centre of a card. */
 export interface CardPlace {
   readonly card: Card;
-  /** In percent of the map's width. */
+  /** The distance from the left, in percent of the map's width. */
   readonly x: number;
   /** In pixels from the top. */
   readonly y: number;
@@ -14,16 +14,19 @@ export interface CardPlace {
 
 export interface MapPlaces {
   readonly cards: readonly CardPlace[];
-  /** Both in pixels. */
+  /** The height of the map in pixels. */
   readonly height: number;
-  /** The height at which the server is. */
+  /** The server's distance from the top, in pixels. */
   readonly centre: number;
 }
 
 /** Maximum number of cards in a row without overlap. */
 const ROW_MAX = 5;
 
-/** Distance from the server to the row, and how much closer the ends of the row are. Unit: pixels. */
+/**
+ * A row of cards forms an arc. DISTANCE is the vertical distance from the server to the middle of the arc.
+ * The ends of the arc are closer to the server by BOW. Unit: pixels.
+ */
 const DISTANCE = 238;
 const BOW = 92;
 
@@ -31,13 +34,16 @@ const BOW = 92;
 const HALF_CARD = 108;
 const HALF_SERVER = 80;
 
-/** What the line of one server adds to the height of a region. Unit: pixels. */
+/** The height that each listed server adds to a region's card. Unit: pixels. */
 const SERVER_LINE = 27;
 
-/** The places to the left and to the right of the server, in percent. */
+/**
+ * The horizontal positions of the cards to the left and right of the server, in percent of the map's width.
+ */
 const BESIDE = [15, 85];
 
-/** Returns null if there are too many cards for a map. `ownServers`: the number listed in the centre. */
+/** Returns null if there are too many cards for a map. `ownServers`: the number of servers that the centre of
+ *  the map lists. */
 export function placesOf(cards: readonly Card[], ownServers = 0): MapPlaces | null {
   const beside = cards.filter(({ kind }) => kind === "hub" || kind === "route").slice(0, BESIDE.length);
   const above = cards.filter((card) => card.kind !== "spoke" && !beside.includes(card));

@@ -10,7 +10,7 @@ export function seriesKey({ kind, name, cluster }: LinkSummary): string {
   return `${kind}:${kind === "gateway" || kind === "route" ? name : cluster}`;
 }
 
-/** Returns a rate of these links together, for each sample. */
+/** Returns the sum of one rate over these links, for each sample. */
 export function ratesOf(
   { at, series }: Historyz,
   links: readonly LinkSummary[],
@@ -23,7 +23,7 @@ export function ratesOf(
   });
 }
 
-/** The same for the last sample. */
+/** Returns the sum of one rate over these links in the latest sample. */
 export function rateOf(history: Historyz, links: readonly LinkSummary[], rate: Rate): number | null {
   return ratesOf(history, links, rate).at(-1) ?? null;
 }

@@ -64,7 +64,9 @@ function iconOf({ role, link }: OwnRegion["servers"][number]): LinkHealth {
   return role === "active" ? "up" : role === "standby" ? "standby" : "connecting";
 }
 
-/** The servers of another region; nothing if it is one gateway. */
+/**
+ * Lists the servers of another region. Shows nothing if the region is a single gateway without server names.
+ */
 export function RegionServers(props: {
   links: readonly LinkSummary[];
   report: RegionReport | undefined;

@@ -56,7 +56,7 @@ interface SortingProps<Row> {
   onSort(name: string): void;
 }
 
-/** Sorts the table on a narrow screen, where it has no head. */
+/** A selector for the sort order on narrow screens, where the table has no header row. */
 function Sorting<Row>({ columns, sort = "", onSort }: SortingProps<Row>): JSX.Element {
   const choices = columns.flatMap(({ title, sort: name }) =>
     name === undefined ? [] : [[name, title] as const],

@@ -1,4 +1,5 @@
-// What only a tunnel has: the tunnels of its region, and the connections of nats-servers that pass it.
+// Views that only a tunnel has: the tunnels of its region, and the nats-server connections that pass through
+// it.
 
 import type { JSX } from "preact";
 import { bytes, count, duration, millisOf } from "../monitoring-api/format.ts";

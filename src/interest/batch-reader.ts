@@ -1,5 +1,5 @@
-// Reads the interest snapshots of gateways in batches, with WebAssembly. Each snapshot has a start, interest
-// lines and a complete; the next account follows.
+// Reads the interest snapshots of gateways in batches, with WebAssembly. Each account's snapshot consists of
+// a start command, interest lines and a complete command.
 
 import { SP } from "../lib/ascii.ts";
 import { copyBytes } from "../lib/bytes.ts";
@@ -16,9 +16,10 @@ import {
   TEMPLATES,
 } from "./wasm/interest-layout.ts";
 
-/** Bytes copied at first, because only a few may be interest lines. Later copies use all available room. */
+/** The first feed() copies only this many bytes, because little of the input may be interest lines. Later
+ *  calls fill the whole buffer. */
 const FIRST_BYTES = 512;
-/** More than any batch costs, and a signed integer of 32 bits. */
+/** The upper limit of `room`: more than any batch costs, and small enough for a signed 32-bit integer. */
 const ROOM_MAX = 1 << 30;
 
 /** The text around account names in commands; see src/interest/wasm/interest-layout.ts. */
@@ -28,9 +29,10 @@ interface Templates {
   readonly version: number;
 }
 
-/** Made by the interest store. One remote uses it at a time, from `fill` until it has read the content. */
+/** The interest store has one reader, which all gateway connections share. A connection must finish reading
+ *  the input that it copied with feed() before another connection uses the reader. */
 export class InterestBatchReader {
-  /** The account whose name the WebAssembly code has; 0 if its id is not known yet. */
+  /** The id of the account whose name is in the WebAssembly memory; 0 if the id is not known yet. */
   account = 0;
   readonly #memory: InterestMemory;
   #at = BATCH_TEXT;
@@ -43,22 +45,22 @@ export class InterestBatchReader {
     this.#memory = memory;
   }
 
-  /** Copies the front of buf[from, to). */
+  /** Copies as much of the front of buf[from, to) as fits into the WebAssembly memory. */
   feed(buf: Uint8Array, from: number, to: number): void {
     const { bytes } = this.#memory;
     this.#at = BATCH_TEXT;
     this.#end = copyBytes(buf, from, Math.min(to, from + this.#room), bytes, BATCH_TEXT);
     this.#room = BATCH_TEXT_BYTES;
-    // Ends the last token.
+    // A zero byte terminates the last token, so that the scan stops there.
     bytes[this.#end] = 0;
   }
 
-  /** The number of bytes read since the last fill. */
+  /** The number of bytes read since the last feed(). */
   get consumed(): number {
     return this.#at - BATCH_TEXT;
   }
 
-  /** Sets the remote's format of start and complete. Call it before the first fill. */
+  /** Sets the remote's format of start and complete. Call it before the first feed(). */
   expect(templates: Templates): void {
     this.#room = FIRST_BYTES;
     if (templates === this.#templates && templates.version === this.#version) return;
@@ -86,7 +88,7 @@ export class InterestBatchReader {
     return end !== 0;
   }
 
-  /** Returns the id that `idOf` gives the name of the last command's account. */
+  /** Calls `idOf` with the account name of the last command, and returns the resulting id. */
   lookUp(idOf: (buf: Uint8Array, from: number, to: number) => number): number {
     const { bytes, words } = this.#memory;
     return idOf(bytes, NAME, NAME + words[NAME_LENGTH]!);
@@ -102,10 +104,11 @@ export class InterestBatchReader {
     return true;
   }
 
-  /** @hot Reads lines `RS+ account subject` and `RS-` of the account, and adds and removes rows like addOnce
-   *  and remove of the store, for this class and owner, without queue and tag. Stops before a line that is
-   *  incomplete, has another form or a long subject, or may raise `cost` above `room`. The owner is charged
-   *  the match cost, and a refused line is skipped. Returns the number of bytes read. */
+  /** @hot Reads the current account's lines `RS+ account subject` and `RS- account subject`, and adds or
+   *  removes their rows like the store's addOnce() and remove(). The rows have the class `cls`, this owner,
+   *  no queue group, and the tag 0. Stops before a line that is incomplete, has another form or a long
+   *  subject, or may raise `cost` above `room`. The owner is charged the match cost of each line; if that
+   *  charge is refused, the line is skipped. Returns the number of bytes read. */
   receiveInterest(cls: number, owner: number, room: number): number {
     const { code, words } = this.#memory;
     const from = this.#at;

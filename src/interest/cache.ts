@@ -7,7 +7,8 @@ import type { Generations } from "./generation.ts";
 
 /** Subjects up to this length are stored in the table itself; longer ones as a copy beside it. */
 const INLINE_BYTES = 64;
-/** Subjects longer than this share a few slots, so that they cannot fill the memory. */
+/** Subjects longer than this may use only the first LONG_SLOTS slots, which bounds the memory for their
+ *  copies. */
 const LONG_BYTES = 512;
 const LONG_SLOTS = 256;
 const WAYS = 2;
@@ -33,7 +34,7 @@ export class InterestCache<T> {
   readonly #longMask: number;
   /** Which way of a set is overwritten next. */
   #turn = 0;
-  /** The sum of the weights of all values, and the slot that was looked at last to lower it. */
+  /** The sum of the weights of all values, and the slot that eviction examined last. */
   #weight = 0;
   #evicted = 0;
 
@@ -70,8 +71,8 @@ export class InterestCache<T> {
     return undefined;
   }
 
-  /** Stores a value. The subject's bytes are copied. Values with a `weight` are evicted while their sum
-   *  exceeds CACHED_GROUPS_MAX; others are not affected. */
+  /** Stores a value. The subject's bytes are copied. While the sum of all weights exceeds CACHED_GROUPS_MAX,
+   *  values with a weight above 0 are evicted. Values with weight 0 are never evicted for that reason. */
   put(
     account: number,
     source: number,
@@ -136,7 +137,7 @@ export class InterestCache<T> {
     return (mix(hash) & (length > LONG_BYTES ? this.#longMask : this.#mask)) * WAYS;
   }
 
-  /** Returns an empty way, else an outdated one, else the two in turn. */
+  /** Returns the slot of the set to overwrite: an empty or outdated one, or else each of the two in turn. */
   #victim(first: number): number {
     for (let slot = first; slot < first + WAYS; slot++) {
       if (this.#values[slot] === undefined || !this.#isCurrent(slot * FIELDS)) return slot;

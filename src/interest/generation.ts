@@ -9,15 +9,16 @@ import { hashBytes, hashStart } from "../lib/hash.ts";
 
 const FIRST_CAPACITY = 1024;
 /** Number of counters that subjects share: enough that a change rarely affects another subject. A power of
- *  two. Inboxes have one half, so that their frequent changes affect no other subjects. */
+ *  two. Half of the counters are reserved for inboxes, so that their frequent changes affect no other
+ *  subjects. */
 const SUBJECT_COUNTERS = 32_768;
 /** The index of the topology's counter; no account has this number. */
 const TOPOLOGY = 0;
 
-/** Counters for accounts, for subjects, and one for the topology: which gateways exist, and their order.
- *  A cached result depends on one of each. */
+/** Counters for accounts, for subjects, and one for the topology, such as which gateways exist and their
+ *  order. A cached result depends on three counters: its account's, its subject's and the topology's. */
 export class Generations {
-  /** Both arrays are zeroed. `accounts` is replaced by a larger array when needed. */
+  /** Both arrays must be filled with zeros. `accounts` is replaced by a larger array when needed. */
   constructor(
     public accounts: Int32Array = new Int32Array(FIRST_CAPACITY),
     readonly subjects: Int32Array = new Int32Array(SUBJECT_COUNTERS),
@@ -29,17 +30,17 @@ export class Generations {
     return this.accounts[TOPOLOGY]!;
   }
 
-  /** @hot Returns the version of results for the subjects of an account that have this counter. */
+  /** @hot Returns the current version of an account's results for the subjects that use this counter. */
   ofSubject(account: number, counter: number): number {
     return (this.of(account) + this.topology + this.subjects[counter]!) | 0;
   }
 
-  /** Returns the version of results that depend on no counter of a subject. */
+  /** Returns the version of results that depend only on the account and the topology. */
   ofAccount(account: number): number {
     return (this.of(account) + this.topology) | 0;
   }
 
-  /** Invalidates all results that contain a gateway. */
+  /** Invalidates all results of all accounts. Call it when the topology changes. */
   moved(): void {
     this.accounts[TOPOLOGY]!++;
   }
@@ -69,9 +70,9 @@ export class Generations {
   }
 }
 
-/** @hot A subject that begins with `_` counts as an inbox. Those with the same first two words have one
- *  counter, so that `_INBOX.a.*` need not invalidate its account. Returns the end of these words; `from` for
- *  other subjects. */
+/** @hot Returns the end of an inbox's first two tokens; `from` if the subject is not an inbox. Any subject
+ *  that begins with `_` counts as an inbox. Inboxes with the same first two tokens share one counter, so that
+ *  a subscription to `_INBOX.a.*` need not invalidate its whole account. */
 export function inboxEnd(buf: Uint8Array, from: number, to: number): number {
   if (buf[from] !== UNDERSCORE) return from;
   let at = from;

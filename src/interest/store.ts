@@ -1,6 +1,6 @@
-// The interest store: all subscription patterns of all accounts, with their owners. WebAssembly changes and
-// searches it in a memory of its own, which is read here. Millions of entries cost the garbage collector
-// nothing, and no change or match allocates an object.
+// The interest store: all subscription patterns of all accounts, with their owners. WebAssembly code changes
+// and searches the store in its own memory, and TypeScript reads that memory directly. Millions of entries
+// cost the garbage collector nothing, and no change or match allocates an object.
 
 import { SP } from "../lib/ascii.ts";
 import { assert } from "../lib/assert.ts";
@@ -50,7 +50,7 @@ export interface InterestKey {
   to: number;
   /** Id of the queue group; 0 for none. */
   queue: number;
-  /** The class of the owner. */
+  /** The class of the owner, from 0 to 15: its kind of connection, as in InterestKind. */
   holder: number;
   owner: number;
 }
@@ -71,8 +71,8 @@ export class InterestStore extends InterestRecords {
 
   #into = new MatchList();
 
-  /** The seed decides only in which bucket a pattern is. Choose it at random and keep it secret. Other keys
-   *  are for tests: with zeros, all patterns have the same hash. */
+  /** The seed decides only in which bucket a pattern is. Choose it at random and keep it secret. Only tests
+   *  pass their own `keys`: with zeros, all patterns have the same hash. */
   constructor(
     seed: number,
     keys = keysOf(seed),
@@ -93,7 +93,7 @@ export class InterestStore extends InterestRecords {
     return this.#add(row, 0);
   }
 
-  /** The same, unless the owner has a row in the group: then returns 0. */
+  /** Like add(), but returns 0 if the owner already has a row in the group. */
   addOnce(row: InterestRow): number {
     return this.#add(row, 1);
   }
@@ -105,8 +105,8 @@ export class InterestStore extends InterestRecords {
     return this.memory.code.add(account, length, key, owner, tag, weight, once);
   }
 
-  /** Returns lines `RS+ account subject` for the next nodes of a cursor, for the account with this name.
-   *  Only nodes with interest without a queue count, in classes whose bits are set. The result has about
+  /** Returns lines `RS+ account subject` for the next nodes of a cursor, for the account with this name. It
+   *  includes only nodes with plain interest of a class whose bit is set in `classMask`. The result has about
    *  `room` bytes; it is shorter if the cursor is done or had to skip very many nodes. It is valid until the
    *  next call of the store. */
   writeSnapshot(cursor: Cursor, name: Uint8Array, classMask: number, room: number): Uint8Array {
@@ -120,7 +120,8 @@ export class InterestStore extends InterestRecords {
     return bytes.subarray(LINES, LINES + size);
   }
 
-  /** The same for all nodes of an account; null if that needs more than `room` or takes long. */
+  /** Like writeSnapshot(), for all nodes of an account. Returns null if the lines exceed `room`, or if the
+   *  account is too large to search in one call. */
   writeAccounts(account: number, name: Uint8Array, classMask: number, room: number): Uint8Array | null {
     const { code, bytes } = this.memory;
     const size = code.writeAllLines(
@@ -151,9 +152,9 @@ export class InterestStore extends InterestRecords {
     this.memory.charge = charge;
   }
 
-  /** Charges a payer, a 32-bit integer, for the match cost of a node's pattern and of one queue group on it,
-   *  whose name has `queueBytes`; 0 for plain interest. Returns false if that is refused. The batch reader
-   *  charges the owners of its rows itself. */
+  /** Charges a payer for the match cost of a node's pattern and of one queue group on it. `payer` is a 32-bit
+   *  integer. `queueBytes` is the length of the group's name; 0 for plain interest. Returns false if the
+   *  charge is refused. The batch reader charges the owners of its rows itself. */
   charge(node: number, payer: number, queueBytes: number): boolean {
     return this.memory.code.charge(node, payer, queueCostOf(queueBytes)) === 1;
   }
@@ -187,8 +188,8 @@ export class InterestStore extends InterestRecords {
   }
 
   /** @hot Fills `into` with all groups whose pattern matches the literal subject buf[from, to), without
-   *  duplicates, in no particular order. A subject with an empty token matches nothing, and neither does one
-   *  longer than any pattern. */
+   *  duplicates, in no particular order. A subject matches nothing if it has an empty token, or is longer
+   *  than TEXT_BYTES. */
   match(account: number, buf: Uint8Array, from: number, to: number, into: MatchList): void {
     into.length = 0;
     this.#into = into;
@@ -196,8 +197,8 @@ export class InterestStore extends InterestRecords {
     into.append(this.memory.words, FOUND, found);
   }
 
-  /** @hot Copies a subject for a lookup. One that is too long is replaced by the empty one, which no pattern
-   *  matches. */
+  /** @hot Copies a subject for a lookup. A subject that is too long is replaced by the empty subject, which
+   *  no pattern matches. */
   #copyLookup(buf: Uint8Array, from: number, to: number): number {
     return to - from > TEXT_BYTES ? 0 : this.#copyPattern(buf, from, to);
   }
@@ -223,7 +224,7 @@ export class InterestStore extends InterestRecords {
     return account === undefined ? this.memory.words[ROWS]! : this.#ofAccount(account, ACCOUNT_ROWS);
   }
 
-  /** An unknown account has address 0, where all words are 0. */
+  /** Reads one of an account's counters. An unknown account has address 0, where all words are 0. */
   #ofAccount(account: number, count: number): number {
     return this.memory.words[this.memory.code.findAccount(account) + count]!;
   }
@@ -248,9 +249,9 @@ export class InterestStore extends InterestRecords {
     return this.memory.words[USED_PAGES]! * PAGE_BYTES;
   }
 
-  /** Reports whether the account may have another row. An account may use as much memory as is left free; its
-   *  share of the memory is estimated by its share of the rows. Accounts that only remotes have may use half
-   *  of the memory together. */
+  /** Reports whether the account may have another row. An account may grow until it uses as much memory as
+   *  remains free; its use is estimated from its share of all rows. An account that this server does not have
+   *  (`isOwn` is false) gets no more rows once over half of the memory is in use. */
   hasRoom(account: number, isOwn = true): boolean {
     const used = this.reservedBytes;
     const free = this.bytesMax - used;
@@ -284,7 +285,8 @@ export class MatchList {
  *  Until it is closed, it adds a small cost to each change of its account. */
 export class Cursor {
   readonly #memory: InterestMemory;
-  /** Its address in the store; 0 after close: the memory at 0 is empty. */
+  /** The cursor's address in the store. It is 0 after close(), and the memory at 0 reads as a finished
+   *  cursor. */
   address: number;
 
   constructor(memory: InterestMemory, account: number) {
@@ -300,7 +302,8 @@ export class Cursor {
     return node;
   }
 
-  /** Returns the next node with a class of `classMask`; 0 if the next `countMax` nodes have none. */
+  /** Returns the next node that has a group of a class in `classMask`. Looks at no more than `countMax`
+   *  nodes, and returns 0 if none of them has such a group. */
   nextOf(classMask: number, countMax: number): number {
     const { words, code } = this.#memory;
     for (let i = 0; i < countMax && !this.isDone; i++) {

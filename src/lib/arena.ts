@@ -8,7 +8,7 @@ import { BLOCK_BYTES, BLOCK_POOL_BYTES, INPUT_BYTES } from "./limits.ts";
 const GUARD_BYTES = 64;
 /** Share of the pool for each block size, in eighths. */
 const EIGHTHS = [2, 3, 3] as const;
-/** The base of a block that the pool had no room for, and that has a buffer of its own. */
+/** Value of `base` for a block with a buffer of its own, allocated because the pool had no room. */
 const OWN_BUFFER = -2;
 
 /** Returns the start and the number of the blocks of each size, for a pool of `poolBytes` bytes. */

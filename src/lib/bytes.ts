@@ -3,7 +3,8 @@
 import { KEPT_TEXT_MAX } from "./limits.ts";
 
 const encoder = new TextEncoder();
-/** A byte order mark stays in the text: without it, a name would equal another one. */
+/** Keeps a byte order mark in the text. If it were stripped, two different names could decode to the same
+ *  string. */
 const decoder = new TextDecoder("utf-8", { fatal: false, ignoreBOM: true });
 
 /** Twice as fast as a TextDecoder, and correct for ASCII. */
@@ -26,8 +27,8 @@ export function latin1TextOf(buf: Uint8Array, from: number, to: number): string 
   return latin1Of.call(buf, from, to);
 }
 
-/** Returns a peer's text as monitoring keeps it: if it is long, its beginning and "…". Copies that, because a
- *  slice would keep the whole original in memory. */
+/** Shortens a peer's text for storage in monitoring: a long text is cut and ends with "…". The kept part is
+ *  copied, because a slice would keep the whole original in memory. */
 export function keptText(text: string): string {
   return text.length <= KEPT_TEXT_MAX ? text : `${textOf(bytesOf(text.slice(0, KEPT_TEXT_MAX)))}…`;
 }
@@ -63,8 +64,9 @@ export function copyBytes(
   return at + length;
 }
 
-/** Frees the whole buffer behind `bytes` now; every view of it becomes empty. Left to the garbage collector,
- *  the dead buffers of a backlog take twice as much memory as the live ones. */
+/** Frees the whole buffer behind `bytes` now; every view of it becomes empty. The garbage collector would
+ *  free it too late: while a backlog drains, the buffers already sent would take twice as much memory as the
+ *  buffers still pending. */
 export function freeBytes(bytes: Uint8Array): void {
   (bytes.buffer as ArrayBuffer).transfer(0);
 }

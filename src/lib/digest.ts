@@ -3,8 +3,9 @@
 import { createHash } from "node:crypto";
 import { BASE62 } from "./random.ts";
 
-/** Proves that a server knows a value without revealing it. Returns the SHA-256 digest of a list of texts as
- *  43 characters that are valid in a subject. The same characters split differently give another digest. */
+/** Returns the SHA-256 digest of a list of texts, as 43 characters that are valid in a subject. With a secret
+ *  as one of the texts, the digest serves as a MAC. The boundaries between texts count: ("ab", "c") and ("a",
+ *  "bc") have different digests. */
 export function digest(...texts: readonly string[]): string {
   return createHash("sha256").update(JSON.stringify(texts)).digest("base64url");
 }

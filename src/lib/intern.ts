@@ -1,5 +1,6 @@
 // Table that maps names in messages, such as accounts, to small integer ids without creating strings. Names
-// are reference-counted. A name without users is removed, and its id may then be reused.
+// are reference-counted: `hold` adds a *user* to a name, and `release` removes one. A name without users is
+// removed, and its id may then be reused.
 
 import { bytesOf, copyBytes, textOf } from "./bytes.ts";
 import { grown } from "./grown.ts";
@@ -9,7 +10,8 @@ import { Shares } from "./shares.ts";
 const NONE = new Uint8Array(0);
 const NAMES_BYTES_MIN = 1024;
 const SLOTS_MIN = 128;
-/** Names up to this length count as one towards the capacity, longer ones as several. */
+/** A name shorter than this many bytes counts as one name towards the capacity. A longer name counts as
+ *  several; see costOf(). */
 const USUAL_BYTES = 256;
 
 /** Fields stored for each name: start, length, hash, and number of users. For a free id, the first field is
@@ -34,13 +36,13 @@ export class NameTable {
   /** Total length of the names without the gaps. */
   #namesBytes = 0;
   #words = new Int32Array(WORDS_MIN);
-  /** The peer that added each name, and whose share it uses. */
+  /** For each name, the peer that added it. The name counts against that peer's share of the capacity. */
   #addedBy = new Float64Array(WORDS_MIN / WORDS);
   #slots = new Int32Array(SLOTS_MIN);
   /** The highest id in use so far, and the first free id below it. */
   #last = 0;
   #free = 0;
-  /** The one name without a user; 0 for none. */
+  /** At most one name is kept although it has no user. This is its id; 0 if there is none. */
   #unused = 0;
   /** Names as strings and bytes, created on first use: most of thousands of accounts never need them. */
   readonly #texts = new Map<number, string>();
@@ -249,7 +251,7 @@ export class NameTable {
     if (this.#namesEnd + length > this.#names.length) this.#gather(length);
   }
 
-  /** Removes the gaps between names and makes room for `more` bytes, with as much again in reserve. */
+  /** Removes the gaps between names and makes room for `more` bytes, in a buffer of twice the size needed. */
   #gather(more: number): void {
     const names = new Uint8Array(Math.max(NAMES_BYTES_MIN, (this.#namesBytes + more) * 2));
     let end = 0;

@@ -1,4 +1,4 @@
-// All fixed limits, each with its unit, reason and source.
+// Fixed limits of the server, each with its unit, reason and source.
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -6,12 +6,13 @@ const MIB = 1024 * KIB;
 /** Size in bytes of the receive window that all sessions share. Larger frames get their own buffer. */
 export const INPUT_BYTES = 1 * MIB;
 
-/** Sizes in bytes of the blocks that make up output buffers. The smallest keeps a thousand peers with a few
- *  messages each cheap; the largest is sent in one system call. */
+/** Sizes in bytes of the blocks that make up output buffers. The smallest size saves memory when a thousand
+ *  peers have only a few pending messages each. A block of the largest size is sent in one system call. */
 export const BLOCK_BYTES = [4 * KIB, 64 * KIB, 512 * KIB] as const;
 export const LARGE_BLOCK_BYTES = BLOCK_BYTES[2];
 
-/** Memory in bytes reserved for blocks in the arena. Further blocks are allocated and garbage-collected. */
+/** Memory in bytes reserved for blocks in the arena. Further blocks are allocated separately, and freed after
+ *  use. */
 export const BLOCK_POOL_BYTES = 32 * MIB;
 
 /** Maximum length in bytes of a control line from a server: 16 × nats-server's max_control_line. Source:
@@ -28,15 +29,14 @@ export const UNKNOWN_LINE_BYTES = 16 * KIB;
  *  largest max_payload that nats-server accepts with its default max_pending. */
 export const SERVER_PAYLOAD_BYTES = 64 * MIB;
 
-/**
- * Maximum number of known account names, from the configuration and from remotes together. Names of more than
- * 256 bytes count as several. Each peer may add as many names as remain free afterwards (lib/shares.ts);
- * further names are ignored. A region's budget usually stops it long before.
- */
+/** Maximum number of known account names, from the configuration and from remotes together. Names of 256
+ *  bytes or more count as several. A peer's new names are ignored once the peer would hold more names than
+ *  remain free (lib/shares.ts). A region usually exhausts its own budget (`gateway.budget`) long before
+ *  that. */
 export const ACCOUNT_COUNT_MAX = 1_000_000;
 
-/** Maximum number of queue group names. Each account may use as many as remain free afterwards. Beyond that
- *  its subscriptions are rejected, and interest of its groups from remotes is ignored. */
+/** Maximum number of queue group names. An account may not hold more names than remain free (lib/shares.ts).
+ *  Beyond that its subscriptions are rejected, and interest of its groups from remotes is ignored. */
 export const QUEUE_COUNT_MAX = 1_000_000;
 
 /**
@@ -46,47 +46,53 @@ export const QUEUE_COUNT_MAX = 1_000_000;
  */
 export const NO_INTEREST_COUNT_MAX = 2_000;
 
-/** Maximum memory in bytes for all interest, out of the 4 GiB that its WebAssembly memory can have. Each
- *  account may use as much as remains free afterwards; beyond that its subscriptions are rejected. */
+/** Maximum memory in bytes for all interest, out of the 4 GiB that its WebAssembly memory can have. An
+ *  account may not use more than remains free; beyond that its subscriptions are rejected. */
 export const INTEREST_BYTES_MAX = 3_584 * MIB;
 
 /** Maximum length in bytes of a subject stored as no-interest, and of an account name in an A- to a gateway.
  *  Messages for longer ones are still sent, and the receiver drops them. */
 export const NO_INTEREST_BYTES_MAX = 512;
 
-/** Maximum number of interest entries from one route. Beyond it the connection is closed. */
+/** Maximum number of interest entries from one route. Further interest is ignored, with a warning. */
 export const ROUTE_INTEREST_MAX = 16_000_000;
 
-/** A message from a region of up to this many bytes needs no room in the region's budget, and never waits. */
+/** Size in bytes up to which a region's message needs no reservation in the region's memory budget, and so
+ *  never waits. */
 export const UNRESERVED_MESSAGE_BYTES = 64 * KIB;
 
-/** Maximum time in milliseconds for which a connection is not read, because a larger message waits for room
- *  or a full link takes nothing; then messages are dropped. After 10 s the sender would close the connection:
- *  that is nats-server's write_deadline, and the silence that ends the connection of a resumable link. */
+/** Maximum time in milliseconds for which reading from a connection is paused, while a large message waits
+ *  for memory or a full link makes no progress. After that, messages are dropped. The pause must stay below
+ *  10 s, because the sender would then close the connection. 10 s is both nats-server's default
+ *  write_deadline and the timeout of a resumable link's connection. */
 export const INPUT_PAUSE_MILLIS = 8_000;
 
 /** Maximum size in bytes of the headers of a message from a region under an allow list. They are checked and
- *  rewritten in one step, which takes up to 60 ms for a megabyte. JetStream stores at most 64 KiB, and
- *  adds some to a copy. */
+ *  rewritten in one step, which takes up to 60 ms for a megabyte. JetStream stores at most 64 KiB of headers,
+ *  and adds a few more when it returns a stored message. */
 export const UNTRUSTED_HEADER_BYTES_MAX = 72 * KIB;
 
-/** Maximum number of gateway names of one listed region, such as `west/1`. Each gets its own copy of a
- *  message. A pair needs two, and more while its servers are replaced under new names. */
+/** Maximum number of gateway names of one listed region, such as `west/1`. The number is limited because each
+ *  name gets its own copy of a message. A pair of sidecars needs two names, and more while its servers are
+ *  replaced by servers with new names. */
 export const REGION_NAMES_MAX = 8;
 
 /** Maximum length in characters of a gateway name that is not in the configuration. */
 export const GATEWAY_NAME_LENGTH_MAX = 256;
 
-/** Maximum number of inbound connections of one listed region. Each server of a cluster opens one, and after
- *  a restart its old one may look open for 45 s. Further ones are refused. */
+/** Maximum number of inbound connections of one listed region. Each server of a cluster opens one connection,
+ *  and after a restart its previous connection may still count as open for 45 s. Connections beyond the limit
+ *  are refused. */
 export const REGION_CONNECTIONS_MAX = 200;
 
-/** Maximum number of connections on one port of a tunnel for which it has dialed, and whose login is not
- *  accepted yet: in all, and from one IP address. Further ones wait. */
+/** Maximum number of pending logins on one port of a tunnel, in total and from one IP address. A login is
+ *  pending from when the tunnel dials the other side until the login is accepted. Further connections
+ *  wait. */
 export const TUNNEL_LOGINS_MAX = 256;
 export const TUNNEL_ADDRESS_LOGINS_MAX = 16;
 
-/** Maximum number of names, inbound connections and URLs of all regions that are not listed, together. */
+/** Maximum number of names, inbound connections and URLs in total over all regions that the configuration
+ *  does not list. */
 export const IMPLICIT_REMOTE_MAX = 100;
 export const IMPLICIT_CONNECTIONS_MAX = 1_000;
 export const IMPLICIT_URL_MAX = 2_000;
@@ -95,7 +101,8 @@ export const IMPLICIT_URL_MAX = 2_000;
  *  All of them may be dialed at the same time, which takes as many file descriptors. */
 export const IMPLICIT_ROUTE_MAX = 200;
 
-/** Maximum bytes stored from a second route to a server until one of them is closed: its interest. */
+/** Maximum bytes buffered from a duplicate route, mostly its interest, until one of the two routes is
+ *  closed. */
 export const ROUTE_WAITING_BYTES_MAX = 64 * MIB;
 
 /** Maximum interval in milliseconds between PINGs on a route. Source: route.md §7. */
@@ -130,18 +137,19 @@ export const REPLY_MAPPING_MAX = 65_536;
 /** Maximum interval in milliseconds between PINGs on a gateway connection. Source: gateway.md §5.7. */
 export const GATEWAY_PING_MILLIS_MAX = 15_000;
 
-/** The same for a sidecar and its cluster. With two unanswered PINGs, a frozen cluster is found within
- *  45 s. */
+/** Maximum interval in milliseconds between PINGs from a single sidecar (not a pair) to its cluster. With two
+ *  unanswered PINGs, a frozen cluster is detected within 45 s. */
 export const CLUSTER_PING_MILLIS_MAX = 15_000;
 
-/** Delay in milliseconds before the first PING to an accepted server. Up to a fifth is added at random. */
+/** Delay in milliseconds before the first PING to an accepted server. Each connection adds up to a fifth,
+ *  depending on its id. */
 export const FIRST_PING_MILLIS = 1_000;
 
 /** Timeout of a connection attempt in milliseconds. Source: gateway.md §5.4. */
 export const DIAL_MILLIS = 1_000;
 
-/** Maximum time in milliseconds to resolve a host name before a dial. The system asks its next name server
- *  after 5 s of silence. */
+/** Maximum time in milliseconds to resolve a host name before a dial. The system resolver tries its next name
+ *  server after 5 s of silence. */
 export const LOOKUP_MILLIS = 20_000;
 
 /** Maximum time in milliseconds until a connected gateway sends its first INFO. Servers send it immediately,
@@ -156,20 +164,23 @@ export const REDIAL_MILLIS_MAX = 30_000;
  *  requests without reading the responses is disconnected. */
 export const CONTROL_SLACK_BYTES = 256 * KIB;
 
-/** Maximum sum of the weights of the receivers in a cache: their patterns and queue groups beyond the first
- *  few. Each takes up to 250 bytes. Without it, every cached subject could hold thousands of them. */
+/** Maximum total weight of the target sets in a cache. A set's weight is its number of patterns and queue
+ *  groups beyond the first few, each of which takes up to 250 bytes. Without this limit, every cached subject
+ *  could hold thousands of them. */
 export const CACHED_GROUPS_MAX = 262_144;
 
-/** Maximum length of a pattern that is wider than an allow list, times the entries that it overlaps. It is
- *  stored or advertised once for each of them, in one step. A longer one counts as those whole entries. */
+/** Limits the work for a subscription pattern that is wider than an allow list. Such a pattern is replaced by
+ *  its intersection with each allow entry that it overlaps, and all intersections are computed without a
+ *  pause. If the pattern's length in bytes times the number of overlapping entries exceeds this limit, the
+ *  pattern is replaced by these entries instead. */
 export const PARTS_BYTES_MAX = 256 * KIB;
 
-/** Maximum bytes of interest lines added to an output buffer before the socket accepts more: two thousand
- *  lines, which delay messages by about 0.2 ms. */
+/** Maximum bytes of interest lines that a snapshot adds to an output buffer before it waits for the socket to
+ *  take them. That is two thousand lines, which delay messages by about 0.2 ms. */
 export const SNAPSHOT_SLICE_BYTES = 64 * KIB;
 
-/** Maximum subjects that are searched for such lines in one turn. It takes a few milliseconds, also if the
- *  peer gets none of them. */
+/** Maximum number of subjects scanned for an interest snapshot in one turn of the event loop. The scan takes
+ *  a few milliseconds, even if none of the subjects is sent to the peer. */
 export const SNAPSHOT_SLICE_SUBJECTS = 1_024;
 
 /** Number of events (transitions, closes) of one remote kept for monitoring. */
@@ -190,7 +201,7 @@ export const CLOSED_MAX = 10_000;
 export const OTHER_SERVERS_MAX = 10_000;
 
 /** Maximum length in characters of each text of a peer that monitoring keeps, such as the user of a closed
- *  connection. Ids have 56. */
+ *  connection. Server ids and nkeys have 56 characters, so they fit. */
 export const KEPT_TEXT_MAX = 128;
 
 /** Maximum input size in bytes of an S2 block that this server sends. Source: leafnode.md §9.3, blocks of
@@ -207,21 +218,22 @@ export const S2_UNKNOWN_BLOCK_BYTES_MAX = 2 * UNKNOWN_LINE_BYTES;
 /** Maximum decoded size in bytes of a block in a plain Snappy stream. Source: leafnode.md §9.3. */
 export const SNAPPY_BLOCK_BYTES_MAX = 64 * KIB;
 
-/** Maximum decoded size in bytes of one chunk of an S2 stream, as received from a socket. Without it, a small
- *  malicious chunk could block the process for a minute. */
+/** Maximum number of bytes to which one read from a socket may decode in an S2 stream. Without it, a small
+ *  malicious input could block the process for a minute. */
 export const S2_FEED_BYTES_MAX = 256 * MIB;
 
-/** Maximum bytes of free buffers in the pool for S2 streams: two of the largest chunk. */
+/** Maximum bytes of free buffers in the pool for S2 streams: enough for two buffers of the largest size. */
 export const S2_STOCK_BYTES = 16 * MIB;
 
 /** Maximum number of interest entries from one leaf node. Beyond it subscriptions are rejected. */
 export const LEAF_INTEREST_MAX = 8_000_000;
 
-/** Maximum bytes stored from a peer whose login waits for its account. Beyond it the peer is disconnected. */
+/** Maximum bytes of input buffered from a peer while its login waits for its account to be fetched, or for a
+ *  password check. Beyond it the peer is disconnected. */
 export const HELD_BYTES_MAX = 64 * KIB;
 
-/** Maximum number of replies that one client may send in addition to its publish permissions. Beyond it the
- *  oldest is removed. */
+/** Maximum number of reply subjects that allow_responses grants to one client at a time. Beyond it the oldest
+ *  is removed. */
 export const GRANTED_ANSWERS_MAX = 4_096;
 
 /** Maximum number of accounts fetched at the same time, and of logins that wait for an account or a password
@@ -232,20 +244,22 @@ export const WAITING_LOGINS_MAX = 4_096;
 /** Timeout in milliseconds for fetching an account. */
 export const FETCH_MILLIS_MAX = 5_000;
 
-/** Maximum pause in milliseconds while a hub makes and sends its snapshot of interest after CONNECT. */
+/** Maximum silence in milliseconds while a hub makes and sends its snapshot of interest after CONNECT. */
 export const HUB_SNAPSHOT_MILLIS = 10_000;
 
 /** Maximum bytes of one hub's interest that a standby keeps. Further interest is refused. */
 export const KEPT_INTEREST_BYTES_MAX = 512 * MIB;
 
-/** Maximum bytes of interest that one hub has refused, and that is kept to send it again. If there was more,
- *  the connection is renewed when the hub has taken the kept part. */
+/** Maximum bytes of interest lines that one hub has refused, and that are kept to be sent again. Further
+ *  lines are discarded. To send those too, this server reconnects once the hub has accepted the kept
+ *  lines. */
 export const REFUSED_INTEREST_BYTES_MAX = 64 * MIB;
 
 /** Maximum number of other servers whose presence subscriptions are stored for one hub. */
 export const CLAIMS_MAX = 32;
 
-/** Timeout in milliseconds for a hub's answer to the CONNECT of a fence. A failover waits for it. */
+/** Timeout in milliseconds for a hub's answer to the CONNECT of a fence. A fence is a login under the names
+ *  of a rival sidecar, which makes the hub close the rival's connection. A failover waits for this answer. */
 export const FENCE_LOGIN_MILLIS = 2_000;
 
 /** Maximum number of pending responses to imported requests of one account, about 400 bytes each. Beyond it
@@ -255,22 +269,25 @@ export const ANSWERS_MAX = 65_536;
 /** Maximum number of service imports that one message may pass. nats-server only stops at cycles. */
 export const IMPORT_DEPTH_MAX = 16;
 
-/** Over this size in bytes each message to a leaf link is checked by itself, so that refused sizes are known.
- *  Smaller ones are checked after the peer has refused one of them. */
+/** Size in bytes above which each message to a leaf node connection is tracked individually, to learn which
+ *  size the peer refuses. Smaller messages are tracked only after the peer has refused one of them. */
 export const WATCHED_PAYLOAD_BYTES = 64 * KIB;
 
 /** The number of leaf links for which refused sizes are remembered. */
 export const REFUSED_SIZES_MAX = 1_024;
 
-/** How long they are remembered, in milliseconds: the peer's max_payload may be raised. */
+/** Time in milliseconds for which a refused size is remembered. It expires because the peer's max_payload may
+ *  be raised. */
 export const REFUSED_SIZE_MILLIS = 3_600_000;
 
-/** How long equal JetStream names stay apart after the subscription of one has ended, in milliseconds. It
- *  covers the election of a leader, while clients still acknowledge. A consumer without a leader delivers
- *  nothing, so this is twice nats-server's default `ack_wait`. */
+/** Time in milliseconds for which a clash of JetStream names stays blocked after one region's subscription
+ *  has ended. The subscription also ends during a JetStream leader election, while clients may still send
+ *  acknowledgements. A consumer without a leader delivers no new messages, so these acknowledgements stop
+ *  within `ack_wait`. The time is twice nats-server's default `ack_wait`. */
 export const CLASH_MILLIS = 60_000;
 
-/** Maximum number of such clashes that are remembered, in all and in one account; a bucket counts twice.
- *  Beyond it, subjects stay apart only while both subscriptions exist, and replies are not checked. */
+/** Maximum number of JetStream name clashes that are remembered, in total and per account; an object store
+ *  counts twice. Beyond it, a clash is blocked only while both subscriptions exist, and replies are not
+ *  checked. */
 export const CLASHES_MAX = 5_000;
 export const ACCOUNT_CLASHES_MAX = 1_000;

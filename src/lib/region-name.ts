@@ -22,14 +22,15 @@ export function arePeers(one: string, other: string): boolean {
   return one !== other && namesServer(other) && isOwnRegion(one, other);
 }
 
-/** The cluster name for logins at hubs. A hub hides leaf nodes of one cluster from each other, so `tag` must
- *  differ even for two servers that have the same names by mistake. */
+/** Returns the cluster name that this server uses to log in to hubs. A hub sends no interest between leaf
+ *  nodes that have the same cluster name, so two such servers could not detect each other. Therefore `tag`
+ *  must differ even between two servers that were given the same gateway name by mistake. */
 export const loginCluster = (gateway: string, tag: string): string => `${gateway}(${tag})`;
 
-/** Returns the gateway name in such a cluster name, and any other name as it is. */
+/** Returns the gateway name in a result of loginCluster(). Any other name is returned unchanged. */
 export const gatewayOf = (cluster: string): string => cluster.replace(/\([^(]*\)$/, "");
 
-/** Returns what is configured for a gateway: under its own name, or else under that of its region. */
+/** Returns what is configured for a gateway: under its own name, or else under the name of its region. */
 export function configuredFor<T>(byName: ReadonlyMap<string, T>, gateway: string): T | undefined {
   return byName.get(gateway) ?? byName.get(regionOf(gateway));
 }

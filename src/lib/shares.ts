@@ -29,7 +29,7 @@ export class Shares {
     else this.#amounts.delete(owner);
   }
 
-  /** Returns how much a owner uses. */
+  /** Returns how much an owner uses. */
   of(owner: number): number {
     return this.#amounts.get(owner) ?? 0;
   }

@@ -21,7 +21,8 @@ export class Stage implements Staged {
     for (const part of this.#parts) part.use();
   }
 
-  /** Undoes the last part first: a port is released before its previous owner needs it again. */
+  /** Undoes the parts in reverse order, so that a new listener releases its port before the old listener
+   *  reopens it. */
   drop(): void {
     for (const part of this.#parts.reverse()) part.drop();
   }
@@ -39,10 +40,9 @@ export interface PortOwner {
 /** Time before the next attempt to reopen a port that another listener has only just released. */
 export const REOPEN_MILLIS = 1_000;
 
-/**
- * Opens a listener. When its port is in use by `owner` and the system does not allow both, `owner` is stopped
- * first. Throws the system's error; then, as after `drop`, the previous listeners are open again.
- */
+/** Opens a listener. If the port is in use and `owner`, the previous listener, is given, stops `owner` and
+ *  tries again. If opening fails, reopens `owner` if it was stopped, and throws the system's error. The
+ *  returned `drop` closes the new listener, and also reopens `owner` if it was stopped. */
 export function takePort<L extends PortOwner>(
   owner: PortOwner | null,
   open: () => L,

@@ -31,7 +31,7 @@ export interface ClientLogin {
 }
 
 export interface Endpoint {
-  /** Its URL without a login, for messages. */
+  /** The endpoint's URL without credentials, for output and error messages. */
   readonly name: string;
   readonly connection: NatsConnection;
   /** Rejects when the server denies a subject or ends the connection. */
@@ -39,8 +39,8 @@ export interface Endpoint {
 }
 
 /**
- * Connects to `address`: `[scheme://][user:password@]host[:port]`. A login in it replaces that of the flags.
- * Throws an Error that names the endpoint, the cause and the flags to check.
+ * Connects to `address`: `[scheme://][user:password@]host[:port]`. Credentials in the URL override those in
+ * `flags`. Throws an Error that names the endpoint, the cause and the flags to check.
  */
 export async function openEndpoint(
   address: string,
@@ -51,7 +51,8 @@ export async function openEndpoint(
   if (url === null || !/^(?:nats|tls|wss?):$/.test(url.protocol)) {
     throw new Error("invalid URL; write nats://host:port, or begin it with tls://, ws:// or wss://");
   }
-  // Otherwise a part of the password would be printed as the host or the path.
+  // An @ after the host means that the password has an unescaped / ? or #. Refuse the URL, because a part of
+  // the password would be printed as the host or the path.
   if (`${url.pathname}${url.search}${url.hash}`.includes("@")) {
     throw new Error("invalid URL; name one server, and write / ? # in a password as %2F %3F %23");
   }
@@ -63,7 +64,8 @@ export async function openEndpoint(
       name: "isthmus bench",
       authenticator: authenticatorsOf(user ? { user, ...(password ? { password } : {}) } : flags),
       timeout: timeoutMillis,
-      // A reconnect would count as a loss of the deployment, or measure another server.
+      // Do not reconnect: the gap would be counted as the deployment's loss, or another server would be
+      // measured.
       reconnect: false,
       ignoreClusterUpdates: true,
     };

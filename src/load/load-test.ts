@@ -8,14 +8,15 @@ import { type Counts, Tally } from "./tally.ts";
 
 export interface Workload {
   readonly sizeBytes: number;
-  /** Messages a second; null: as many as arrive. */
+  /** Messages per second; null: as fast as the deployment delivers them. */
   readonly rate: number | null;
   readonly subjectCount: number;
   readonly requestPercent: number;
   readonly seconds: number;
   readonly subjectPrefix: string;
   readonly inboxPrefix: string;
-  /** The longest wait for the first response, and for the next arrival at the end. */
+  /** The longest wait for a probe to get through before the test, and for each further message after the last
+   *  one was sent. */
   readonly timeoutMillis: number;
 }
 
@@ -24,40 +25,50 @@ export interface Result {
   /** From the first message to the last arrival, and at least the duration of the load. */
   readonly seconds: number;
   readonly messagesPerSecond: number;
-  /** Of payloads, in one direction. */
+  /** Payload throughput in one direction. */
   readonly megabytesPerSecond: number;
-  /** Events and requests; their delay is that of one way. */
+  /** The counts of events and requests, with their one-way delay. */
   readonly messages: Counts;
-  /** `sent` counts the requests; the delay is that of the round trip. */
+  /** The counts of responses, with the round-trip time. `sent` is the number of requests. */
   readonly responses: Counts;
-  /** What kept the rate from being reached, or from being higher without a rate. */
+  /** The bottleneck, if the requested rate was not reached or no rate was set; otherwise null. */
   readonly limitedBy: "generator" | "deployment" | null;
   /** Processor time of this process, as a share of one core. */
   readonly generatorCpu: number;
 }
 
-/** A payload begins with the time at which it was sent, its number, and its number as a request. */
+/**
+ * Byte offsets in a payload: the send time, the message's sequence number, and its request sequence number.
+ */
 const [TIME_AT, NUMBER_AT, REQUEST_AT, SIZE_BYTES_MIN] = [0, 8, 12, 16];
 
-/** The sender waits while this much is in flight, far less than makes a slow consumer of a nats-server. */
+/**
+ * The sender pauses while this many bytes or messages are in flight. The window is far below nats-server's
+ * limit for a slow consumer.
+ */
 const WINDOW_BYTES = 16 << 20;
 const WINDOW_MESSAGES = 50_000;
 
-/** If all of that is lost, only a later message can show it. So one is sent after this silence. */
+/**
+ * If a whole window of messages is lost, only a later message can reveal that. So after this long without an
+ * arrival, one more message is sent despite the full window.
+ */
 const SILENCE_MILLIS = 250;
 
-/** Between two batches the process reads what has arrived. */
+/** Maximum size of a batch of sent messages. Between two batches, the process reads incoming messages. */
 const BATCH_BYTES = 256 << 10;
 const BATCH_MESSAGES = 500;
 
-/** Payloads are cut from random hexadecimal text, which compresses to half, and is too long to repeat within
- *  the window of a compressor. */
+/**
+ * Size of the random hexadecimal text from which payloads are cut. Such text compresses to half its size. It
+ * is long enough that it does not repeat within a compressor's window.
+ */
 const TEXT_BYTES = 16 << 20;
 
 const RATE_REACHED = 0.97;
 const CPU_SATURATED = 0.85;
 const PROBE_MILLIS = 100;
-/** A duplicate may follow the last message. */
+/** How long to keep listening after the last message, to detect late duplicates. */
 const LINGER_MILLIS = 250;
 
 export class LoadTest {
@@ -102,7 +113,7 @@ export class LoadTest {
     await this.#awaitArrivals();
     const elapsed = Math.max(seconds, (this.#lastArrival - start) / 1000);
     const messagesPerSecond = this.#messages.received / elapsed;
-    // The last messages arrive late by the delay of the path, or much later from a backlog.
+    // The last messages are always late by the path's latency. A much longer delay indicates a backlog.
     const hadBacklog = elapsed > 1.1 * seconds + 1;
     const isReached =
       rate !== null && this.#messages.sent + 1 >= RATE_REACHED * rate * seconds && !hadBacklog;
@@ -123,7 +134,10 @@ export class LoadTest {
     };
   }
 
-  /** Sends empty probes until the interest has crossed. Without requests, no response needs to return. */
+  /**
+   * Sends empty probes until one reaches the receiver, which shows that its interest has propagated. If the
+   * load includes requests, also waits for a response to a probe.
+   */
   async #awaitPath(): Promise<void> {
     const { requestPercent, timeoutMillis } = this.load;
     const [subject, reply] = [`${this.#subject}.0`, `${this.#inbox}.0`];
@@ -169,7 +183,7 @@ export class LoadTest {
     const number = this.#messages.send();
     const isRequest = this.#responses.sent * 100 < this.#messages.sent * requestPercent;
     const textAt = (number * sizeBytes) % TEXT_BYTES;
-    // A copy, because the client library keeps the payload until it writes.
+    // Copy the text, because the client library keeps a reference to the payload until it is written.
     const payload = Buffer.from(this.#text.subarray(textAt, textAt + sizeBytes));
     payload.writeDoubleLE(performance.now(), TIME_AT);
     payload.writeUInt32LE(number, NUMBER_AT);
@@ -185,7 +199,10 @@ export class LoadTest {
     }
   }
 
-  /** A server's "no responders" is empty too, but has a header. */
+  /**
+   * An empty response is the answer to a probe. But an empty response with a header is the server's "no
+   * responders" status, and is ignored.
+   */
   #onResponse(message: Msg): void {
     if (message.data.length > 0) this.#record(this.#responses, message, REQUEST_AT);
     else if (message.headers === undefined) this.#probe = "answered";
@@ -208,7 +225,7 @@ export class LoadTest {
   }
 }
 
-/** An error of the subscription is the endpoint's `failure`. */
+/** Subscription errors are ignored here, because the endpoint's `failure` reports them. */
 function subscribe({ connection }: Endpoint, subject: string, receive: (message: Msg) => void): void {
   connection.subscribe(subject, { callback: (error, message) => (error ? undefined : receive(message)) });
 }

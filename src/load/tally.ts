@@ -1,4 +1,4 @@
-// Counts what became of the numbered messages of one sender, and records their delays.
+// Counts the received, lost, duplicated and reordered messages of one sender, and records their delays.
 
 import { build } from "hdr-histogram-js";
 
@@ -13,7 +13,7 @@ interface Percentiles {
 
 export interface Counts {
   readonly sent: number;
-  /** Without duplicates. */
+  /** Messages that arrived, not counting duplicates. */
   readonly received: number;
   readonly lost: number;
   readonly duplicated: number;
@@ -29,16 +29,19 @@ export class Tally {
   #duplicated = 0;
   #reordered = 0;
   #highest = -1;
-  /** One bit for each number. */
+  /** A bit set of the sequence numbers that have arrived. */
   #seen = new Uint8Array(1024);
   readonly #delayMicros = build({ numberOfSignificantValueDigits: 3 });
 
-  /** Numbers after the highest one that arrived. A lost message does not stay in flight. */
+  /**
+   * The number of messages sent after the highest sequence number that has arrived. Earlier missing messages
+   * count as lost, not as in flight.
+   */
   get inFlight(): number {
     return this.sent - this.#highest - 1;
   }
 
-  /** The number of the next message. */
+  /** Counts a sent message and returns its sequence number. */
   send(): number {
     if (this.sent >>> 3 === this.#seen.length) {
       const seen = this.#seen;

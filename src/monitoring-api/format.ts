@@ -18,7 +18,7 @@ export function many(value: number, thing: string): string {
   return `${count(value)} ${thing}${value === 1 ? "" : "s"}`;
 }
 
-/** Formats bytes in the same way, in powers of 1000. */
+/** Formats bytes with three significant digits, in powers of 1000: "1.23 kB". */
 export function bytes(value: number | null): string {
   return scaled(value, BYTES);
 }

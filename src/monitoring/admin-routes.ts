@@ -1,4 +1,5 @@
-// Routes of the admin API and their handlers. Every answer but a tap is JSON.
+// Routes of the admin API and their handlers. All responses are JSON, except that of a tap, which is a
+// stream.
 
 import { bytesOf } from "../lib/bytes.ts";
 import type { Millis } from "../lib/clock.ts";
@@ -28,7 +29,7 @@ export interface AdminActions {
   tap(options: TapRequest): ReadableStream<Uint8Array> | Failure;
   /** Closes a connection and returns its name; null if no connection has this id. */
   kick(id: number): string | null;
-  /** Lets a standby take over. `refusal` says why none did. */
+  /** Hands the active role to a standby. If that fails, `refusal` says why. */
   switchOver(): Promise<{ readonly refusal: string | null; readonly loss: MessageLoss | null }>;
   /** The gateway name of the active server of our region. */
   activeServer(): string;
@@ -71,7 +72,7 @@ const LEVELS: readonly Level[] = ["error", "warn", "info", "debug", "trace"];
 const done = (body: object, status = 200): AdminResponse => ({ status, body });
 const refused = (status: number, error: string): AdminResponse => ({ status, body: { error } });
 
-/** By path, then by method. */
+/** The handlers, keyed by path and then by HTTP method. */
 export const ADMIN_ROUTES: Readonly<Record<string, Readonly<Record<string, Route>>>> = {
   "/-/reload": { POST: async (acts) => outcome(await acts.reload()) },
   "/-/plan": { POST: async (acts, _query, body) => planned(await acts.plan(body === "" ? undefined : body)) },

@@ -20,7 +20,9 @@ export class HttpListener implements PortOwner {
   #server: Bun.Server<undefined>;
   #isStopped = false;
 
-  /** Opens it. Throws an Error that names the address and the cause, with the code of the system. */
+  /**
+   * Opens the listener. Throws an Error that names the address and the cause, with the system's error code.
+   */
   constructor(
     private readonly at: BoundAddress & { readonly context?: SecureContext },
     private readonly answer: (request: Request) => Response | Promise<Response>,
@@ -29,7 +31,8 @@ export class HttpListener implements PortOwner {
   ) {
     this.#server = this.#open(at.port);
     this.port = this.#server.port!;
-    // Bun can only change a certificate with a new server; requests in progress are completed.
+    // Bun cannot change the certificate of a running server, so a renewal starts a new server. The old server
+    // still completes its requests in progress.
     at.context?.onRenewal(() => {
       if (this.#isStopped) return;
       void this.#server.stop();

@@ -22,8 +22,10 @@ export interface MonitorPorts {
   readonly secure: number;
 }
 
-/** Maximum number of open requests, including responses that a slow client still reads. Probes are always
- *  answered. */
+/**
+ * Maximum number of open requests, including responses that a slow client still reads. Health probes are
+ * answered even above this limit.
+ */
 const OPEN_MAX = 128;
 
 const CLOSED: MonitorOptions = { clear: null, secure: null, basePath: "" };
@@ -58,7 +60,8 @@ export abstract class MonitorListeners {
     return this.#secure?.port ?? 0;
   }
 
-  /** Opens new listeners; `use` then closes those no longer configured. Throws as `open` does. */
+  /** Opens the listeners that the options add. Calling `use` of the result then closes the listeners that are
+   *  no longer configured. Throws as `open` does. */
   stage(options: MonitorOptions): Staged & { readonly ports: MonitorPorts } {
     const stage = new Stage();
     const before = [this.#clear, this.#secure];
@@ -138,7 +141,7 @@ export abstract class MonitorListeners {
   }
 }
 
-/** null: not below the base path. */
+/** Returns the path without the base path; null if it is not below the base path. */
 export function withoutBase(path: string, basePath: string): string | null {
   return path.startsWith(basePath) ? path.slice(basePath.length) || "/" : null;
 }

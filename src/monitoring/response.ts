@@ -1,5 +1,5 @@
-// HTTP responses of monitoring: their headers, and long bodies. Those are sent in chunks, as fast as the
-// client reads, and the bytes that are kept for slow clients are limited.
+// HTTP responses of monitoring: their headers, and long bodies. Long bodies are sent in chunks, as fast as
+// the client reads, and the bytes that are kept for slow clients are limited.
 
 import { SERVER_HEADER } from "../lib/version.ts";
 
@@ -23,7 +23,7 @@ export function errorResponse(status: number, body: string, headers: Record<stri
   return response(status, body, "text/plain; charset=utf-8", { Connection: "close", ...headers });
 }
 
-/** Maximum number of bytes kept for all clients together: as many as two of the longest answers have. */
+/** Maximum number of unsent bytes for all clients together: enough for two responses of the maximum size. */
 const UNSENT_BYTES_MAX = 192 * 1_048_576;
 
 /** Shorter bodies are given to the runtime at once. */
@@ -32,7 +32,9 @@ const CHUNK_BYTES = 262_144;
 export class LongBodies {
   #bytes = 0;
 
-  /** null: too many bytes are kept already. */
+  /**
+   * Returns the response body, as a stream if it is long; null if too many unsent bytes are buffered already.
+   */
   body(bytes: Uint8Array<ArrayBuffer>): Uint8Array<ArrayBuffer> | ReadableStream<Uint8Array> | null {
     const { length } = bytes;
     if (length <= CHUNK_BYTES) return bytes;

@@ -49,7 +49,7 @@ export async function fetchAccount(
   }
 }
 
-/** null if the response is too long. */
+/** Reads the body of the response; null if it is too long. */
 async function textOf(answer: Response): Promise<string | null> {
   const chunks: Uint8Array[] = [];
   let bytes = 0;

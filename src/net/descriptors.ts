@@ -21,8 +21,8 @@ export class Descriptors {
     this.reserved = Math.min(RESERVED, max >> 3);
   }
 
-  /** Whether this descriptor is a reserved one. The system always assigns the lowest free number, so a high
-   *  number means that the lower ones are in use. */
+  /** Whether this descriptor is one of the reserved ones, which have the highest numbers. The system always
+   *  assigns the lowest free number, so a high number means that all lower ones are in use. */
   isReserved(fd: number): boolean {
     return fd >= this.max - this.reserved;
   }
@@ -49,7 +49,7 @@ export class Descriptors {
   }
 }
 
-/** Infinity if the system does not report its limit. */
+/** Returns the limit on open files of this process; Infinity if the system does not report it. */
 function limitOfProcess(): number {
   try {
     const line = /^Max open files\s+(\d+)/m.exec(readFileSync("/proc/self/limits", "utf8"));

@@ -1,23 +1,25 @@
 // The sessions that a tick of the timer looks at. A sidecar has a connection for each account, and nearly all
-// of them are idle: ten looks a second at each would be most of its work.
+// of them are idle: checking each one ten times a second would be most of the server's work.
 
 import type { Millis } from "../lib/clock.ts";
 import type { Session } from "../sessions/common/session.ts";
 
-/** Interval at which every session is looked at, for timers that were set without input or output. */
+/** Interval at which every session is checked. This catches deadlines that were set while the session had no
+ *  input or output. */
 const SWEEP_MILLIS: Millis = 1_000;
 
 export class DueSessions {
   readonly #sessions = new Set<Session>();
   #sweepsAt: Millis = 0;
 
-  /** The session has input or output. */
+  /** Makes the session due at the next tick. Call it when the session has had input or output. */
   add(session: Session): void {
     this.#sessions.add(session);
   }
 
-  /** Yields the sessions for this tick. One stays due for the next tick if its output waits, it may
-   *  cross the WAN, or its deadline comes before the next sweep. `all`: the open sessions. */
+  /** Yields the sessions for this tick. A session stays due for the next tick if it has pending output, if
+   *  its peer may be in another region, if it has a resumable link, or if its deadline comes before the next
+   *  sweep. `all`: the open sessions. */
   *take(all: Iterable<Session>, now: Millis): Generator<Session, void> {
     if (now >= this.#sweepsAt) {
       this.#sweepsAt = now + SWEEP_MILLIS;

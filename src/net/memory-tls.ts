@@ -81,7 +81,7 @@ export class MemoryTls implements Transport {
     this.#secure.end();
   }
 
-  /** What was received before is still decrypted: at most one chunk. */
+  /** Input that has already arrived, at most one chunk, is still decrypted after the pause. */
   pause(): void {
     this.socket.pause();
   }
@@ -108,7 +108,7 @@ export class MemoryTls implements Transport {
     clearTimeout(this.#timer);
     if (why !== null || peer === undefined) return this.events.failed(why ?? "handshake failed");
     this.events.done(peer);
-    // Reads nothing before this, so that a refused peer sends no data to a session.
+    // Subscribe to data only now, so that nothing from a refused peer reaches a session.
     this.#secure.on("data", (chunk: Buffer) => this.events.data(chunk));
   }
 }
@@ -140,8 +140,8 @@ class CiphertextStream extends Duplex {
     send();
   }
 
-  /** Completes later, because the TLS error is reported after this, and must come before the end of the
-   *  socket. */
+  /** Ends the socket asynchronously: node:tls reports a TLS error after this call, and the error must come
+   *  before the end of the socket. */
   override _final(done: () => void): void {
     setImmediate(() => this.socket.end());
     done();

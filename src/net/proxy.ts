@@ -12,7 +12,7 @@ export interface ProxyAddress {
 
 /** The proxy's response. `rest`: bytes after it, which come from the hub. */
 export interface ProxyAnswer {
-  /** null: the connection is open. */
+  /** Why the proxy refused; null if the connection is open. */
   readonly refusal: string | null;
   readonly rest: Uint8Array;
 }

@@ -16,8 +16,8 @@ export class RateLimit {
   #unreported = 0;
   #until: Millis = Number.NEGATIVE_INFINITY;
 
-  /** `max`: how many may begin in a window of one second, which begins with the first of them; null: no
-   *  limit. */
+  /** `max`: how many connections may begin in a window of one second, which opens with the first of them;
+   *  null: no limit. */
   constructor(max: number | null = null) {
     this.#max = max;
   }
@@ -27,7 +27,8 @@ export class RateLimit {
     this.#max = max;
   }
 
-  /** Whether one more may begin. A second after a refusal, `report` gets the number refused since then. */
+  /** Whether one more connection may begin. One second after a first refusal, `report` is called with the
+   *  number of connections refused in that second. */
   admit(clock: Clock, report: (refused: number) => void): boolean {
     if (this.#max === null) return true;
     const now = clock.now();

@@ -49,7 +49,7 @@ interface GatewayCore {
 }
 
 export interface ServerCore extends LeafCore, GatewayCore {
-  /** If there is one, it has all gateway connections. */
+  /** The tunnel, if this server is one. It then handles all gateway connections. */
   readonly tunnel: GatewayCore | null;
   readonly world: { readonly log: Log };
   readonly dirties: DirtyList;
@@ -61,7 +61,7 @@ export interface ServerCore extends LeafCore, GatewayCore {
   start(now: Millis): void;
   /** All open connections. */
   readonly sessions: { values(): Iterable<Session> };
-  /** `sessions`: those that may have something to do. */
+  /** `sessions`: the sessions that may have something to do. */
   tick(now: Millis, sessions: Iterable<Session>): void;
   stop(): void;
 }

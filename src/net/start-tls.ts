@@ -13,10 +13,11 @@ export interface TlsHandshake {
   readonly context: TlsContext;
   /** The names for verifying the server that we dialed; null: we are the server. */
   readonly names: ServerNames | null;
-  /** Absent: that of the context. */
+  /** Absent: the timeout of `context`. */
   readonly timeoutMillis?: Millis;
-  /** For a server: the connection stays open after a refused certificate, so that `failed` can say why. It
-   *  must then ignore all input. Otherwise Bun closes the socket, mostly without a TLS alert. */
+  /** For a server: the connection stays open after a refused certificate, so that `failed` can say why. The
+   *  caller must then ignore all input. Without this option, Bun closes the socket, mostly without a TLS
+   *  alert. */
   readonly explainsRefusal?: boolean;
   /** The handshake is complete, and the peer is accepted. */
   done(secure: Socket<Link>): void;
@@ -26,8 +27,8 @@ export interface TlsHandshake {
   received?(): void;
 }
 
-/** Returns the outer socket, which can still send unencrypted text, and the inner one. Returns undefined
- *  after a call of failed if TLS is not possible on this socket. */
+/** Returns the outer socket, which can still send unencrypted text, and the inner one. If TLS is not possible
+ *  on this socket, calls `handshake.failed` and returns undefined. */
 export function startTls(
   driver: Driver,
   socket: Socket<Link>,
@@ -46,8 +47,8 @@ export function startTls(
   };
   const cancelTimer = after(driver.clock, timeoutMillis, () => end("i/o timeout"));
   const handlers = socketHandlers(driver);
-  // With a `data` handler, Bun copies all ciphertext for it. Only a dialed socket can drop the handler: an
-  // accepted one shares it with its listener.
+  // As long as the outer socket has a `data` handler, Bun copies all ciphertext for that handler. Only a
+  // dialed socket can drop the handler, because an accepted socket shares its handlers with its listener.
   const { data: _, ...withoutData } = handlers;
   const server = handshake.explainsRefusal
     ? { ...context.server, rejectUnauthorized: false }

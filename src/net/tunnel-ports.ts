@@ -20,8 +20,9 @@ export class TunnelPorts {
 
   constructor(private readonly driver: Driver) {}
 
-  /** Opens the listeners that are new; `use` closes those that are not listed. `ports`: by region. Throws an
-   *  Error that names the key, and then leaves none of the new ones open. */
+  /** Opens the listeners that are new. `ports` maps each region to its port. The returned `use` closes the
+   *  listeners that are no longer listed. On failure, closes the new listeners again and throws an Error that
+   *  names the configuration key. */
   stage(hostname: string, ports: ReadonlyMap<string, number>, tls: ListenerTls): Staged {
     const stage = new Stage();
     const next = new Map<number, Listener>();

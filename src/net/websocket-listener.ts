@@ -217,7 +217,7 @@ class WebSocketLink extends Link {
     this.endOutput();
   }
 
-  /** Short enough for the send buffer of a new socket. */
+  /** Ignores partial writes: the text is short enough for the send buffer of a new socket. */
   #send(text: string): void {
     const bytes = Buffer.from(text);
     this.transport.write(bytes, 0, bytes.length);

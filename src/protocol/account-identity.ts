@@ -1,12 +1,13 @@
-// The line in which a sidecar tells another Isthmus server which account of its cluster a name stands for.
-// Specification: docs/develop/protocol/reports.md.
+// The identity line. With it, a sidecar tells another Isthmus server the public key that an account name has
+// in the sidecar's cluster. Specification: docs/develop/protocol/reports.md.
 
-/** The field of the dialer's first INFO by which it says that such lines follow. */
+/** The field in the dialer's first INFO that announces that identity lines will follow. */
 export const IDENTITIES_FIELD = "isthmus_identities";
 export const IDENTITY_FIELD = "isthmus_identity";
 
-/** The public key of an account, or one of three words. `none`: the account has no key here, so there is
- *  nothing to compare. `unknown`: the cluster has not accepted the login yet. `removed`: it is gone. */
+/** The public key of an account, or one of three keywords. `none`: the account has no key here, so there is
+ *  nothing to compare. `unknown`: the cluster has not accepted the login yet. `removed`: the account was
+ *  removed. */
 export type AccountIdentity = AccountKey | "none" | "unknown" | "removed";
 
 export type AccountKey = `A${string}`;

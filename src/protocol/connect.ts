@@ -47,7 +47,7 @@ export interface Connect {
   account: string;
   gateway: string;
   cluster: string;
-  /** The version of the resumable link that begins behind the line; 0: none does. */
+  /** Version of the resumable link that starts after this line; 0 if none starts. */
   resumableVersion: number;
 }
 
@@ -73,10 +73,10 @@ const OF_SERVER: Connect = {
   resumableVersion: 0,
 };
 
-/** What counts for a client until it sends CONNECT. */
+/** The options that apply to a client until it sends CONNECT. */
 export const NO_CONNECT: Connect = { ...OF_SERVER, verbose: true, pedantic: true };
 
-/** `before`: the last CONNECT of the same connection. Its values remain for absent fields. */
+/** Reads a CONNECT. An absent field keeps its value from `before`, the previous CONNECT of the connection. */
 export function connect(fields: Fields, server: boolean, before = server ? OF_SERVER : NO_CONNECT): Connect {
   return {
     verbose: flag(fields, "verbose", before.verbose),
@@ -101,7 +101,7 @@ export function connect(fields: Fields, server: boolean, before = server ? OF_SE
   };
 }
 
-/** Reports whether two CONNECTs log in alike. */
+/** Reports whether two CONNECTs have the same credentials and account. */
 export function isSameLogin(one: Connect, other: Connect): boolean {
   const fields = ["user", "pass", "token", "nkey", "jwt", "sig", "account"] as const;
   return fields.every((field) => one[field] === other[field]);

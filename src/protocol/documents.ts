@@ -1,5 +1,6 @@
 // Parsers for the JSON of INFO and CONNECT. The peer is not trusted: every field is checked, unknown fields
-// are ignored, and names match in any case. Sources: gateway.md §1.3, §1.4; client-and-auth.md §1.2, §1.3.
+// are ignored, and field names are case-insensitive. Sources: gateway.md §1.3, §1.4;
+// client-and-auth.md §1.2, §1.3.
 
 import { textOf } from "../lib/bytes.ts";
 import { IDENTITIES_FIELD } from "./account-identity.ts";
@@ -80,13 +81,13 @@ export interface GatewayInfo {
   newReplyPrefix: boolean;
   /** The peer switches every account to interest-only mode on its own. */
   interestOnly: boolean;
-  /** The version of the resumable links in which the peer can carry the connection; 0: it has none. */
+  /** The resumable link version that both sides support; 0 if the peer offers no resumable links. */
   resumableVersion: number;
-  /** The peer sends and reads reports. */
+  /** The peer sends and reads Isthmus status reports (report.ts). */
   hasReports: boolean;
-  /** The peer, a dialer, sends the identities of its accounts. */
+  /** The peer is the dialer, and will send the identities of its accounts (account-identity.ts). */
   hasIdentities: boolean;
-  /** 0 none, 1 gossip, 2 start, 3 complete. */
+  /** `gateway_cmd`: 0 none, 1 gossip, 2 start and 3 completion of a switch to interest-only mode. */
   command: number;
   /** Base64 of an account name, or "". */
   commandPayload: string;

@@ -59,7 +59,8 @@ export const FAULTS = {
 
 export type FaultName = keyof typeof FAULTS;
 
-/** Returns the -ERR with this text, which may quote a peer: a line end in it would begin another line. */
+/** Returns an -ERR line. The text may quote a peer, so it is escaped: a line break in it would inject a
+ *  protocol line. */
 export function errorLine(text: string): string {
   return `-ERR '${printable(text)}'\r\n`;
 }

@@ -9,8 +9,8 @@ const EMPTY = new Uint8Array(0);
 /** All offsets point into `buf`. Where from = to, the part is absent. */
 export class Frame {
   buf: Uint8Array = EMPTY;
-  /** Number of messages written into a frame that belongs to no reader. A change means that the same frame
-   *  object holds another message. */
+  /** Incremented whenever rewrite() writes a message into this frame, so that callers can tell that the same
+   *  frame object now holds another message. Parsers do not change it. */
   written = 0;
 
   /** The arguments of a control line, without the verb and the line end. */
@@ -45,14 +45,16 @@ export class Frame {
   payloadFrom = 0;
   /** End of the frame, after the CRLF of the payload. */
   end = 0;
-  /** [subjectFrom, end) can be copied as it is into another NATS message: single spaces, CRLF. */
+  /** True if [subjectFrom, end) can be copied as it is into another NATS message. The line then has single
+   *  spaces and a CRLF, and neither headers nor queue groups. */
   canonical = false;
-  /** [sizesFrom, end) can be copied as it is. This is also possible with headers or queue groups. */
+  /** True if [sizesFrom, end) can be copied as it is. Unlike `canonical`, this can also be true for a message
+   *  with headers or queue groups. */
   tailCanonical = false;
   readonly #subjectHeaders = new SubjectHeaders();
 
-  /** `tokens`: offsets of the arguments, start at 2i and end at 2i + 1. They take 256 KiB, which a frame that
-   *  no reader fills does not need. */
+  /** `tokens`: offsets of the arguments, start at 2i and end at 2i + 1. The default array takes 256 KiB, so
+   *  pass an empty one for a frame that no parser fills. */
   constructor(readonly tokens = new Int32Array(SERVER_LINE_BYTES + 16)) {}
 
   /** @hot Sets `headerBytes` for another message. */

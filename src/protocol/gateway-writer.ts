@@ -31,8 +31,8 @@ const line = (word: string, document: object): string => `${word} ${JSON.stringi
 
 /** Returns the first INFO, which both sides send. `urls` are those of all servers of this cluster.
  *  `gateway_iom` announces that this server switches every account to interest-only mode on its own. With
- *  `offersResumable`, the acceptor can carry the connection in a resumable link. With `sendsIdentities`, the
- *  dialer sends those of its accounts next. */
+ *  `offersResumable`, the acceptor offers a resumable link. With `sendsIdentities`, the dialer announces that
+ *  the identities of its accounts follow. */
 export function infoLine(
   self: GatewayIdentity,
   offersResumable = false,
@@ -62,8 +62,8 @@ export function infoLine(
   });
 }
 
-/** With `beginsResumable`, everything behind this line is a resumable link. Only for an acceptor that offered
- *  it. */
+/** Dialer only. Returns the CONNECT. With `beginsResumable`, all bytes after this line belong to a resumable
+ *  link; use that only if the acceptor offered one. */
 export function connectLine(
   self: GatewayIdentity,
   user: string | null,
@@ -96,7 +96,8 @@ const BLANK_INFO = {
   max_payload: 0,
 };
 
-/** Acceptor only. Returns a start (2) or complete (3) command. `gateway` is the name of this gateway. */
+/** Acceptor only. Returns the INFO that starts (2) or completes (3) an account's switch to interest-only
+ *  mode. `gateway` is the name of this gateway. */
 export function commandLine(gateway: string, command: 2 | 3, account: string): string {
   const name = bytesOf(account);
   const writer = new CommandWriter(gateway, command);
@@ -146,8 +147,8 @@ export function gossipLine(serverId: string, gateway: string, urls: readonly str
   return isLong ? gossipLine(serverId, gateway, urls.slice(0, urls.length / 2)) : said;
 }
 
-/** Acceptor only. Returns `A- account`. This server never sends A+: a start and complete command also ends
- *  the A- state. */
+/** Acceptor only. Returns `A- account`. This server never sends A+: switching the account to interest-only
+ *  mode also cancels the A-. */
 export function accountRemoveLine(account: string): string {
   return `A- ${account}\r\n`;
 }

@@ -1,6 +1,6 @@
-// Functions that read and change the header block of a message. Only CRLF ends a line here, but other parsers
-// also accept a CR or an LF alone. Changed headers must mean the same to those parsers. A peer chooses the
-// number of lines, so only headerLines() makes an object for each.
+// Functions that read and change the header block of a message. These functions take only CRLF as the end of
+// a line, but other parsers also accept a lone CR or LF. A block that is changed here must mean the same to
+// those parsers. A peer controls the number of lines, so no function except headerLines() allocates per line.
 
 import { CASE_BIT, CR, LF, SP } from "../lib/ascii.ts";
 import { bytesOf, copyBytes } from "../lib/bytes.ts";
@@ -36,7 +36,7 @@ export function headerLineEnd(buf: Uint8Array, from: number, to: number): number
   return to;
 }
 
-/** @hot Reports whether buf[from, to) begins with the lower-case `name`, in any case. */
+/** @hot Reports whether buf[from, to) begins with `name`, ignoring case. `name` must be in lower case. */
 export function beginsWithName(buf: Uint8Array, from: number, to: number, name: Uint8Array): boolean {
   if (to - from < name.length) return false;
   for (let i = 0; i < name.length; i++) {
@@ -66,7 +66,7 @@ export function withHeader(
       at = copyBytes(buf, line, end, block, at);
       block[at++] = CR;
       block[at++] = LF;
-      // A version line with a stray CR or LF may also contain the name.
+      // If the dropped line is the version line (the name can follow a lone CR or LF), write a clean one.
     } else if (at === 0) at = copyBytes(VERSION_LINE, 0, VERSION_LINE.length, block, 0);
   }
   if (at === 0) at = copyBytes(VERSION_LINE, 0, VERSION_LINE.length, block, 0);

@@ -8,7 +8,7 @@ import { CR, LF, SP } from "../lib/ascii.ts";
 import { copyBytes } from "../lib/bytes.ts";
 import { DIGITS_MAX, writeDecimal } from "../lib/decimal.ts";
 
-/** The parts of a line around its subject. Those that are null or empty are left out. */
+/** The parts of a line around its subject. Parts that are null or empty are left out. */
 export interface InterestLine {
   verb: "RS" | "LS";
   /** On a route: the cluster of the leaf nodes that have the interest. */

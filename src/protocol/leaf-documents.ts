@@ -32,7 +32,7 @@ export interface LeafInfo {
   urls: string[] | null;
   webSocketUrls: string[];
   cluster: string;
-  /** The mode as written; null when absent. */
+  /** The compression mode as received; null when absent. */
   compression: string | null;
   infoOnConnect: boolean;
   connectInfo: boolean;
@@ -42,15 +42,15 @@ export interface LeafInfo {
   /** In bytes; 0 when absent. */
   maxPayload: number;
   isSystem: boolean;
-  /** Hub to spoke; null when absent. */
+  /** Permission for messages from hub to spoke; null when absent. */
   import: LeafPermission | null;
-  /** Spoke to hub; null when absent. */
+  /** Permission for messages from spoke to hub; null when absent. */
   export: LeafPermission | null;
   jetStream: boolean;
   domain: string;
   /** Only the INFO of a gateway port has this field. */
   gateway: string;
-  /** The version of the resumable links in which the hub can carry the connection; 0: it has none. */
+  /** The resumable link version that both sides support; 0 if the hub offers no resumable links. */
   resumableVersion: number;
 }
 
@@ -111,7 +111,7 @@ export interface LeafConnect {
   account: string;
   jetStream: boolean;
   domain: string;
-  /** The version of the resumable link that begins behind the line; 0: none does. */
+  /** Version of the resumable link that starts after this line; 0 if none starts. */
   resumableVersion: number;
 }
 
@@ -149,7 +149,8 @@ export function whole(fields: Fields, name: string): number {
   return Number.isSafeInteger(value) && value > 0 ? value : 0;
 }
 
-/** Returns the strings of a list within the bounds above, or null when the field is not a list. */
+/** Returns the strings of a list within LIST_ENTRIES_MAX and ENTRY_BYTES_MAX, or null when the field is not a
+ *  list. */
 export function entries(fields: Fields, name: string): string[] | null {
   const value = fields.get(name);
   if (!Array.isArray(value)) return null;
@@ -168,11 +169,10 @@ function subjects(fields: Fields, name: string): string[] {
   });
 }
 
-/**
- * Reads a permission. For nats-server an empty `allow` list allows everything in `import` and nothing in
- * `export`, although it never writes an empty list. A list whose entries were all dropped here stays empty: a
- * restriction must not turn into permission for everything.
- */
+/** Reads a permission. nats-server never writes an empty `allow` list. If it reads an empty list, it takes
+ *  that to allow everything in `import`, and nothing in `export`; `emptyIsAll` selects which. A list that is
+ *  empty only because we dropped all its entries as invalid always allows nothing, so that a restriction
+ *  never turns into permission for everything. */
 function permission(fields: Fields, name: string, emptyIsAll: boolean): LeafPermission | null {
   const members = membersOf(fields.get(name));
   if (members === null) return null;

@@ -25,9 +25,9 @@ export interface LeafServerInfo {
   readonly webSocketUrls: readonly string[];
   readonly tlsRequired: boolean;
   readonly tlsVerify: boolean;
-  /** The configured mode. Null omits the field, which means that compression is not supported. */
+  /** The configured compression mode. Null omits the field, which means that compression is not supported. */
   readonly compression: string | null;
-  /** The acceptor can carry the connection in a resumable link. */
+  /** True if the acceptor offers a resumable link. */
   readonly offersResumable: boolean;
 }
 
@@ -36,17 +36,18 @@ export interface LeafBinding {
   /** The account to which the connection was bound. */
   readonly remoteAccount: string;
   readonly isSystem: boolean;
-  /** Hub to spoke; null omits the field. */
+  /** Permission for messages from hub to spoke; null omits the field. */
   readonly import: LeafPermission | null;
-  /** Spoke to hub; null omits the field. */
+  /** Permission for messages from spoke to hub; null omits the field. */
   readonly export: LeafPermission | null;
 }
 
 /**
- * The JetStream domain that this server announces. No JetStream can have it, because it contains a dot. When
- * both ends of a connection in the system account have the same domain, or both have none, nats-server treats
- * them as one JetStream: it sends its Raft messages to this server, and a cluster that dialed this server
- * waits forever for a leader here. Source: addLeafNodeConnection in leafnode.go of nats-server.
+ * The JetStream domain that this server announces. No real domain can equal it, because nats-server allows no
+ * dot in a JetStream domain. This server needs a domain of its own for the following reason. When both ends
+ * of a connection in the system account have the same domain, or both have none, nats-server treats them as
+ * one JetStream: it sends its Raft messages to this server, and a cluster that dialed this server waits
+ * forever for a leader here. Source: addLeafNodeConnection in leafnode.go of nats-server.
  */
 export const NO_JETSTREAM = "no.jetstream";
 
@@ -128,7 +129,8 @@ export function leafCompressionInfoLine(clientId: number, mode: string, maxPaylo
   });
 }
 
-/** Go omits empty lists, so a permission that allows nothing is written as a deny of everything. */
+/** Returns a permission in its JSON form. A permission that allows nothing is written as a deny of `>`,
+ *  because nats-server's JSON omits empty lists. */
 export function permission(from: LeafPermission | null): object | undefined {
   if (from === null) return undefined;
   if (from.allow?.length === 0) return { deny: [">"] };
@@ -143,7 +145,7 @@ export interface LeafConnectFields {
   readonly cluster: string;
   readonly user: string | null;
   readonly pass: string | null;
-  /** Sent together with `user` when a URL has only a user part. */
+  /** If the URL has a user but no password, that text is sent both as this token and as `user`. */
   readonly authToken: string | null;
   readonly nkey: string | null;
   readonly jwt: string | null;
@@ -154,11 +156,12 @@ export interface LeafConnectFields {
   /** Subjects that the acceptor must not send to this server. */
   readonly denyPub: readonly string[];
   readonly isolate: boolean;
-  /** The mode in effect on this side. */
+  /** The compression mode in effect on this side. */
   readonly compressMode: string;
   /** The name of the local account. */
   readonly remoteAccount: string;
-  /** Everything behind the line is a resumable link. Only for an acceptor that offered it. */
+  /** True if all bytes after this line belong to a resumable link. Set it only if the acceptor offered
+   *  one. */
   readonly beginsResumable: boolean;
 }
 

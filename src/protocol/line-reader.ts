@@ -23,10 +23,11 @@ interface ReaderHost {
 }
 
 export class LineReader extends Scanner {
-  /** The account of the connection. Where lines name an account, that of the last such line, or 0. */
+  /** The account of the connection. In protocols whose lines name an account, it is the account of the last
+   *  such line; 0 if that is unknown. */
   account = 0;
   #accountHash = 0;
-  /** Name of the account if it came from a line: the next line probably has the same one. */
+  /** The account name of the last line, cached because the next line probably has the same one. */
   #accountName: Uint8Array = NO_NAME;
   /** The epoch of the account table when the name was looked up. */
   #epoch = 0;
@@ -45,7 +46,8 @@ export class LineReader extends Scanner {
     this.#accountHash = hashStart(this.host.seed, account);
   }
 
-  /** Moves the line in the frame to the account that bind() has set after it was read. */
+  /** Updates the frame's account and subject hash, after bind() has changed the account of a line that is
+   *  already parsed. */
   rebindFrame(): void {
     const { frame } = this;
     frame.account = this.account;
@@ -70,21 +72,25 @@ export class LineReader extends Scanner {
     return this.lineDone(verb.op);
   }
 
-  /** Only lines with a subject are left out. A message may have more arguments than the frame has slots. */
+  /** Skips a line that is too long. Only message and interest lines can be skipped; any other is a fault. The
+   *  size is read from the end of the line, because the line may have more arguments than the frame can
+   *  hold. */
   #skipLine({ names, sizes }: Verb): Op {
     if (names === 0) return this.broken("line-too-long", this.at);
     if (sizes === 0) return this.skip("line-too-long", -1);
     return this.#readSize() ? this.skip("line-too-long", this.frame.size) : Op.Broken;
   }
 
-  /** nats-server takes a carriage return for a part of the word in PUB, and for a blank in all other lines.
-   *  So whichever reading was checked here, the next server might act on the other one. */
+  /** Reports whether the arguments contain a carriage return. nats-server treats it as part of a word in PUB,
+   *  but as a separator in all other lines. So the next server might act on a different subject than the one
+   *  checked here. */
   #isAmbiguous({ names, counts }: Verb): boolean {
     const { buf, lineFrom, lineTo } = this.frame;
     return (names > 0 || counts.length > 0) && buf.subarray(lineFrom, lineTo).includes(CR);
   }
 
-  /** `size` of the frame becomes that of the payload; -1 if the line is no message. */
+  /** Skips an ambiguous line and its payload. Sets `frame.size` to the payload size; -1 if the line is not a
+   *  message. */
   #skipAmbiguous({ sizes }: Verb): Op {
     if (sizes === 0) this.frame.size = -1;
     else if (!this.#readSize()) return Op.Broken;
@@ -104,7 +110,7 @@ export class LineReader extends Scanner {
     return this.messageFault === null && frame.size >= 0;
   }
 
-  /** @hot Returns the row of the verb that ends at `to`, in any case. */
+  /** @hot Looks up the verb buf[at, to) in the table, ignoring case. */
   #verbOf(to: number): Verb | undefined {
     const { buf, at, verbs } = this;
     const length = to - at;
@@ -142,7 +148,7 @@ export class LineReader extends Scanner {
     const middle = first - names;
     if (middle < 0 || (middle > 1 && !verb.queues)) return this.broken("arguments-miscounted", this.at);
     frame.replyFrom = frame.replyTo = frame.queuesFrom = frame.queuesTo = 0;
-    // A single argument is a reply, even if it looks like a mark.
+    // A single argument is a reply, even if it is `+` or `|`.
     if (middle > 1) {
       if (!this.#setQueues(names, first)) return this.broken("queues-unmarked", tokens[names * 2]!);
     } else if (middle === 1) {
@@ -164,7 +170,8 @@ export class LineReader extends Scanner {
     return this.payload(this.lineEnd);
   }
 
-  /** @hot Sets reply and queue groups from the arguments [from, to). Returns false if they have no mark. */
+  /** @hot Sets reply and queue groups from the arguments [from, to). Returns false unless they begin with `+`
+   *  or `|`. */
   #setQueues(from: number, to: number): boolean {
     const { frame } = this;
     const { tokens, buf } = frame;
@@ -205,7 +212,8 @@ export class LineReader extends Scanner {
     const { buf } = this;
     const { accounts } = this.host;
     const name = this.#accountName;
-    // An id may belong to another account when the epoch has changed.
+    // The cached id is valid only within one epoch of the table: after that, it may belong to another
+    // account.
     if (this.#epoch === accounts.epoch && to - from === name.length) {
       let i = 0;
       while (i < name.length && buf[from + i] === name[i]) i++;

@@ -21,7 +21,7 @@ export const Op = {
   AccountAdd: 11,
   /** A- */
   AccountRemove: 12,
-  /** A message or interest line with a carriage return inside, which was left out with its payload. */
+  /** A message or interest line with a carriage return inside, which the parser skipped with its payload. */
   Ambiguous: 13,
 } as const;
 

@@ -3,7 +3,7 @@
 
 const FIELD = "isthmus_resumable";
 
-/** The highest version of resumable links that we know. Both ends use the lower one of their two. */
+/** The highest version of resumable links that we know. Both ends use the lower of their two versions. */
 const VERSION = 1;
 
 export const resumableField = (isThere: boolean): object => (isThere ? { [FIELD]: VERSION } : {});

@@ -1,21 +1,22 @@
-// Parsers for the INFO and CONNECT of routes. Servers of a cluster trust each other, but this code does not:
-// fields of the wrong type count as absent, and lists are bounded. Source: route.md §1, §5.
+// Parsers for the INFO and CONNECT of routes. Although the servers of a cluster trust each other, the input
+// is validated: fields of the wrong type count as absent, and lists are bounded. Source: route.md §1, §5.
 
 import { type Fields, flag, membersOf, readObject, text } from "./documents.ts";
 import { entries, whole } from "./leaf-documents.ts";
 
-/** What a server understands of lines that name the cluster of a leaf node. */
+/** A server's support for route lines that name an origin: the cluster of a leaf node. */
 export interface OriginSupport {
-  /** LS+ and LMSG. */
+  /** The server understands LS+ and LMSG with an origin. */
   readonly names: boolean;
-  /** LS- has the cluster too. */
+  /** LS- includes the origin too. */
   readonly removes: boolean;
   /** `_` stands for leaf nodes without a cluster name. */
   readonly unnamed: boolean;
 }
 
-/** 1: the server that gets this INFO must not pass it on. 2: it must, although it learned of the server by
- *  gossip. */
+/** Tells the receiver of an INFO whether to announce the described server to the rest of the cluster. 0:
+ *  announce it, unless the receiver itself learned of it by gossip. 1: never announce it. 2: announce it even
+ *  if the receiver learned of it by gossip. */
 export type GossipMode = 0 | 1 | 2;
 
 /** Which of several connections between two servers this is: its index in the pool, or the one account that
@@ -31,7 +32,8 @@ export interface ServerAddresses {
   readonly gateway: string;
 }
 
-/** As in the configuration. It bounds the number of connections to one server. */
+/** Maximum route pool size accepted from a peer, the same as in the configuration. It bounds the number of
+ *  connections to one server. */
 const POOL_SIZE_MAX = 100;
 
 export const NO_ADDRESSES: ServerAddresses = { clients: [], webSocket: [], leafs: [], gateway: "" };
@@ -44,10 +46,11 @@ export interface RouteInfo {
   readonly proto: number;
   readonly host: string;
   readonly port: number;
-  /** `nats-route://host:port/` if the server advertises an address; "" else. */
+  /** `nats-route://host:port/` if the server advertises an address; else "". */
   readonly url: string;
   readonly headers: boolean;
-  /** Of two routes between such servers, the one stays that the server with the lesser id opened. */
+  /** True if the sender is an Isthmus server. Of two duplicate routes between Isthmus servers, the one opened
+   *  by the server with the smaller id is kept. */
   readonly isIsthmus: boolean;
   readonly authRequired: boolean;
   /** A mode of compression; "" if the server has none. */
@@ -58,8 +61,8 @@ export interface RouteInfo {
   /** The number of connections among which the server spreads its accounts; 0: one carries all of them. */
   readonly poolSize: number;
   readonly slot: PoolSlot;
-  /** After a reload, the server will open a connection for the account in `slot` alone, and waits for an
-   *  answer with this id; "" else. */
+  /** If not "", the sender was reloaded and is about to open a dedicated route for the account in `slot`. It
+   *  first waits for an INFO that repeats this id. */
   readonly moveId: string;
   readonly gossipMode: GossipMode;
   readonly lameDuck: boolean;
@@ -107,8 +110,8 @@ export function routeInfo(fields: Fields): RouteInfo {
   };
 }
 
-/** Returns the accounts that have a route of their own in an answer to `$SYS.REQ.SERVER.<id>.ROUTEZ`; none
- *  if it is no such answer. */
+/** Parses a response to `$SYS.REQ.SERVER.<id>.ROUTEZ`, and returns the accounts that have a dedicated route;
+ *  an empty list if the payload is not such a response. */
 export function dedicatedAccounts(payload: Uint8Array): readonly string[] {
   const routes = membersOf(readObject(payload, 0, payload.length)?.get("data"))?.get("routes");
   if (!Array.isArray(routes)) return [];

@@ -13,13 +13,14 @@ export interface RouteIdentity {
   readonly cluster: string;
   readonly host: string;
   readonly port: number;
-  /** Whether other servers must use host and port, and not the address that the connection comes from. */
+  /** True if other servers must dial `host` and `port`, rather than the address that our connection comes
+   *  from. */
   readonly isAdvertised: boolean;
   readonly maxPayload: number;
   readonly authRequired: boolean;
   readonly tlsRequired: boolean;
   readonly addresses: ServerAddresses;
-  /** Subjects that this server takes from others and gives to them. */
+  /** The subjects that this server accepts from other servers (`import`), and sends to them (`export`). */
   readonly import: LeafPermission;
   readonly export: LeafPermission;
 }
@@ -40,7 +41,7 @@ export function routeUrl(host: string, port: number): string {
 
 /** What one INFO says besides the server's identity. */
 interface RouteInfoDetails {
-  /** The configured mode of compression, or the one to use; only before the route is ready. */
+  /** The configured or the negotiated compression mode. Sent only during the handshake. */
   readonly compression?: string;
   readonly gossipMode?: GossipMode | undefined;
   readonly isLameDuck?: boolean;
@@ -97,7 +98,8 @@ export function routeRegionsLine(serverId: string, gateways: readonly string[]):
   return line("INFO", { server_id: serverId, isthmus_regions: gateways });
 }
 
-/** Returns the INFO that tells another Isthmus server the key of our reply tags. Only after its login. */
+/** Returns the INFO that tells another Isthmus server the key of our reply tags. Send it only after that
+ *  server has authenticated. */
 export function routeReplyKeyLine(serverId: string, key: string): string {
   return line("INFO", { server_id: serverId, isthmus_reply_key: key });
 }
@@ -125,8 +127,8 @@ export function routeMovedLine(moveId: string): string {
   return line("INFO", { route_acc_add_reqid: moveId });
 }
 
-/** Returns the INFO that tells other servers of a new one, which they then dial at `url`: once for its pool,
- *  and once for each account with a connection of its own. */
+/** Returns the INFO that announces a new server to the other servers, which then dial it at `url`. It is sent
+ *  once for the route pool, and once for each account with a dedicated route. */
 export function routeGossipLine(
   of: RouteInfo,
   url: string,

@@ -1,6 +1,6 @@
 // Finds the headers that make a nats-server or a client act on other subjects than the message's own. The
-// fast path leaves every message that may have one to the slow path: see fast-path.as. Source: msgtrace.go
-// and stream.go of nats-server 2.15.4.
+// fast path leaves every message that may have such a header to the slow path: see fast-path.as. Source:
+// msgtrace.go and stream.go of nats-server 2.15.4.
 
 import { CASE_BIT, LF, SP, TAB } from "../lib/ascii.ts";
 import { bytesOf, rangeEquals } from "../lib/bytes.ts";
@@ -8,12 +8,12 @@ import { beginsWithName, headerLineEnd } from "./headers.ts";
 import { isFlowControl } from "./subject/reserved.ts";
 import { isValidSubject } from "./subject/subject.ts";
 
-/** Not a valid subject, so servers do not trace the message. */
+/** A value of `Nats-Trace-Dest` that turns tracing off: it is not a valid subject, so servers do not
+ *  trace. */
 export const TRACE_DISABLED = "trace disabled";
-/**
- * Maximum number of these headers in one message, and maximum length of a value in bytes. They bound the
- * work for each receiver. A connection with rules or permissions refuses a message with more.
- */
+/** Maximum number of these headers in one message, and maximum length of a value in bytes. They bound the
+ *  work for each receiver. A connection with rules or permissions refuses a message that exceeds either
+ *  limit. */
 const COUNT_MAX = 8;
 export const HEADER_SUBJECT_BYTES_MAX = 4_096;
 
@@ -21,17 +21,21 @@ export const HEADER_SUBJECT_BYTES_MAX = 4_096;
 export const HeaderUse = {
   /** A server publishes a trace to this subject. */
   Trace: 0,
-  /** Whoever gets a consumer's heartbeat publishes to this subject. */
+  /** The client that receives a consumer's heartbeat with this header publishes to this subject. */
   Stalled: 1,
-  /** A stream stores a scheduled message on this subject, copies one from it, or removes its schedule. */
+  /** A stream stores a scheduled message on this subject, copies a message from this subject, or removes the
+   *  schedule that is stored on this subject. */
   Schedule: 2,
-  /** A stream reports the last sequence of this subject or pattern, if it is not the expected one. */
+  /** A stream compares the last sequence of this subject or pattern with the expected sequence. If they
+   *  differ, its error response reveals the last sequence. */
   Query: 3,
   /** A stream deletes the messages of all subjects, unless the value is `sub`. */
   Rollup: 4,
-  /** A stream reports the id of its last message on any subject, if it is not this one. */
+  /** A stream compares this value with the id of its last message on any subject, and reveals that id if they
+   *  differ. */
   LastId: 5,
-  /** None: a stream adds the header to a stored message that it returns for a direct get, or republishes. */
+  /** The value is not acted on. A stream adds this header to a stored message that it returns for a direct
+   *  get, or republishes. */
   Copy: 6,
 } as const;
 export type HeaderUse = (typeof HeaderUse)[keyof typeof HeaderUse];
@@ -58,16 +62,17 @@ const OWN_SUBJECT = bytesOf("sub");
 const DISABLED = bytesOf(TRACE_DISABLED);
 const LOWER_N = 0x6e;
 
-/** The values of such headers in one message. nats-server reads only the first of a name, in exact case and
- *  behind a CRLF. But its parsers disagree on which one is the first, so each line counts here. */
+/** The values of the SUBJECT_HEADERS in one message. nats-server reads only the first header of each name, in
+ *  exact case and after a CRLF. But its several header parsers disagree on which occurrence is the first, so
+ *  this class records every occurrence. */
 export class SubjectHeaders {
-  /** Whether the fields below are those of the frame's current message. */
+  /** True if the fields below are up to date for the frame's current message. */
   isRead = false;
   count = 0;
-  /** The message has too many of them, or one that is too long. */
+  /** True if the message has more than COUNT_MAX such headers, or a value that is too long. */
   isOverLimit = false;
   isTraced = false;
-  /** The message says that it is a copy of a stored one. Any sender can say so. */
+  /** True if the message claims to be a copy of a stored message. Any sender can forge this claim. */
   isCopy = false;
   /** Bit i is set if value i is the destination of a trace. */
   traceBits = 0;
@@ -103,11 +108,13 @@ export class SubjectHeaders {
     let to = headerLineEnd(buf, start, Math.min(blockTo, start + HEADER_SUBJECT_BYTES_MAX));
     this.isOverLimit = to - start === HEADER_SUBJECT_BYTES_MAX;
     let from = start;
-    // Only the reader of traces removes tabs and trailing blanks. A stream takes them for parts of the value.
+    // nats-server trims tabs and trailing blanks only from a trace destination. For a stream they are part of
+    // the value.
     while (from < to && (buf[from] === SP || (isTrace && buf[from] === TAB))) from++;
     while (isTrace && to > from && (buf[to - 1] === SP || buf[to - 1] === TAB)) to--;
     if (from === to || (isTrace && rangeEquals(buf, from, to, DISABLED))) return;
-    // The honest value. Only the other direction needs permission for it, and it cannot harm.
+    // A `$JS.FC.` subject is the legitimate value, and harmless. The flow control response is checked when it
+    // travels in the other direction.
     if (use === HeaderUse.Stalled && isFlowControl(buf, from, to) && isValidSubject(buf, from, to)) return;
     if (use === HeaderUse.Rollup && to - from === OWN_SUBJECT.length) {
       if (beginsWithName(buf, from, to, OWN_SUBJECT)) return;

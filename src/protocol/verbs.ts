@@ -1,28 +1,31 @@
-// The verbs of each protocol and their arguments, as tables. Another protocol is another table.
+// The verbs of each protocol and their arguments, as tables. One parser reads all protocols by these tables.
 
 import { bytesOf } from "../lib/bytes.ts";
 import { Op } from "./op.ts";
 
-/** A row of a table. Without names, counts and sizes, the rest of the line is one text, such as JSON. */
+/** Describes the arguments of one verb. If `names`, `counts` and `sizes` are all absent, the rest of the line
+ *  is one text, such as JSON. */
 interface Arguments {
   readonly op: Op;
-  /** The names with which the arguments begin. The subject is the last of them. */
+  /** What the line's leading arguments are, in order. "subject" comes last in this list. */
   readonly names?: readonly ("origin" | "account" | "subject")[];
-  /** The allowed numbers of arguments. A message has any number that its other fields allow. */
+  /** The allowed numbers of arguments. Message verbs omit it: their number follows from `names`, `queues` and
+   *  `sizes`. */
   readonly counts?: readonly number[];
-  /** Messages: whether `+` and `|` announce queue groups. Otherwise at most one argument, the reply, is
-   *  between the names and the sizes. */
+  /** Message verbs only: true if `+` or `|` may introduce queue groups. If false, only a reply may stand
+   *  between the subject and the sizes. */
   readonly queues?: boolean;
-  /** Messages: 1 for the size of the payload, 2 if the size of the headers precedes it. */
+  /** Message verbs only: how many sizes end the line. 1: the total size. 2: the header size, then the total
+   *  size. */
   readonly sizes?: 1 | 2;
 }
 
-/** The same as numbers, for the parser. */
+/** A verb and its Arguments, compiled to bytes and numbers for the parser. */
 export interface Verb {
   readonly upper: Uint8Array;
   readonly lower: Uint8Array;
   readonly op: Op;
-  /** The number of names. */
+  /** The number of leading arguments, up to and including the subject. */
   readonly names: number;
   /** Position of the account among the arguments; -1 if the line does not name one. */
   readonly account: number;
@@ -94,7 +97,7 @@ const ROUTE_VERBS = {
   "RS-": { op: Op.Unsubscribe, names: ["account", "subject"], counts: [2, 3] },
   "LS+": { op: Op.Subscribe, names: ["origin", "account", "subject"], counts: [3, 5] },
   "LS-": { op: Op.Unsubscribe, names: ["origin", "account", "subject"], counts: [3, 4] },
-  // Only gateways use them.
+  // Only gateways use A+ and A-, so routes ignore them.
   "A+": { op: Op.Ok },
   "A-": { op: Op.Ok },
   ...CONTROL,
@@ -103,7 +106,7 @@ const ROUTE_VERBS = {
 /** Source: route.md §3, §4. */
 export const ROUTE = verbTable(ROUTE_VERBS);
 
-/** The same on a connection that carries one account, which its lines do not name. */
+/** The verbs of a route dedicated to one account, whose lines do not name the account. */
 export const DEDICATED_ROUTE = verbTable({
   ...ROUTE_VERBS,
   RMSG: { ...ROUTE_VERBS.RMSG, names: ["subject"] },
@@ -115,5 +118,5 @@ export const DEDICATED_ROUTE = verbTable({
   "LS-": { op: Op.Unsubscribe, names: ["origin", "subject"], counts: [2, 3] },
 });
 
-/** The same for servers without `lnocu` in INFO, which omit the origin in LS-. */
+/** The route verbs of servers without `lnocu` in INFO, which omit the origin in LS-. */
 export const OLD_ROUTE = verbTable({ ...ROUTE_VERBS, "LS-": ROUTE_VERBS["RS-"] });

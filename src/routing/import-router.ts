@@ -29,14 +29,14 @@ export interface ImportCounts {
   looped: number;
 }
 
-/** Maximum buffer size that a rewritten frame keeps for the next one: large ones are rare. */
+/** Largest buffer in bytes that a rewritten frame keeps for the next message. Larger messages are rare. */
 const KEPT_BYTES_MAX = 65_536;
 const NOTHING = new Uint8Array(0);
 
 export class ImportRouter {
   readonly answers: ServiceResponses;
   readonly counts: ImportCounts = { looped: 0 };
-  /** One frame for each level of nested imports, because the outer ones are still read. */
+  /** One frame for each level of nested imports, because the frames of outer levels are still in use. */
   readonly #frames: Frame[] = [];
   /** The source frame of messages that this server publishes. */
   readonly #own = new Frame();
@@ -62,17 +62,18 @@ export class ImportRouter {
     now: Millis,
   ): number {
     if (this.forwarder.delivery.writer.traceOnly) return 0;
-    // Copies, because the calls below may reuse the caller's objects.
+    // Copy the views, because the calls below may overwrite the caller's objects.
     const own = { ...forServers };
     let reached = this.#toImporters(frame, { ...forClients }, own, set, from, now);
     if (set.answers && this.#answer(frame, own, now)) reached++;
-    // The requests of other servers were imported there.
+    // Requests from gateways and routes have already passed the service imports of the server where they were
+    // published.
     if (from?.kind === Kind.Client || from?.kind === Kind.Leaf)
       for (const route of set.services) reached += this.#request(frame, own, route, from, now);
     return reached + toHandlers(frame, own, set.handlers, from);
   }
 
-  /** The same for internal subscriptions alone. */
+  /** Like toImports(), but delivers only to internal subscriptions. */
   toInternal(frame: Frame, set: ImportTargets, from: Sender, now: Millis): void {
     const view = viewOf(newView(), frame, frame.subjectFrom);
     if (set.answers) this.#answer(frame, view, now);
@@ -80,7 +81,7 @@ export class ImportRouter {
   }
 
   /** Publishes a message of this server. Its own internal subscriptions do not get it. Subject and reply may
-   *  contain a name from a peer's JSON, so the message is dropped if that has made one of them invalid. */
+   *  contain a name from a peer's JSON, so the message is dropped if either is invalid. */
   publish(account: number, subject: Uint8Array, reply: Uint8Array, payload: Uint8Array, now: Millis): void {
     if (!isValidSubject(subject, 0, subject.length)) return;
     if (reply.length > 0 && !isValidSubject(reply, 0, reply.length)) return;
@@ -97,7 +98,8 @@ export class ImportRouter {
     if (frame.buf.length > KEPT_BYTES_MAX) frame.buf = NOTHING;
   }
 
-  /** Forwards a message that came through this import; null: through none. */
+  /** Runs `forward` with `service` pushed on the stack of imports that the message has passed. A null
+   *  `service` adds only a nesting level. */
   #pass<T>(service: ServiceImport | null, forward: () => T): T {
     this.#through.push(service);
     try {
@@ -197,7 +199,8 @@ export class ImportRouter {
     return reached > 0;
   }
 
-  /** A response may have a reply subject too: messages to it go back to the responder. */
+  /** Returns the reply subject for a response that is passed to the requester's account. A response may have
+   *  a reply of its own, and messages to that reply must go back to the responder's account. */
   #replyTo(
     frame: Frame,
     { replyFrom, replyTo }: MessageView,
@@ -214,7 +217,8 @@ export class ImportRouter {
   }
 
   /** Delivers a message like one published in its account: to all subscribers and to one member of each
-   *  group. Stream imports forward it only if it `isOwn`: from this server, not from a service import. */
+   *  group. `isOwn` means that this server itself published the message, rather than forwarding it for a
+   *  service import. Stream imports apply only if `isOwn` is set. */
   #publish(
     frame: Frame,
     except: Origin | null,
@@ -260,7 +264,8 @@ export class ImportRouter {
   }
 }
 
-/** Each handler gets a copy: it may respond later, and the input buffer is reused. */
+/** Calls each handler with a copy of the message, because a handler may respond after the input buffer has
+ *  been reused. */
 function toHandlers(
   frame: Frame,
   sent: MessageView,

@@ -10,7 +10,7 @@ const NOTHING = new Uint8Array(0);
 
 export class SubjectMapper {
   readonly #frame = new Frame();
-  /** The mapping that has made #frame is fixed. */
+  /** True if the mapping that produced #frame always maps a subject to the same new subject. */
   #isFixed = false;
 
   constructor(private readonly host: RoutingHost) {}
@@ -21,7 +21,8 @@ export class SubjectMapper {
     return this.host.traffic.hasMappings(frame.account) ? this.#mapped(frame) : frame;
   }
 
-  /** Reports whether the frame is a result of apply() that each message with the same subject gets. */
+  /** Reports whether the frame is the result of a fixed mapping, which gives all messages with one subject
+   *  the same new subject. */
   isFixed(frame: Frame): boolean {
     return frame === this.#frame && this.#isFixed;
   }

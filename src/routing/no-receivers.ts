@@ -11,8 +11,8 @@ import { isForAny } from "./receivers/queue-list.ts";
 import type { Resolver } from "./receivers/resolve.ts";
 import { isUnreachable, type TargetSet } from "./receivers/targets.ts";
 
-/** Sends the status to the client's own subscription of the reply. It does not count towards the
- *  subscription's maximum. Source: client-and-auth.md §1.3. */
+/** Sends the 503 "no responders" status to the client's own subscription to the reply. The status does not
+ *  count towards the subscription's maximum. Source: client-and-auth.md §1.3. */
 export function sendNoResponders(resolver: Resolver, frame: Frame, from: ClientSession): void {
   const { account, buf, subjectFrom, subjectTo, replyFrom, replyTo } = frame;
   const { plain } = resolver.resolve(account, Source.Gateway, buf, replyFrom, replyTo);
@@ -25,14 +25,15 @@ export function sendNoResponders(resolver: Resolver, frame: Frame, from: ClientS
   from.counters[Count.OutBytes]! += status.length;
 }
 
-/** Whether the only receivers on this side are leaf nodes whose link is disconnected. */
+/** Whether the only receivers in this region are leaf nodes whose link is disconnected. */
 export function hasOnlyDisconnectedLeafs({ plain, queues, leafs, routes }: TargetSet): boolean {
   const isElsewhere = plain.length + routes.length > 0 || queues.some(({ members }) => members.length > 0);
   return !isElsewhere && leafs.length > 0 && leafs.every(isUnreachable);
 }
 
-/** No client has a plain subscription to a region's message. Reports that to the session, unless other
- *  receivers have one. Source: gateway.md §7.3. */
+/** Call it for a region's message that matched no plain subscription of a client. Unless an import, leaf node
+ *  or route has plain interest, it lets the gateway session answer with "no interest". Source:
+ *  gateway.md §7.3. */
 export function reportIfUnwanted(frame: Frame, set: TargetSet, from: GatewayInbound): void {
   if (set.imports !== null) return;
   for (const { plain } of set.leafs) if (plain) return;

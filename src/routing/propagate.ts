@@ -1,6 +1,7 @@
 // Adds interest to the store, removes it, and sends the changes to regions, routes and leaf nodes. It keeps
-// no record of what a peer has received: that follows from the store before and after the change, and from
-// the peer's row in src/sessions/common/receivers.ts.
+// no record of what each peer has received. Instead it derives what to send from the store before and after
+// the change, and from the table in src/sessions/common/receivers.ts, which says what interest each kind of
+// peer gets.
 
 import { MatchBudget, Payer } from "../border/budgets/match-budget.ts";
 import { hashBytes, hashStart } from "../lib/hash.ts";
@@ -16,7 +17,7 @@ import { affectsAccount } from "./receivers/shared-sets.ts";
 import { holderOf, SubscriberCount } from "./subscriber-count.ts";
 
 const NO_PATTERN = new Uint8Array(0);
-/** The rows of this server itself, which are never refused. */
+/** The holders of this server's own rows. The match budget never refuses these rows. */
 const CONFIGURED: Holders = (1 << InterestKind.Internal) | (1 << InterestKind.Service);
 
 export class Propagator implements SharedInterest {
@@ -43,7 +44,8 @@ export class Propagator implements SharedInterest {
     return row === 0 ? 0 : this.#admit(row, interest);
   }
 
-  /** Returns the new row, or removes it again and returns 0 if its match cost is refused. */
+  /** Charges a new row to its match budget, advertises it and returns it. If the budget refuses the row,
+   *  removes it and returns 0. */
   #admit(row: number, interest: Interest): number {
     const { store } = this.host;
     const group = store.rowGroup(row);
@@ -57,9 +59,10 @@ export class Propagator implements SharedInterest {
     return row;
   }
 
-  /** Returns who pays the match cost of a row that was just added, or is about to be removed; null if the row
-   *  is free. Each row of a region counts, so that no region pays for another one. On this side a group
-   *  counts once, however many members it has. */
+  /** Returns whose match budget is charged for a row that was just added, or is about to be removed; null if
+   *  the row costs nothing. Every row of a remote region is charged to that region, so that no region pays
+   *  for another. Local rows are charged once per group of equal subscriptions, however many members it
+   *  has. */
   #payerOf(row: number, group: number, node: number): number | null {
     const { store } = this.host;
     if (store.groupQueue(group) === 0 && !store.nodeWild(node)) return null;
@@ -80,7 +83,8 @@ export class Propagator implements SharedInterest {
       : batchReader.receiveInterest(InterestKind.Gateway, owner, room);
   }
 
-  /** Only leaf nodes get the interest of regions. Without any in this account, it only needs storing. */
+  /** Reports whether the interest of regions must be passed on in this account. Only leaf nodes receive that
+   *  interest, so an account without leaf nodes just stores it. */
   #isRegionsInterestSent(account: number): boolean {
     return this.host.leafsOf(account).size > 0;
   }
@@ -93,7 +97,7 @@ export class Propagator implements SharedInterest {
     this.host.clashes.interestAdded(account, row, buf, from, to);
     if (holder === InterestKind.Gateway && !this.#isRegionsInterestSent(account)) return;
     if (this.#isAlone(group, account, holder)) this.#sendToGateways(true, account, buf, from, to, queue);
-    // One more plain subscription of a client changes nothing for any peer.
+    // Peers need no update if a client adds a plain subscription to a pattern that already has one.
     else if (queue !== 0 || holder !== InterestKind.Client || store.first) {
       this.#copy(store.groupNode(group));
       this.#changed(group, holder, owner, weight, false);
@@ -136,8 +140,8 @@ export class Propagator implements SharedInterest {
     generations.bumpSubject(generations.counterOf(account, hash, buf, from, to));
   }
 
-  /** True if the pattern has only this row and only gateways receive it. Without routes and leaf nodes, most
-   *  changes are like this, and need no counting. */
+  /** True if the pattern has exactly one row, and only gateways receive its interest. Subscribers then need
+   *  not be counted. Most changes are of this kind on a server without routes and leaf nodes. */
   #isAlone(group: number, account: number, holder: InterestKind): boolean {
     const { store } = this.host;
     return (
@@ -194,8 +198,8 @@ export class Propagator implements SharedInterest {
     }
   }
 
-  /** Sends a change of one row's weight to the peers that get its interest. Call #copy() before. A row that
-   *  is `leaving` is still in the store. */
+  /** Sends a change of one row's weight to the peers that get its interest. Call #copy() first. `leaving`
+   *  means that the row is being removed, but is still in the store. */
   #changed(group: number, kind: InterestKind, owner: number, change: number, leaving: boolean): void {
     const { store } = this.host;
     const subscribers = this.#subscribers;
@@ -250,7 +254,8 @@ export class Propagator implements SharedInterest {
     return interestForLeaf(isHub, isolated, this.#isLoopSubject);
   }
 
-  /** Interest in routed replies is sent to leaf nodes separately. */
+  /** True if the current pattern is for replies with a routing prefix. Leaf nodes get such interest
+   *  separately, so it is not passed on here. */
   #isRoutedReply(): boolean {
     return this.host.hasGateways && isPrefixedSpace(this.#pattern, 0, this.#length);
   }

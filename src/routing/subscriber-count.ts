@@ -1,5 +1,6 @@
 // Counts the subscribers of one pattern and queue group, by holder and by the cluster of leaf nodes. The
-// weight that a peer receives is the sum over the holders in its row of src/sessions/common/receivers.ts.
+// weight that a peer receives is the sum over the holders whose interest it gets; the table in
+// src/sessions/common/receivers.ts lists them.
 
 import { NEVER } from "../lib/clock.ts";
 import { InterestKind } from "../sessions/common/kind.ts";
@@ -13,15 +14,17 @@ const STORED = Object.values(InterestKind);
 const LEAFS = [InterestKind.Spoke, InterestKind.Hub, ROUTED_LEAF];
 const WITH_ORIGIN: Holders = COLUMNS.spoke | COLUMNS.hub | COLUMNS.routedLeaf;
 
-/** Outside of queue groups, a leaf node only learns whether a subject has subscribers. With this many
- *  clusters, no single change decides that, whichever cluster is its own. Routes need all clusters. */
+/** Counting the origins of plain interest may stop at this many leaf node clusters. A leaf node only needs to
+ *  know whether any other cluster has subscribers. Among three clusters, at least one is neither its own nor
+ *  the one whose interest has changed. Routes need all clusters, so with routes the count is exact. */
 const ENOUGH_ORIGINS = 3;
 
 export class SubscriberCount {
-  /** By holder. */
+  /** The sum of the subscribers' weights, by holder. */
   readonly #weights = new Float64Array(ROUTED_LEAF + 1);
-  /** By holder; null until a peer needs it. Thousands of leaf nodes may want one subject, and most peers only
-   *  need their sum. A map that is cleared this often would take gigabytes until a full collection. */
+  /** For each holder, the weights by leaf node cluster; null until a peer needs them. Thousands of leaf nodes
+   *  may want one subject, and most peers need only the sum. The maps are replaced, not cleared: clearing one
+   *  this often would hold gigabytes until a full garbage collection. */
   readonly #byOrigin = Array.from(this.#weights, (): Map<string, number> | null => null);
   /** The holders that were counted; usually one. */
   #present: Holders = 0;
@@ -33,8 +36,8 @@ export class SubscriberCount {
 
   constructor(private readonly host: RoutingHost) {}
 
-  /** Replaces the count with that of a node of the store. `queue` is 0 for plain subscriptions. The sums are
-   *  valid until the store changes. */
+  /** Counts the subscribers of a node of the store, replacing the previous count. `queue` is 0 for plain
+   *  subscriptions. The sums are valid until the store changes. */
   count(node: number, queue: number, isLoopSubject: boolean): void {
     const { store } = this.host;
     this.#node = node;
@@ -60,7 +63,7 @@ export class SubscriberCount {
     }
   }
 
-  /** Takes a row out of the count that is still in the store. Call it before any sum. */
+  /** Subtracts a row that is being removed, but is still in the store. Call it before reading any sum. */
   leaveOut(kind: InterestKind, owner: number, weight: number): void {
     if (kind === InterestKind.Route || hasHolder(WITH_ORIGIN, kind)) this.#leaving = owner;
     this.#add(kind, owner, -weight);
@@ -73,7 +76,7 @@ export class SubscriberCount {
     this.#weights[holder]! += weight;
   }
 
-  /** Returns the weights by cluster of one of LEAFS that is present. */
+  /** Returns a holder's weights by leaf node cluster. The holder must be in LEAFS and in #present. */
   #originsOf(holder: number): ReadonlyMap<string, number> {
     this.#byOrigin[holder] ??= this.#countOrigins(holder);
     return this.#byOrigin[holder];
@@ -108,7 +111,7 @@ export class SubscriberCount {
     return sum;
   }
 
-  /** A leaf node does not get the interest of its own cluster back. */
+  /** Returns the weight for a leaf node, without the interest of its own cluster `origin`. */
   sumForLeaf(holders: Holders, origin: string): number {
     let sum = this.sum(holders);
     if ((holders & this.#present & WITH_ORIGIN) === 0) return sum;
@@ -117,8 +120,8 @@ export class SubscriberCount {
     return sum;
   }
 
-  /** A route gets one line for each cluster of leaf nodes, and one without a cluster (null) for all others.
-   *  Returns the weight on one of these lines. */
+  /** Returns the weight for the route's interest line about `cluster`. A route gets one line for each cluster
+   *  of leaf nodes, and one line without a cluster (null) for all other subscribers. */
   sumForRoute(route: RouteSession, cluster: string | null): number {
     const holders = RECEIVERS.route.interest;
     let sum = cluster === null ? this.sum(holders & ~WITH_ORIGIN) : 0;
@@ -141,8 +144,10 @@ export class SubscriberCount {
     return clusters.add(null);
   }
 
-  /** A leaf node may have moved here from an unreachable region. That region still lists its loop detection
-   *  subject, and the leaf node would close the connection on seeing it. */
+  /** Reports whether this owner's row must be ignored, because it is a disconnected region's interest in a
+   *  loop detection subject. A leaf node may have moved here from that region, whose stale interest still
+   *  includes the leaf node's own loop detection subject. If we sent that interest to the leaf node, it would
+   *  report a loop and close the connection. */
   #isReflected(owner: number): boolean {
     return (
       this.#isLoopSubject &&
@@ -151,7 +156,8 @@ export class SubscriberCount {
   }
 }
 
-/** Returns the holder of a row as the table of receivers knows it. */
+/** Returns a row's holder for the RECEIVERS table, which distinguishes leaf nodes behind a route from its
+ *  clients. */
 export function holderOf(kind: InterestKind, origin: string): number {
   return kind === InterestKind.Route && origin !== "" ? ROUTED_LEAF : kind;
 }

@@ -23,7 +23,7 @@ interface ClientsContext extends PeerContext, Pick<ClientHost, "subscriptions"> 
 }
 
 export class Clients implements ClientHost {
-  /** Until they have ended. */
+  /** All client sessions, including closing ones, until they have ended. */
   readonly all = new Set<ClientSession>();
   readonly subscriptions: SubscriptionTable;
   #tcpOptions: ClientOptions;
@@ -39,10 +39,11 @@ export class Clients implements ClientHost {
     const { core } = this;
     const options = socket.transport.webSocket ? this.#webSocketOptions : this.#tcpOptions;
     const session = new ClientSession(core.connection(socket, options.pendingMax), options, core, this);
-    // Client lines have debug level, as in nats-server: there may be thousands a second.
+    // Log at debug level, as in nats-server: there may be thousands a second.
     if (session.log.debugs) session.log.debug(`${session.name} - Client connection created`, session.fields);
     this.all.add(session);
-    // A standby sends no INFO. After one, nats.js would wait for its timeout before it tries the next URL.
+    // A standby sends no INFO. After an INFO, nats.js would wait for its timeout before it tries the next
+    // URL.
     core.pair?.admit(session);
     if (session.closing === null) session.greet();
     if (this.all.size > core.options.client.maxConnections) {

@@ -1,5 +1,6 @@
-// Removes closed sessions from the caches of receivers. An outdated entry is never used, but it would stay
-// until another subject needs its place, and with it the session, its socket and its compression.
+// Removes closed sessions from the caches of receivers. An outdated cache entry is never used, but without
+// this removal it would stay until another subject needs its slot. Until then the entry would keep the
+// session, its socket and its compression state in memory.
 
 import { type Millis, NEVER } from "../lib/clock.ts";
 import type { Forwarder } from "../routing/forward.ts";

@@ -1,4 +1,4 @@
-// The timers and write deadlines of connections. No exception ends a tick of the server.
+// The timers and write deadlines of connections. An exception in one of them never aborts the server's tick.
 
 import { type Millis, NEVER } from "../lib/clock.ts";
 import type { Log } from "../lib/log.ts";
@@ -6,18 +6,19 @@ import { Kind } from "../sessions/common/kind.ts";
 import type { Session } from "../sessions/common/session.ts";
 import type { CoreOptions } from "./options.ts";
 
-/** Maximum time a write to this connection may block. A resumable link notices itself that its peer takes
- *  nothing, and goes on over another connection. */
+/** Maximum time a write to this connection may block. A resumable link has no limit: it detects a stalled
+ *  peer by itself, and resumes on a new connection. */
 function writeDeadlineOf(options: CoreOptions, { kind, resumable }: Session): Millis {
   if (resumable !== null) return NEVER;
   const { client, gateway, tunnel, leaf, route } = options;
   if (kind === Kind.Client) return client.writeDeadlineMillis;
   const block = kind === Kind.Leaf ? leaf : kind === Kind.Route ? route : (gateway ?? tunnel);
-  // A reload may have removed the block.
+  // Fall back to the clients' deadline if a reload has removed the configuration block.
   return (block ?? client).writeDeadlineMillis;
 }
 
-/** Runs what is due. An exception closes its session only. */
+/** Runs the sessions' due timers and checks their write deadlines. An exception closes only the session that
+ *  threw it. */
 export function tickSessions(sessions: Iterable<Session>, options: CoreOptions, now: Millis): void {
   for (const session of sessions) {
     try {

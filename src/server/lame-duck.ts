@@ -1,6 +1,6 @@
-// Lame duck mode: closes clients and leaf nodes one by one. This way they do not all reconnect to the other
-// servers at once. Source: nats-server 2.15, lameDuckMode. Unlike nats-server, which closes leaf nodes only
-// at the end and without notice, this treats them like clients, because they carry most of the load.
+// Lame duck mode: closes clients and leaf nodes one by one, so that they do not all reconnect to the other
+// servers at once. nats-server closes leaf nodes only at the end and without notice. We treat them like
+// clients, because they carry most of the load. Source: nats-server 2.15, lameDuckMode.
 
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { below } from "../lib/random.ts";
@@ -9,7 +9,8 @@ import type { Session } from "../sessions/common/session.ts";
 import { LeafAccepted } from "../sessions/leaf/accepted.ts";
 import type { PeerWorld } from "./common/context.ts";
 
-/** Maximum time between two connections, so that closing a few does not take minutes. Source: as above. */
+/** Maximum time between two closes, so that closing a few connections does not take minutes. Source:
+ *  lameDuckMode. */
 const GAP_MILLIS_MAX = 1_000;
 
 /** Time for closing all connections if the grace period takes up the whole duration. Source: as above. */
@@ -21,7 +22,7 @@ export interface LameDuckTimes {
 }
 
 export class LameDuck {
-  /** Connections that are still to be closed; the first one is last. */
+  /** Connections that are still to be closed; in reverse order. */
   readonly #left: Session[];
   readonly #gapMillis: Millis;
   #next: Millis;
@@ -66,7 +67,7 @@ export class LameDuck {
     this.over();
   }
 
-  /** Skips connections that have closed by themselves. */
+  /** Whether no connection is left to close. Discards those that have closed by themselves. */
   get #isEmpty(): boolean {
     while (this.#left.length > 0 && this.#left.at(-1)!.closing !== null) this.#left.pop();
     return this.#left.length === 0;

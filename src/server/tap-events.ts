@@ -41,7 +41,7 @@ const INTEREST: Record<Kind, readonly [wanted: string, unwanted: string]> = {
 
 const HIDDEN = "…";
 
-/** null for an operation that is no complete protocol line. */
+/** Returns the event for a frame that was read; null if the operation is not a complete protocol line. */
 export function readEvent(session: Session, op: Op, frame: Frame, own: string): TapEvent | null {
   if (op === Op.Message) return readMessage(session, frame, own);
   if (op === Op.Starved || op === Op.Broken) return null;
@@ -101,8 +101,8 @@ export function* writtenEvents({ kind }: Session, chunk: Uint8Array, own: string
   }
 }
 
-/** The words between subject and sizes: `[sid] [reply]` to a client; `[reply]`, `+ reply queues` or `|
- *  queues` to servers. */
+/** Parses the words between the subject and the sizes. To a client they are `sid [reply]`. To a server they
+ *  are `[reply]`, `+ reply queues` or `| queues`. */
 function receivers(kind: Kind, words: readonly string[]): Partial<TapEvent> {
   if (kind === Kind.Client) return words.length > 1 ? { reply: words[1]! } : {};
   if (words[0] === "|") return { queues: words.slice(1) };

@@ -23,8 +23,8 @@ const LINKS_MAX = 16;
 const SECOND_MILLIS = 1_000;
 
 export interface TapOptions {
-  /** `cid:5`, `gid:5`, `lid:5`, or the name of a region, gateway, leaf node or client; in a tunnel also of a
-   *  nats-server. */
+  /** The connections to tap: `cid:5`, `gid:5`, `lid:5`, or the name of a region, gateway, leaf node or
+   *  client. In a tunnel it can also be the name of a nats-server. */
   readonly link: string;
   /** null: every account. */
   readonly account: string | null;
@@ -58,7 +58,7 @@ export class Tap {
   #unreported = 0;
   #isOver = false;
 
-  /** null: there is no such connection, or it is tapped already. */
+  /** Starts a tap. Returns null if no connection matches, or all matching ones are already tapped. */
   static open(core: TapContext, options: TapOptions, sink: TapSink): Tap | null {
     const sessions = linksOf(core, options.link);
     return sessions.length === 0 ? null : new Tap(core, sessions, options, sink);
@@ -110,8 +110,8 @@ export class Tap {
     });
   }
 
-  /** Over the rate limit, traffic is not parsed at all, unless a filter is set: it must see everything to
-   *  find its matches. */
+  /** Whether to parse the traffic into events. Over the rate limit it is not parsed, and counts as dropped.
+   *  With a filter it is always parsed, because only matching events count as shown or dropped. */
   #mayShow(): boolean {
     if (this.#isOver) return false;
     if (this.options.account !== null || this.#pattern !== null || this.#hasRoom()) return true;
@@ -180,7 +180,7 @@ function regionName(session: Session): string | null {
   return isGateway ? regionOf(session.gateway) : null;
 }
 
-/** Whether it is a socket of a tunnel's connection. A probe is none. */
+/** Whether the session is a socket of a ready tunneled connection. A probe's socket is not. */
 function isTunneled(session: Session): session is AcceptedSession | DialedSession {
   return (
     (session instanceof AcceptedSession || session instanceof DialedSession) &&

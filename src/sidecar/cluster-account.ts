@@ -1,5 +1,6 @@
-// Whether a login at the cluster belongs to the account that the configuration means. This needs no other
-// server, but a name such as SHOP says nothing about a public key: account-identities.ts compares those.
+// Checks that a login at the cluster belongs to the account that the configuration names. This check needs no
+// other sidecar, but it cannot tell whether a name such as SHOP stands for the right public key.
+// account-identities.ts compares public keys.
 
 import { printable } from "../lib/printable.ts";
 import { isAccountKey } from "../protocol/account-identity.ts";
@@ -10,9 +11,9 @@ const GLOBAL_ACCOUNT = "$G";
 type Remote = Pick<LeafRemoteOptions, "account" | "remoteAccount" | "credentialsFile" | "hub" | "inspect">;
 
 /**
- * Returns a sentence that says why the remote must not forward; null if nothing speaks against it. `actual`:
- * the cluster's name for the account of the login, which is a public key with an operator; "" if unknown.
- * Without gateways, only `remote_account` is checked: as in nats-server, the local name is then private.
+ * Returns a sentence that says why the remote must not forward; null if it may. `actual`: the cluster's name
+ * for the account of the login, which is a public key with an operator; "" if unknown. Without gateways, only
+ * `remote_account` is checked: as in nats-server, the local name is then private.
  */
 export function wrongAccount(remote: Remote, actual: string, hasGateways: boolean): string | null {
   const { account, remoteAccount = null } = remote;

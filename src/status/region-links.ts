@@ -1,5 +1,5 @@
-// The other regions as monitoring reads them: the same functions serve a server with gateways of its own, and
-// a tunnel.
+// Gives monitoring the connections to other regions and their state. Each function works both for a tunnel
+// and for a server with gateways of its own.
 
 import type { Core } from "../server/core.ts";
 import { type RegionState, regionStates } from "../server/gateways/region-states.ts";
@@ -30,7 +30,7 @@ export function linkOptionsOf(core: Core, gateway: string): LinkOptions {
   return core.tunnel === null ? link : withTunnelLanes(link, core.tunnel.options.systemAccount);
 }
 
-/** What the server dials, by gateway name. */
+/** The remotes that this server dials, by gateway name. */
 export function remotesOf({ remotes, tunnel }: Core): ReadonlyMap<string, RegionRemote> {
   return remotes?.all ?? tunnel?.regions ?? new Map();
 }
@@ -41,14 +41,17 @@ export function connectionsOf({ tunnelStatistics, outbounds, inbounds }: Core): 
   return tunnelStatistics?.connections ?? own.map(ownConnection);
 }
 
-/** Those whose counts are not yet part of the closed connections' counts. */
+/**
+ * Returns the listed connections that are still open, and so not yet included in the totals of closed
+ * connections.
+ */
 export function stillCounted(core: Core, listed: readonly RegionConnection[]): RegionConnection[] {
   return listed.filter(({ session, tunneled }) =>
     tunneled === null ? core.sessions.has(session.id) : core.tunnel!.connections.has(tunneled),
   );
 }
 
-/** The sum of the closed connections of a link and of these open ones. */
+/** Returns the totals of a link: the sum of its closed connections and of the given open ones. */
 export function totalsOfLink(
   { past }: Core,
   gateway: string,
@@ -66,13 +69,13 @@ export function updateCounts(core: Core): void {
   (core.gateways ?? core.tunnelStatistics)?.countUsage();
 }
 
-/** The server must have a `gateway` block. */
+/** Returns the bytes sent to other regions. The server must have a `gateway` block. */
 export function usageOf({ gateways, tunnelStatistics }: Core): WireUsage {
   return (gateways ?? tunnelStatistics)!.usage;
 }
 
-/** Returns the other regions, sorted by name. A tunnel's region is never "one way": the connections of the
- *  other direction may all pass other tunnels. */
+/** Returns the other regions, sorted by name. A tunnel never shows a region as "one way", because all
+ *  connections of the missing direction may pass through other tunnels. */
 export function statesOf(core: Core): Map<string, RegionState> {
   if (core.tunnel === null) return regionStates(core);
   const regions = [...core.tunnel.regions].sort(([a], [b]) => (a < b ? -1 : 1));

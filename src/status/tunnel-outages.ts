@@ -1,23 +1,26 @@
-// Whether a tunnel gets its connections to another region, or to its own cluster. It may have none and still
-// be healthy, because the nats-servers choose between the tunnels of their region.
+// Determines whether a tunnel can connect to another region, or to its own cluster. A tunnel without
+// connections may still be healthy, because the nats-servers may have chosen other tunnels of their region.
 
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { type DownReason, reasonOfError } from "../sessions/common/close.ts";
 import type { Destination } from "../tunnel/destination.ts";
 import type { DialedSession } from "../tunnel/dialed-session.ts";
 
-/** A refused nats-server tries again each second. If none has for this time, they use other tunnels. */
+/**
+ * How long a refusal counts as an outage. A refused nats-server retries every second. So if there was no
+ * refusal for this long, the nats-servers have moved to other tunnels.
+ */
 const REFUSAL_MILLIS: Millis = 15_000;
 
 export interface RemoteOutage {
   readonly reason: DownReason;
-  /** A readable text; "" if the reason says all. */
+  /** Details for people; "" if there is nothing to add to `reason`. */
   readonly why: string;
-  /** null: the first dial has not ended. */
+  /** Start of the outage; null while the first dial is still in progress. */
   readonly since: Millis | null;
 }
 
-/** Returns why no message gets to the destination; null if nothing is known against it. */
+/** Returns why messages cannot reach the destination; null if no outage is known. */
 export function outageAt(destination: Destination): RemoteOutage | null {
   const { state, reason, lastError, outage, history } = destination;
   const sockets = socketsTo(destination);
@@ -34,7 +37,8 @@ export function outageAt(destination: Destination): RemoteOutage | null {
   return { reason: reasonOfError(cause) ?? "Read Error", why, since };
 }
 
-/** Returns why the destination has lately refused a login; null if it has accepted one since. */
+/** Returns the destination's refusal of a login within the last REFUSAL_MILLIS; null if there was none, or if
+ *  it has accepted a login since. */
 export function recentRefusal({ refusal, tunnel }: Destination): RemoteOutage | null {
   return refusal !== null && tunnel.host.now() - refusal.lastAt < REFUSAL_MILLIS ? refusal : null;
 }

@@ -1,5 +1,6 @@
-// Copies the line in the frame to the other side. A nats-server's lines stay as they are. Any other spelling
-// gets single spaces and a verb in upper case, because the lanes read the lines again and expect that form.
+// Copies the line in the frame to the other side. Lines in nats-server's format are copied unchanged. Other
+// lines are normalized to single spaces and an upper-case verb, because the lanes parse the output again and
+// expect that format.
 
 import { CR, LF, SP } from "../lib/ascii.ts";
 import { bytesOf, copyBytes } from "../lib/bytes.ts";
@@ -9,7 +10,7 @@ import type { Egress } from "../sessions/common/egress.ts";
 
 const RMSG = bytesOf("RMSG");
 const HMSG = bytesOf("HMSG");
-/** A space behind the verb, and two line ends. */
+/** Bytes for the space after the verb and for two CRLFs. */
 const SEPARATOR_BYTES = 5;
 
 const VERBS: Readonly<Partial<Record<Op, Uint8Array>>> = {
@@ -23,7 +24,7 @@ const VERBS: Readonly<Partial<Record<Op, Uint8Array>>> = {
   [Op.AccountRemove]: bytesOf("A-"),
 };
 
-/** @hot Writes the message in the frame, and returns its size with the line. */
+/** @hot Writes the message in the frame, and returns the number of bytes written. */
 export function copyMessage(frame: Frame, egress: Egress): number {
   const { buf, lineFrom, end } = frame;
   const verb = frame.headerBytes < 0 ? RMSG : HMSG;

@@ -1,5 +1,5 @@
 // The field `isthmus_tunnel`, by which tunnels recognize each other. It is in a tunnel's first INFO and in
-// its CONNECT, and no nats-server of a tunnel's own cluster reads it. Specification:
+// its CONNECT, and is removed from the lines that a tunnel passes to its own cluster. Specification:
 // docs/develop/protocol/tunnel.md.
 
 import { KEPT_TEXT_MAX, REGION_NAMES_MAX, REGION_URL_MAX } from "../lib/limits.ts";
@@ -10,18 +10,21 @@ import type { TunnelOptions } from "./options.ts";
 
 export const TUNNEL_FIELD = "isthmus_tunnel";
 
-/** What the values of the field in a CONNECT ask for. connect: a nats-server's connection. resume: an open
- *  connection goes on over this socket. census: the list of the servers that use this tunnel. */
+/** The field's value in a CONNECT, which says why the tunnel has dialed. connect: to pass a nats-server's
+ *  connection. resume: to continue a resumable link on this socket. census: to get the list of servers that
+ *  use this tunnel. */
 export type Purpose = "connect" | "resume" | "census";
 
 /** What another tunnel says of itself. */
 export interface TunnelGreeting {
-  /** New with each start. */
+  /** A random id, new with each start of the tunnel. */
   readonly id: string;
   readonly name: string;
-  /** Where the nats-servers of its region reach ours, as `host:port`; none if it has no entry for us. */
+  /** The URLs, as `host:port`, that the nats-servers of that tunnel's region dial to reach our region; empty
+   *  if the tunnel has no entry for us. */
   readonly urlsForUs: readonly string[];
-  /** Only in the answer to a census. By region: the ids of the nats-servers that reach it by that tunnel. */
+  /** Only in the answer to a census. For each region, the ids of the nats-servers that connect to it through
+   *  the answering tunnel. */
   readonly dialers: ReadonlyMap<string, readonly string[]> | null;
 }
 

@@ -16,7 +16,7 @@ export interface TunnelHost extends SessionCore {
   readonly world: {
     readonly clock: Clock;
     readonly log: Log;
-    /** Reports to the tunnel's dialed() or dialFailed(), once. */
+    /** Opens a socket, then calls either the tunnel's dialed() or its dialFailed(). */
     dial(request: DialRequest): void;
     /** Makes one more call of tick() after this time. */
     wakeIn?(millis: Millis): void;
@@ -27,11 +27,13 @@ export interface TunnelHost extends SessionCore {
     readonly passwords: {
       /** After "waits", the session is resumed when the result is known. */
       checkFor(session: Session): PasswordCheck;
-      /** Calls `decide` again when a check that it waits for is done. `known` is not checked again. */
+      /** Checks a login again after a reload: calls `decide`, and calls it again when a password check that
+       *  it waits for has finished. `known` is the password that the session has already matched, so it is
+       *  not checked again. */
       repeat(session: Session, known: string | null, decide: (check: PasswordCheck) => void): void;
     };
   };
-  /** Returns what a new session gets. `link`: its messages may wait in lanes. */
+  /** Creates the Connection for a new session. With `link`, its output has lanes. */
   connection(
     socket: Pick<Connection, "remote" | "now"> & { readonly transport?: SessionTransport },
     pendingMax: number,

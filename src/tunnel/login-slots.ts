@@ -1,5 +1,6 @@
-// Limits the dials of one destination that peers cause before their login. The acceptor of a gateway
-// connection speaks first, so a tunnel must dial the other side before it can learn who has connected.
+// Limits how many dials to one destination can be caused by peers that have not logged in yet. The acceptor
+// of a gateway connection speaks first, so a tunnel must dial the other side before it can learn who has
+// connected.
 
 import type { Millis } from "../lib/clock.ts";
 import { TUNNEL_ADDRESS_LOGINS_MAX, TUNNEL_LOGINS_MAX } from "../lib/limits.ts";
@@ -13,7 +14,7 @@ interface Holder {
 }
 
 export class LoginSlots {
-  /** When each took its slot. */
+  /** When each connection took its slot. */
   readonly #holders = new Map<Holder, Millis>();
   /** The number of slots by IP address. */
   readonly #counts = new Map<string, number>();
@@ -27,7 +28,8 @@ export class LoginSlots {
     return true;
   }
 
-  /** The destination has accepted the login. Our own check is not enough: we may have no password. */
+  /** Frees the slot. Call it when the destination has accepted the login: the tunnel's own check is not
+   *  enough, because the tunnel may have no password configured. */
   release(holder: Holder): void {
     if (!this.#holders.delete(holder)) return;
     const { ip } = holder.remote;

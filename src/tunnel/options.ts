@@ -13,7 +13,7 @@ export interface TunnelOptions extends GatewayOptions {
   readonly hosts: readonly string[];
   /** By region: the port on which our nats-servers dial it. Each entry of `remotes` has one. */
   readonly ports: ReadonlyMap<string, number>;
-  /** As the lines of gateways name it. */
+  /** The name of the system account, as it appears in the gateway protocol. */
   readonly systemAccount: string;
   /** Maximum time a write may block before the connection is closed. */
   readonly writeDeadlineMillis: Millis;

@@ -4,11 +4,12 @@
 import type { Millis } from "../lib/clock.ts";
 import type { Egress } from "../sessions/common/egress.ts";
 
-/** A connection without a backlog keeps at least this part of an equal share, for its next messages. */
+/** A connection without a backlog keeps at least this fraction of an equal share, so that its next messages
+ *  can be sent at once. */
 const RESERVED_PART = 1 / 8;
-/** It may send this many times as fast as it has, before it gets a backlog and so an equal share. */
+/** A connection without a backlog gets this multiple of its recent rate, up to an equal share. */
 const HEADROOM = 1.5;
-/** Its recent rate is an average over about this time. */
+/** A connection's recent rate is an average over about this time. */
 const AVERAGE_MILLIS: Millis = 1_000;
 
 interface Usage {
@@ -34,7 +35,7 @@ export class RateShares {
       output.lanes!.rateMax = Math.floor(needs[at]! + (takers.includes(output) ? spare / takers.length : 0));
   }
 
-  /** In bytes per second, on the wire. */
+  /** Returns the output's recent rate on the wire, in bytes per second. */
   #rateOf(output: Egress, now: Millis): number {
     const { wireBytes } = output;
     const usage = this.#usage.get(output) ?? { wireBytes, at: now, bytesPerSecond: 0 };

@@ -1,4 +1,5 @@
-// Names that a tunnel has seen and should not have, kept for the list of problems.
+// Unexpected names that a tunnel has seen, such as regions without an entry. They are kept for the list of
+// problems.
 
 import type { Millis } from "../lib/clock.ts";
 import { KEPT_TEXT_MAX } from "../lib/limits.ts";
@@ -9,7 +10,7 @@ const NAMES_MAX = 32;
 
 export interface Sighting {
   readonly name: string;
-  /** What else is known of it; "" for nothing. */
+  /** Further information about the name; "" for none. */
   readonly detail: string;
   readonly since: Millis;
   readonly lastAt: Millis;

@@ -1,13 +1,15 @@
-// Decides what happens to an awaited message (see lanes/inboxes.ts) for a link at its limit: the connection
-// that it came from is not read until the link has taken more. Only where that would hold up others, or would
-// not help, is the message dropped. The reasons are in docs/develop/decisions/0052-backpressure.md.
+// Decides what happens when an awaited message (a request, a response or JetStream traffic; see
+// lanes/inboxes.ts) goes to a link whose backlog is at its limit. Normally we stop reading from the message's
+// source until the backlog has shrunk. The message is dropped only if such a pause would delay other traffic,
+// or would not help. The reasons are in docs/develop/decisions/0052-backpressure.md.
 
 import type { Backlog } from "./lanes/backlog.ts";
 import type { LaneQueue } from "./lanes/lane-queue.ts";
 import { SURPLUS } from "./lanes/limits.ts";
 import type { MessageSource, Receiver } from "./source.ts";
 
-/** Where a pause would hold up other accounts, the limit is this many times `max_pending`. */
+/** The backlog may reach this multiple of `max_pending` if its source carries several accounts, because
+ *  pausing that source would delay all of them. */
 export const SHARED_LIMIT = 3;
 
 export interface LinkReceiver extends Receiver {
@@ -15,7 +17,8 @@ export interface LinkReceiver extends Receiver {
     readonly full: boolean;
     sortAwaitedOver(limit: number): Backlog | null;
   };
-  /** The peer is under an allow list, and must hold up nobody. */
+  /** True if the peer is under an allow list. Such a peer is not trusted, so its backlog never pauses a
+   *  source. */
   readonly isUntrusted: boolean;
 }
 
@@ -36,12 +39,14 @@ export class Backpressure {
     const backlog = egress.sortAwaitedOver(pendingMax);
     if (backlog === null || backlog.awaited.count === 0) return;
     if (!lanes.isOverLimit(backlog.account.id, pendingMax)) return;
-    // An untrusted region could otherwise keep the link over its limit, and so keep other sources paused.
+    // Drop instead of pausing: an untrusted region could otherwise keep the link over its limit, and so keep
+    // other sources paused.
     if (this.source?.isUntrustedRegion === true && isLongDistance) return lanes.dropNewest(backlog);
     const pausable = this.source?.isPausable === true ? this.source : null;
     const isTight = isUntrusted || (pausable !== null && lanes.isStalled);
     const limit = isTight ? pendingMax : egress.pendingMax * SHARED_LIMIT;
-    // A tunnel's pause begins at that limit, and the last read may add a large message to it.
+    // Do not drop a tunnel's messages here. A tunnel is paused only when this limit is reached, so the input
+    // that it has already read is expected to exceed the limit.
     const isBounded = pausable?.hasAllAccounts === true && !isTight;
     const mayDrop = !isBounded && backlog.lane.options.isLossless !== true;
     if (mayDrop && isRefused(lanes, backlog, limit)) lanes.dropNewest(backlog);
@@ -51,8 +56,9 @@ export class Backpressure {
   }
 }
 
-/** A backlog refuses messages when the surplus is used up, and then until the link is within the limit again.
- *  So the receiver sees one gap, and a small message does not pass where the large ones before it did not. */
+/** Whether to drop the newest message. Dropping begins when the link exceeds its limit by SURPLUS, and lasts
+ *  until the link is within the limit again. So the receiver sees one gap instead of many, and a small
+ *  message cannot slip through after larger ones before it were dropped. */
 function isRefused(lanes: LaneQueue, backlog: Backlog, limit: number): boolean {
   if (lanes.awaitedBytes > limit * (1 + SURPLUS) && lanes.isOverLimit(backlog.account.id, limit))
     backlog.refusesAbove = Math.min(backlog.refusesAbove, limit);

@@ -1,19 +1,23 @@
-// What the driver finds out about the connection to a gateway or leaf node, for monitoring: whether it makes
-// progress, and what keeps it slower than messages come.
+// What the network driver measures on a connection to a gateway or leaf node, for monitoring: whether it
+// makes progress, and which bottleneck keeps it from sending messages as fast as they arrive.
 
 import { type Millis, NEVER } from "../lib/clock.ts";
 
-/** Checks in a row, one each second, in which sent bytes stay unacknowledged before a stall begins. That is
- *  less than a write deadline, so the next session can inherit the stall. */
+/** A stall begins after this many consecutive checks, one per second, in which no sent bytes were
+ *  acknowledged. This is shorter than a write deadline, so the stall is detected before the connection is
+ *  closed, and the next session can inherit it. */
 const STALLED_CHECKS = 5;
 
-/** A shorter stall is not shown: on a thin link with a long round trip, TCP needs it to repair a loss. */
+/** Shorter stalls are not reported: on a slow link with a long round trip, TCP can need this long to recover
+ *  from packet loss. */
 const SHOWN_STALL_MILLIS: Millis = 15_000;
 
-/** A stall goes on if the same server answers again within this time. Otherwise the link is simply down. */
+/** A stall carries over to the next session if the same server reconnects within this time. Otherwise the
+ *  link is simply down. */
 export const RECONNECT_MILLIS: Millis = 5_000;
 
-/** A limit of TCP that an operator can raise, with the figures of the last few seconds. */
+/** What limits the throughput of a TCP connection, with the measurements of the last few seconds. Only causes
+ *  that an operator can remedy are reported. */
 export interface Bottleneck {
   readonly cause: "send buffer" | "receive window" | "packet loss";
   readonly since: Millis;
@@ -24,19 +28,20 @@ export interface Bottleneck {
 }
 
 export class LinkProgress {
-  /** TCP's algorithm, such as "bbr"; "" if it is not known. */
+  /** TCP's congestion control algorithm, such as "bbr"; "" if it is not known. */
   congestionControl = "";
-  /** null: messages do not wait, or for none of these causes. */
+  /** null if there is no backlog, or if it has none of the causes in Bottleneck. */
   bottleneck: Bottleneck | null = null;
-  /** When the link was found to make no progress; NEVER while it does, or has nothing to send. */
+  /** When the link was found to make no progress; NEVER while it makes progress, or has nothing to send. */
   stalledSince: Millis = NEVER;
-  /** The stall has lasted SHOWN_STALL_MILLIS, or has ended the previous session. */
+  /** True if the stall is reported: it has lasted SHOWN_STALL_MILLIS, or was inherited from the previous
+   *  session. */
   isStalled = false;
   #stuckChecks = 0;
-  /** Checks that must pass before an inherited stall ends. */
+  /** How many more checks must find the link not stuck before an inherited stall can end. */
   #probationChecks = 0;
 
-  /** Call it each second while there is a connection. `isStuck`: bytes are under way, and none were
+  /** Call it each second while there is a connection. `isStuck`: bytes are in flight, and none were
    *  acknowledged since the last call. `hasAnswered`: the peer has answered a PING of this session. */
   check(isStuck: boolean, hasAnswered: boolean, now: Millis): void {
     this.#stuckChecks = isStuck ? this.#stuckChecks + 1 : 0;
@@ -47,9 +52,10 @@ export class LinkProgress {
       : now - this.stalledSince >= SHOWN_STALL_MILLIS;
   }
 
-  /** The previous session with the same server ended in a stall. A handshake does not show that it is over:
-   *  small packets pass an MTU black hole. Nor does an idle link: if the peer's interest is stuck, nothing
-   *  is sent to it. The peer's first PONG is behind that interest. */
+  /** Takes over the stall in which the previous session with the same server ended. A successful handshake
+   *  does not prove that the stall is over, because small packets pass an MTU black hole. Nor does an idle
+   *  link: if the peer's interest is stuck in transit, we send it no messages. So check() waits for the
+   *  peer's first PONG, which arrives after that interest. */
   inherit(stalledSince: Millis): void {
     this.stalledSince = stalledSince;
     this.isStalled = true;

@@ -1,4 +1,4 @@
-// A connection as the source of messages: the full links for which it is not read at the moment.
+// A connection in its role as a source of messages. Tracks the full links for which its input is paused.
 
 import type { ClusterBacklog, Output } from "../border/budgets/cluster-backlog.ts";
 import type { LaneQueue } from "./lanes/lane-queue.ts";
@@ -19,21 +19,22 @@ export class MessageSource {
   canPause = (): boolean => false;
   /** True for a gateway or route, where a pause for one account would hold up all others. */
   isShared = false;
-  /** True for a tunnel's socket. A pause holds up all accounts here too, but there is no other way to slow
-   *  down the one that has the backlog. So it is paused, after a larger buffer. */
+  /** True for a tunnel's socket. As with a gateway, a pause holds up all accounts. But a tunnel has no other
+   *  way to slow down the account that has the backlog. So its socket is paused anyway, at a higher limit. */
   hasAllAccounts = false;
   /** True for a gateway of a region under an allow list. */
   isUntrustedRegion = false;
-  /** For a gateway: what its region has sent, and our cluster has not read yet. */
+  /** For a gateway: the messages from its region that our cluster has not read yet. */
   clusterBacklog: ClusterBacklog | null = null;
-  /** The outputs in which an account is over the limit since a message of this source. */
+  /** The reasons for the pause: each is an output, and an account of this source whose backlog there exceeded
+   *  `limit`. */
   readonly #pauses: { readonly output: LinkOutput; readonly account: number; readonly limit: number }[] = [];
 
   get isPausable(): boolean {
     return !this.isShared && this.canPause();
   }
 
-  /** @hot Whether a message has paused it, and `isPaused` has not seen the end of the pause yet. */
+  /** @hot Whether a message has paused this source, and `isPaused` has not yet seen the pause end. */
   get wasPaused(): boolean {
     return this.#pauses.length > 0;
   }
@@ -49,7 +50,7 @@ export class MessageSource {
     return this.clusterBacklog?.isFull === true;
   }
 
-  /** The pause lasts as long as the lanes of this output ask for it, at this limit in bytes. */
+  /** Pauses this source for as long as the account is over `limit` bytes in the lanes of `output`. */
   pauseFor(output: LinkOutput, account: number, limit: number): void {
     if (!this.#pauses.some((pause) => pause.output === output && pause.account === account))
       this.#pauses.push({ output, account, limit });

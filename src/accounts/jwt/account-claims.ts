@@ -8,7 +8,7 @@ import { readPermissions, readRights, type UserRights } from "./rights.ts";
 export type ImportClaim = ReturnType<typeof readImport>;
 export type ExportClaim = ReturnType<typeof readExport>;
 
-/** A signing key whose users have exactly these rights, and none of their own. */
+/** A scoped signing key. Its users get the rights in `template`, and their own JWTs must set no rights. */
 export interface Scope {
   readonly key: string;
   readonly role: string;
@@ -20,7 +20,7 @@ export type AccountClaims = ReturnType<typeof readAccount>;
 
 export function readAccount(head: ClaimHead, reader: ClaimReader) {
   const nats = reader.object("nats");
-  // Version 1 lacks the fields below.
+  // `rest` reads the fields that only version 2 has, so it is empty for a version 1 JWT.
   const rest = head.version === 1 ? reader.absent() : nats;
   const authorization = rest.object("authorization");
   const trace = rest.objectOrNull("trace");
@@ -30,13 +30,14 @@ export function readAccount(head: ClaimHead, reader: ClaimReader) {
     imports: nats.objects("imports").map(readImport),
     exports: nats.objects("exports").map(readExport),
     limits: readLimits(nats.object("limits"), head.version),
-    /** Null: a key without a scope. */
+    /** The signing keys with their scopes; null for a key without a scope. */
     signingKeys: readSigningKeys(nats),
     /** By public user key or "*": JWTs issued at or before this time, in seconds since 1970, are revoked. */
     revocations: nats.integers("revocations"),
     defaultPermissions: readPermissions(rest.object("default_permissions")),
     mappings: readMappings(rest),
-    /** Auth callout, which is not supported: all users except these are rejected. */
+    /** Auth callout settings. Callout is not supported, so if `users` is not empty, all other users are
+     *  rejected. */
     authorization: {
       users: authorization.texts("auth_users"),
       accounts: authorization.texts("allowed_accounts"),
@@ -56,12 +57,14 @@ function readImport(reader: ClaimReader) {
     account: reader.text("account"),
     /** Null only in invalid claims. */
     kind: reader.word("type", ["stream", "service"]),
-    /** The exporter's subject, for streams and for services with `localSubject`. */
+    /** The subject in the exporting account. Exception: if a service import sets `to`, this is the subject in
+     *  the importing account. */
     subject: reader.text("subject"),
     /** The subject in the importing account, with $1 for the first wildcard of `subject`; "": the same. */
     localSubject: reader.text("local_subject"),
     /**
-     * The older form of `localSubject`: the prefix of a stream, or the exporter's subject of a service. "":
+     * The older way to rename an import, now replaced by `localSubject`. For a stream, it is a prefix for the
+     * subjects in the importing account. For a service, it is the subject in the exporting account. "":
      * absent.
      */
     to: reader.text("to"),
@@ -84,7 +87,7 @@ function readExport(reader: ClaimReader) {
     /** Private: an importer needs an activation token. */
     tokenRequired: reader.flag("token_req"),
     revocations: reader.integers("revocations"),
-    /** "" means Singleton. */
+    /** How many responses a service sends; "" means Singleton. */
     responseType: reader.text("response_type"),
     responseThresholdNanos: reader.integer("response_threshold"),
     /** `sampling` is a percentage; 0: decided by message headers. */
@@ -102,7 +105,7 @@ function sampling(latency: ClaimReader): number {
   return typeof value === "string" && value.toLowerCase() === "headers" ? 0 : latency.integer("sampling");
 }
 
-/** -1: no limit. */
+/** Reads the limits of an account; -1: no limit. */
 function readLimits(reader: ClaimReader, version: 1 | 2) {
   const tiers = version === 1 ? [] : reader.entries("tiered_limits");
   return {

@@ -22,7 +22,8 @@ function activationOf(token: string): ActivationClaims | JwtRefusal {
   return isSigned(read.jwt) ? read.claims : unsigned(read.jwt);
 }
 
-/** Returns the errors in an import's token that the importing account's claims alone reveal. */
+/** Returns the errors in an import's activation token that can be found without the exporting account's
+ *  claims. */
 export function activationFaults(claim: ImportClaim, importer: string): string[] {
   const name = quoted(claim.subject);
   const activation = activationOf(claim.token);

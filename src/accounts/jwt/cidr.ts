@@ -18,10 +18,10 @@ export function parseBlock(text: string): AddressBlock | null {
   return (ip) => isIpv4(ip) === isOfIpv4 && subnet(network, bits)(ip);
 }
 
-/** Also true for the mapped form. */
+/** Reports whether an address is IPv4 or IPv4-mapped IPv6. */
 const isIpv4 = subnet("0.0.0.0", 0);
 
-/** The runtime's rule, by which `::/0` contains all IPv4 addresses too. */
+/** Returns a matcher based on the runtime's BlockList, for which `::/0` also contains all IPv4 addresses. */
 function subnet(network: string, bits: number): AddressBlock {
   const familyOf = (ip: string) => (isIP(ip) === 4 ? "ipv4" : "ipv6");
   const list = new BlockList();

@@ -22,7 +22,8 @@ import { isTimeZone, parseTimeOfDay } from "./time-of-day.ts";
 
 /** Returns the first errors in the claims; none depends on the current time. */
 export function accountFaults(claims: AccountClaims): string[] {
-  // Validate the subjects before comparing them, because invalid ones may be too long to compare.
+  // Validate the subjects first, and stop if any is invalid: an invalid subject may have too many tokens for
+  // the overlap checks below.
   const subjects = [...claims.imports, ...claims.exports].flatMap(({ subject }) => subjectFaults(subject));
   if (subjects.length > 0) return subjects.slice(0, FAULTS_SHOWN_MAX);
   const faults = [
@@ -62,7 +63,7 @@ function importFaults(claim: ImportClaim, importer: string): string[] {
   return faults;
 }
 
-/** Returns services of one account that are imported under overlapping subjects. */
+/** Returns an error for each exporting account whose services are imported under overlapping subjects. */
 function importOverlaps(imports: readonly ImportClaim[]): string[] {
   const byAccount = new Map<string, string[]>();
   for (const { kind, account, subject, to, localSubject } of imports) {

@@ -73,7 +73,7 @@ function readOperator(head: ClaimHead, reader: ClaimReader) {
     signingKeys: nats.texts("signing_keys"),
     accountServerUrl: nats.text("account_server_url"),
     operatorServiceUrls: nats.texts("operator_service_urls"),
-    /** Public key, or "". */
+    /** Public key of the system account, or "". */
     systemAccount: nats.text("system_account"),
     assertServerVersion: isOld ? "" : nats.text("assert_server_version"),
     /** The main keys of the operator and its accounts must not sign; only signing keys may. */
@@ -89,7 +89,8 @@ function readUser(head: ClaimHead, reader: ClaimReader) {
     kind: "user",
     ...head,
     rights: isOld ? { ...rights, proxyRequired: false, connectionTypes: [] } : rights,
-    /** The account if one of its signing keys signed the JWT; "" otherwise. */
+    /** The public key of the user's account, if a signing key of that account signed the JWT; ""
+     *  otherwise. */
     issuerAccount: (isOld ? reader : nats).text("issuer_account"),
   } as const;
 }

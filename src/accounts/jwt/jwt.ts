@@ -13,7 +13,7 @@ export interface Jwt {
   readonly kind: string;
   /** The claims by lower-case name. */
   readonly fields: ClaimFields;
-  /** The stated signer; any text until isSigned has verified it. */
+  /** The signer that the JWT claims. It may be any text until isSigned() has verified the signature. */
   readonly issuer: string;
   readonly signed: string;
   readonly signature: Uint8Array;
@@ -98,7 +98,8 @@ function objectOf(text: string): ClaimFields | null {
   }
 }
 
-/** Four characters encode three bytes; a single remaining character is invalid. */
+/** Decodes base64url; null if the text is invalid. Characters come in groups of four, and a last group of
+ *  only one character encodes no byte. */
 function decoded(text: string): Buffer | null {
   return BASE64URL.test(text) && text.length % 4 !== 1 ? Buffer.from(text, "base64url") : null;
 }

@@ -15,7 +15,8 @@ export const SUBJECT_TOKENS_MAX = 2_048;
 /** Maximum number of subjects that a list in a scoped template may expand to. Source: nats-server 2.15. */
 export const TEMPLATE_SUBJECTS_MAX = 4_096;
 
-/** Maximum total length of such a list in characters, because long tags multiply. */
+/** Maximum total length in characters of an expanded template list, because a long tag is repeated in every
+ *  subject. */
 export const TEMPLATE_CHARACTERS_MAX = 1024 * 1024;
 
 /** Maximum number of errors reported for one JWT; the first one is enough to reject it. */

@@ -102,9 +102,8 @@ function list(host: ResolverHost, nowSeconds: number): string {
   return JSON.stringify({ data: host.store.accounts(nowSeconds), server: host.server() });
 }
 
-/**
- * Returns one message per account and an empty one at the end; only the empty one if both stores are equal.
- */
+/** Returns one message per account, then an empty message. If the requester's digest `theirs` equals ours,
+ *  returns only the empty message. */
 function pack(theirs: Uint8Array, store: ResolverStore, nowSeconds: number): string[] {
   if (Buffer.compare(theirs, store.digest) === 0) return [""];
   return [...store.accounts(nowSeconds).map((account) => `${account}|${store.jwt(account)}`), ""];

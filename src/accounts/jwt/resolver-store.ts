@@ -5,10 +5,8 @@ import { createHash } from "node:crypto";
 import type { AccountClaims } from "./claims.ts";
 import { STORED_ACCOUNTS_MAX, STORED_BYTES_MAX } from "./limits.ts";
 
-/**
- * "added" and "changed" affect the users of the account; the others change nothing. "unkept": the keeper
- * could not persist the JWT.
- */
+/** The result of storing a JWT. "added" and "changed" affect the users of the account; the other results
+ *  change nothing. "unkept": the JwtStorage could not persist the JWT. */
 export type Stored = "added" | "changed" | "same" | "older" | "full" | "unkept";
 
 /** Persists JWTs. */
@@ -73,15 +71,13 @@ export class ResolverStore {
     return [...this.#entries.keys()];
   }
 
-  /**
-   * Stores a verified JWT and its claims. Returns "older" if the stored JWT was issued later; otherwise an
-   * old JWT could restore permissions that have been removed.
-   */
+  /** Stores a verified JWT and its claims. Returns "older" if the stored JWT was issued later, because
+   *  accepting an old JWT could restore permissions that have been removed. */
   put(jwt: string, claims: AccountClaims): Stored {
     return this.#put(jwt, claims, this.keeper);
   }
 
-  /** Like put, for a JWT that the keeper already has. */
+  /** Like put(), for a JWT that is already persisted. */
   restore(jwt: string, claims: AccountClaims): Stored {
     return this.#put(jwt, claims, null);
   }

@@ -25,9 +25,9 @@ export function readRights(reader: ClaimReader, absent: 0 | -1) {
     permissions: readPermissions(reader),
     /** CIDR blocks; empty: any address. */
     sources: readSources(reader),
-    /** Empty: any time. */
+    /** The times of day at which the user may be connected; empty: any time. */
     times: reader.objects("times").map((time) => ({ start: time.text("start"), end: time.text("end") })),
-    /** IANA name; "": the zone of the server. */
+    /** IANA name of the time zone of `times`; "": the zone of the server. */
     timeZone: reader.text("times_location"),
     /** -1: no limit. */
     subs: reader.integer("subs", absent),
@@ -35,7 +35,7 @@ export function readRights(reader: ClaimReader, absent: 0 | -1) {
     payload: reader.integer("payload", absent),
     bearer: reader.flag("bearer_token"),
     proxyRequired: reader.flag("proxy_required"),
-    /** Empty: all. */
+    /** The allowed connection types; empty: all. */
     connectionTypes: reader.texts("allowed_connection_types"),
   } as const;
 }
@@ -45,7 +45,7 @@ export function readPermissions(reader: ClaimReader) {
   return {
     publish: readPermission(reader.object("pub")),
     subscribe: readPermission(reader.object("sub")),
-    /** Null: no responses beyond the publish permission. */
+    /** allow_responses; null if only the publish permission applies to responses. */
     responses:
       responses === null ? null : { max: responses.integer("max"), ttlNanos: responses.integer("ttl") },
   } as const;
@@ -101,10 +101,9 @@ export function effectivePermissions(claims: PermissionClaims): EffectivePermiss
   };
 }
 
-/**
- * Returns the publish permission of a user with allow_responses: only subjects in the allow list. A deny list
- * alone allows nothing. Source: nats-server 2.15, auth.go, validateResponsePermissions.
- */
+/** Returns the publish permission of a user with allow_responses. Besides responses, such a user may publish
+ *  only to subjects in the allow list, and to none if there is no allow list. Source: nats-server 2.15,
+ *  auth.go, validateResponsePermissions. */
 export function publishWithResponses(publish: Permission | null): Permission {
   return { allow: publish?.allow ?? [], deny: publish?.deny ?? [] };
 }
@@ -117,7 +116,8 @@ export function allowedResponses(max: number, expiresMillis: number): AllowedRes
   };
 }
 
-/** An empty allow list is ignored for subscribe, but allows nothing for publish. */
+/** Removes an empty allow list. Only for subscribe permissions: in a publish permission, an empty allow list
+ *  allows nothing. */
 function withoutEmptyAllow({ allow, deny }: Permission): Permission {
   return { allow: allow?.length === 0 ? null : allow, deny };
 }

@@ -9,7 +9,8 @@ import { TEMPLATE_CHARACTERS_MAX, TEMPLATE_SUBJECTS_MAX } from "./limits.ts";
 import { isRefusal, type JwtRefusal, quoted, refuse } from "./refusal.ts";
 import type { UserRights } from "./rights.ts";
 
-/** Expands a template. Fails if a deny entry would be lost or a placeholder is unknown. */
+/** Expands a template. Fails if a placeholder is unknown, or if a deny entry cannot be expanded to valid
+ *  subjects. */
 export function expandTemplate(
   template: UserRights,
   user: UserClaims,

@@ -19,7 +19,8 @@ export function subjectFaults(subject: string): string[] {
   return faults;
 }
 
-/** NATS's tools refuse only the space. A tab or a line end would split a protocol line too. */
+/** Reports whether the subject has white space. NATS's tools reject only spaces, but a tab or line break
+ *  would also split a protocol line. */
 export function hasBlank(subject: string): boolean {
   return /[ \t\r\n]/.test(subject);
 }
@@ -103,7 +104,8 @@ export function overlap(subjects: readonly string[]): { inner: string; outer: st
   return null;
 }
 
-/** Returns a subject below `node` that covers tokens[at, …), other than the same subject itself. */
+/** Returns a subject below `node` that covers tokens[at, …), or null. A subject does not count as covering
+ *  itself, unless it is listed twice. */
 function holder(
   node: Node,
   tokens: readonly string[],

@@ -36,7 +36,7 @@ export function openUntil(times: readonly TimeOfDayRange[], zone: string, nowSec
     if (left > longest) [longest, end] = [left, to];
   }
   if (longest === 0) return null;
-  // Correct the end if daylight saving time starts or ends before it.
+  // Correct the end time if daylight saving time starts or ends between now and the end of the range.
   const guess = nowSeconds + longest;
   const off = end - clock(guess);
   return (

@@ -73,7 +73,8 @@ export class Trust {
   readonly systemAccount: string | null;
   /** Keys that may sign accounts. */
   readonly #keys = new Set<string>();
-  /** Keys of strict operators: the main keys of the accounts that they sign may not sign users. */
+  /** Signing keys of operators with `strictSigningKeyUsage`. An account signed by one of them must sign its
+   *  users with a signing key, not with its main key. */
   readonly #strictKeys = new Set<string>();
   readonly #pinned: ReadonlySet<string> | null;
 
@@ -106,7 +107,7 @@ export class Trust {
     return timeRefusal(claims, nowSeconds) ?? claims;
   }
 
-  /** Like account, but ignores the time: what a resolver may store. */
+  /** Like account(), but ignores expiry and start time. A resolver may store any JWT that passes. */
   signedAccount(text: string): AccountClaims | JwtRefusal {
     const read = readClaims(text, "account");
     if (isRefusal(read)) return read;
@@ -133,10 +134,9 @@ export class Trust {
     return refuse("untrusted", isStrict ? why : `account ${subject} is not signed by a trusted operator`);
   }
 
-  /**
-   * Returns the public key of the account to resolve before calling user(); null if the JWT names no possible
-   * one. Nothing is verified, and a client can name any account, so limit the rate of lookups.
-   */
+  /** Returns the public key of the account to resolve before calling user(); null if the JWT names no valid,
+   *  allowed account. Nothing is verified, and a client can name any account, so limit the rate of
+   *  lookups. */
   issuerAccountOf(userJwt: string): string | null {
     const read = readClaims(userJwt, "user");
     if (isRefusal(read)) return null;
@@ -144,10 +144,9 @@ export class Trust {
     return isPublicKey(account, "account") && this.#isPinned(account) ? account : null;
   }
 
-  /**
-   * Returns a refusal that does not depend on the account, or null. Call it before fetching the account.
-   * Whether users of a scoped signing key must sign the nonce depends on the account.
-   */
+  /** Returns a refusal that does not depend on the account, or null. Call it before fetching the account. The
+   *  signature of the nonce is not checked yet if the JWT sets no rights. Such a user may belong to a scoped
+   *  signing key whose template makes the JWT a bearer token, which needs no signature. */
   earlyRefusal(text: string, nonce: string, signature: string): JwtRefusal | null {
     const read = readClaims(text, "user");
     if (isRefusal(read)) return read;
@@ -211,9 +210,8 @@ export class Trust {
     return issuer === account.subject && !this.#strictKeys.has(account.issuer);
   }
 
-  /**
-   * Returns why the user does not belong to the account, or why the account is not accepted; null: neither.
-   */
+  /** Returns a refusal if the user does not belong to the account, or if the account is not accepted; else
+   *  null. */
   #accountRefusal(claims: UserClaims, account: AccountClaims): JwtRefusal | null {
     const name = accountOf(claims);
     if (name !== account.subject) {
@@ -232,7 +230,8 @@ export class Trust {
 const accountOf = ({ issuer, issuerAccount }: UserClaims): string =>
   issuerAccount === "" ? issuer : issuerAccount;
 
-/** An account expires at the start of the second that it names, a user at the end. */
+/** Returns a refusal if the account has expired or is not valid yet, else null. An account has expired as
+ *  soon as the second `expires` begins, whereas a user is valid until that second ends. */
 function accountTime(account: AccountClaims, nowSeconds: number): JwtRefusal | null {
   const { subject, expires, notBefore } = account;
   if (expires > 0 && expires <= nowSeconds)

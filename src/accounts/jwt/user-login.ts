@@ -33,14 +33,14 @@ export interface UserLogin {
   /** Null: everything is allowed. */
   readonly publish: Permission | null;
   readonly subscribe: Permission | null;
-  /** Null: no responses beyond the publish permission. */
+  /** allow_responses; null if only the publish permission applies to responses. */
   readonly allowResponses: AllowedResponses | null;
   /** Time at which the connection ends, in seconds since 1970; 0: never. */
   readonly expiresAt: number;
   /** The user's own limits; -1: no limit. connectionLimits combines them with those of the account. */
   readonly limits: { readonly subs: number; readonly payload: number; readonly data: number };
   readonly tags: readonly string[];
-  /** The key of the account that signed the JWT. */
+  /** The public key that signed the JWT: the account's main key, or one of its signing keys. */
   readonly issuer: string;
   readonly issuedAt: number;
   readonly bearer: boolean;
@@ -68,7 +68,7 @@ export function connectionLimits(
 
 const smaller = (a: number, b: number): number => (a < 0 ? b : b < 0 ? a : Math.min(a, b));
 
-/** Returns the permissions of users without their own. */
+/** Returns the permissions of users whose JWT sets none. */
 export function defaultPermissions(account: AccountClaims): EffectivePermissions {
   const permissions = effectivePermissions(account.defaultPermissions);
   return permissions ?? { publish: null, subscribe: null, allowResponses: null };

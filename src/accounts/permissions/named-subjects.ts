@@ -1,6 +1,7 @@
-// Checks the subjects that a message names besides its own: in its reply, behind `@`, and in headers.
-// Regions, leaf nodes and routes all use it, in both directions. The message's own subject is checked apart,
-// because that result is cached. See docs/develop/decisions/0037-named-subjects.md.
+// Checks the subjects that a message names besides its own subject: its reply, the stored subject that
+// JetStream appends to an acknowledgement reply after `@`, and subjects in headers such as Nats-Trace-Dest.
+// The check applies to regions, leaf nodes and routes, in both directions. The message's own subject is
+// checked separately, because that result is cached. See docs/develop/decisions/0037-named-subjects.md.
 
 import type { Frame } from "../../protocol/frame.ts";
 import {
@@ -14,13 +15,12 @@ import { isLiteral, isValidSubject } from "../../protocol/subject/subject.ts";
 import { actsOnStored, HeaderUse } from "../../protocol/subject-headers.ts";
 import { SubjectFilter } from "./permission.ts";
 
-/**
- * @hot Reports whether the filter allows each subject that a receiver could read in the message. What a
- * consumer delivers or a direct get returns is a copy of a stored message. Its stored subjects must be in the
- * allow list, but the deny list does not apply to them: that is how a subject stays at home while its stream
- * is read elsewhere.
- * `tagsInboxes`: an inbox gets a tag as the destination of a trace, so it needs no entry in the allow list.
- */
+/** @hot Reports whether the filter allows every subject in the message's reply and headers. A message from a
+ *  consumer or a direct get is a copy of a stored message. The subjects stored with it must be in the allow
+ *  list, but the deny list does not apply to them. This lets a region read a stream whose subjects are denied
+ *  to it as live messages. `tagsInboxes` is set for messages to a region. A trace destination that is an
+ *  inbox then needs no entry in the allow list, because it will get a reply tag (src/border/reply-tag.ts),
+ *  which lets the trace reports come back. */
 export function allowsNamedSubjects(filter: SubjectFilter, frame: Frame, tagsInboxes = false): boolean {
   if (filter.isOpen) return true;
   const { buf, replyTo } = frame;
@@ -35,7 +35,8 @@ export function allowsNamedSubjects(filter: SubjectFilter, frame: Frame, tagsInb
   if (frame.headerBytes <= 0) return true;
   const { count, bounds, uses, isCopy, isOverLimit } = frame.subjectHeaders();
   for (let i = 0; i < count; i++) {
-    // These have a rule only where they enter from a region: src/border/stream-headers.ts.
+    // Headers that act on stored messages, such as Nats-Rollup, are checked only when a message arrives from
+    // a region, by src/border/stream-headers.ts.
     if (actsOnStored(uses[i]!)) continue;
     const from = bounds[2 * i]!;
     const to = bounds[2 * i + 1]!;
@@ -60,8 +61,8 @@ export function allowsStored(filter: SubjectFilter, buf: Uint8Array, from: numbe
   return !filter.hasAllowList || (isValidSubject(buf, from, to) && filter.allowsAll(buf, from, to));
 }
 
-/** @hot Reports whether a sender with this filter may ask a server to publish to buf[from, to). Servers
- *  differ in what they make of an invalid subject, so that is refused. */
+/** @hot Reports whether a sender with this filter may ask a server to publish to buf[from, to). Invalid
+ *  subjects are refused, because servers interpret them differently. */
 export function allowsDestination(filter: SubjectFilter, buf: Uint8Array, from: number, to: number): boolean {
   if (!isValidSubject(buf, from, to) || !isLiteral(buf, from, to)) return false;
   return !isPrefixedSpace(buf, from, to) && !isJetStreamApi(buf, from, to) && filter.allows(buf, from, to);

@@ -18,9 +18,9 @@ export class SubjectFilter {
 
   /** Nothing is restricted, so callers can skip the check. */
   readonly isOpen: boolean;
-  /** Null: everything. */
+  /** Null: there is no allow list, so everything that is not denied is allowed. */
   readonly #allow: SubjectList | null;
-  /** Null: nothing. */
+  /** Null: nothing is denied. */
   readonly #deny: SubjectList | null;
 
   /** Ignores entries that are not valid subjects, like nats-server. */
@@ -89,8 +89,8 @@ export class SubjectFilter {
   }
 }
 
-/** One filter for each permission. Otherwise a region could have its lists compiled for every account, as
- *  often as it connects. */
+/** Caches one compiled filter for each permission. Without the cache, a region's allow and deny lists would
+ *  be compiled again for every account, each time the region connects. */
 export class SharedFilters {
   readonly #known = new WeakMap<Permission, SubjectFilter>();
 
@@ -100,7 +100,8 @@ export class SharedFilters {
   }
 }
 
-/** Ignores allow entries with a queue group, because links between servers subscribe without naming it. */
+/** Ignores allow entries with a queue group, because links between servers subscribe without naming the
+ *  group. */
 function allowed(entries: readonly string[]): SubjectList | null {
   const subjects = entries
     .map(subjectAndQueue)

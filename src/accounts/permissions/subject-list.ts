@@ -23,17 +23,17 @@ interface Entry {
   readonly stem: Uint8Array;
 }
 
-/**
- * Entries are sorted by stem, so entries with the same stem are adjacent. A stem before wildcards is empty or
- * ends with a dot; that of a literal is the whole subject. The two are never equal.
- */
+/** Entries are sorted by stem, so entries with the same stem are adjacent. The stem of a wildcard pattern is
+ *  empty or ends with a dot, and the stem of a literal is the whole subject. So a pattern and a literal never
+ *  have the same stem. */
 export class SubjectList {
   /** Number of distinct entries. */
   readonly size: number;
-  /** The bytes of all entries, and the start of each; the last start is the end of the last entry. */
+  /** The bytes of all entries, concatenated. Entry i is #bytes[#starts[i], #starts[i + 1]). */
   readonly #bytes: Uint8Array;
   readonly #starts: Uint32Array;
-  /** The first entry of each stem, and the stem's length. The stem's bytes are the start of that entry. */
+  /** For each stem: the index of its first entry, and the stem's length. The stem itself is not stored,
+   *  because that entry begins with it. */
   readonly #stemEntries: Uint32Array;
   readonly #stemLengths: Uint32Array;
   /** For each entry: 1 if it has no wildcard. */
@@ -80,7 +80,8 @@ export class SubjectList {
   /** Reports whether an entry and this pattern, which has wildcards, have a subject in common. */
   overlaps(buf: Uint8Array, from: number, to: number): boolean {
     if (this.#findLong(buf, from, to, collides)) return true;
-    // The remaining candidates have a stem that extends that of the pattern.
+    // #findLong has tried the entries whose stem is a prefix of the pattern. An entry with a longer stem can
+    // also overlap the pattern, if its stem begins with the pattern's stem.
     const stemTo = from + stemLength(buf, from, to);
     for (let stem = this.#firstFrom(buf, from, stemTo); stem < this.#stemLengths.length; stem++) {
       if (!this.#stemBegins(stem, buf, from, stemTo)) return false;
@@ -116,7 +117,8 @@ export class SubjectList {
     return this.#stemOf(hashBytes(HASH_START, buf, from, to), buf, from, to) !== NONE;
   }
 
-  /** @hot Compares literal entries for equality only, which suffices for matches and covers. */
+  /** @hot Tries the entries one by one. A literal entry is only tested for equality, so `relation` must be
+   *  `matches` or `covers`. */
   #findShort(buf: Uint8Array, from: number, to: number, relation: Relation): boolean {
     const bytes = this.#bytes;
     for (let i = 0; i < this.size; i++) {

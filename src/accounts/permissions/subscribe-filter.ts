@@ -85,7 +85,8 @@ function named(entries: readonly QueueEntry[], queue: Uint8Array): boolean {
   return entries.some((entry) => names(entry, queue));
 }
 
-/** The name of a queue group may contain wildcard characters; an equal entry matches it too. */
+/** Reports whether the entry matches the queue group. A group's name may itself contain wildcard characters,
+ *  so an identical entry always matches. */
 function names({ queue: wanted, queueHasWildcard }: QueueEntry, queue: Uint8Array): boolean {
   if (Buffer.compare(wanted, queue) === 0) return true;
   return queueHasWildcard && covers(wanted, 0, wanted.length, queue, 0, queue.length);

@@ -1,8 +1,7 @@
 // Destinations of log lines: standard error, or a file with rotation by size that can be reopened. Source:
-// nats-server 2.15, logger/log.go.
-//
-// All calls are synchronous, so that an exit or crash loses no line. The libraries for rotation are not:
-// rotating-file-stream 4 drops what is queued at the exit, and pino-roll writes to numbered files only.
+// nats-server 2.15, logger/log.go. All calls are synchronous, so that an exit or crash loses no line. We use
+// no rotation library: rotating-file-stream 4 drops what is queued at the exit, and pino-roll writes to
+// numbered files only.
 
 import {
   closeSync,
@@ -87,7 +86,8 @@ export class LogFile implements LogTarget {
   }
 
   #rotate(): void {
-    // Keeps the names in order, also for several rotations within a millisecond.
+    // Each rotation gets a later time than the previous one, so that file names sort in order even if there
+    // are several rotations within a millisecond.
     this.#rotatedAt = Math.max(Date.now(), this.#rotatedAt + 0.001);
     const aside = `${this.path}.${stamp(this.#rotatedAt)}`;
     let isAside = false;
@@ -98,7 +98,7 @@ export class LogFile implements LogTarget {
       this.report(`Rotated log, backup saved as ${JSON.stringify(aside)}`);
       this.#purge();
     } catch (error) {
-      // Without a new file, for example if no descriptor is free, the old one gets its name back.
+      // If the new file could not be opened, for example for lack of descriptors, rename the old one back.
       if (isAside && !existsSync(this.path)) renameSync(aside, this.path);
       this.#bytes = 0; // Retries after another sizeLimit bytes.
       this.report(`Unable to rotate the log file: ${(error as Error).message}`);
@@ -121,8 +121,10 @@ export class LogFile implements LogTarget {
 
 const STAMP = /^\d{4}(?:\.\d\d){5}\.\d{9}$/;
 
-/** `2026.11.25.17.12.55.375903085`, in UTC like the lines. Finer than a millisecond, since a file may be
- *  rotated twice within one. */
+/**
+ * Formats a time for a file name, in UTC like the log lines: `2026.11.25.17.12.55.375903085`. It is more
+ * precise than a millisecond, because a file may be rotated twice within one millisecond.
+ */
 function stamp(at: Millis): string {
   const seconds = new Date(at).toISOString().slice(0, 19).replace(/[-T:]/g, ".");
   return `${seconds}.${String(Math.floor((at % 1_000) * 1_000_000)).padStart(9, "0")}`;

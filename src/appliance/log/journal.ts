@@ -5,11 +5,15 @@ import type { Level } from "../../lib/log.ts";
 
 const PRIORITIES: Record<Level, number> = { error: 3, warn: 4, info: 6, debug: 7, trace: 7 };
 
-/** The journal splits a line at 48 KiB, and reads another priority from the rest, which may be a peer's
- *  text. A character has up to three bytes. */
+/**
+ * Maximum length of a line. The journal splits a line at 48 KiB and reads a new priority prefix at the start
+ * of the second part, so a peer's text could forge a priority. The limit counts characters, each of which
+ * takes up to three bytes.
+ */
 const LINE_CHARACTERS_MAX = 16_000;
 
-/** Whether standard error is the journal. The variable alone may be inherited from another service. */
+/** Whether standard error is the journal. It is not enough that JOURNAL_STREAM is set, because the variable
+ *  may be inherited from another service. It must name the device and inode of standard error. */
 export function writesToJournal(): boolean {
   const stream = process.env["JOURNAL_STREAM"];
   if (stream === undefined) return false;

@@ -21,9 +21,9 @@ interface Line {
 }
 
 export class RepeatedLinesSink implements LogSink {
-  /** By content, ordered by the last occurrence. */
+  /** The tracked lines, keyed by content and ordered by their last occurrence. */
   readonly #lines = new Map<string, Line>();
-  /** When the first of them expires. */
+  /** When the first tracked line expires. */
   #forgetAt: Millis = NEVER;
   #isDue = false;
 
@@ -69,7 +69,8 @@ export class RepeatedLinesSink implements LogSink {
 
   /** Removes expired lines, which then count as new. */
   #forget(now: Millis): void {
-    // If the wall clock was set back, lines would otherwise be held back for that long.
+    // The second condition detects that the wall clock was set back. Without it, no line would expire until
+    // the clock had caught up.
     if (now < this.#forgetAt && now >= this.#forgetAt - WINDOW_MILLIS) return;
     this.#forgetAt = NEVER;
     for (const [key, line] of this.#lines) {

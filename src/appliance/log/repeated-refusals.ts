@@ -1,15 +1,19 @@
-// A peer that is refused tries again, often for hours, and each attempt makes the same lines with another
-// port and another id. Of such lines the log has the first, and then one now and then with how many there
-// were.
+// Limits the log lines of refused peers. Such a peer retries, often for hours, and each attempt logs the same
+// lines with a different port and id. The first line is written; after that, one is written at growing
+// intervals with the number of repeats.
 
 import type { Millis } from "../../lib/clock.ts";
 import type { Level, LogFields, LogSink } from "../../lib/log.ts";
 
-/** Time in milliseconds for which similar lines are held back: first, and maximum. It doubles each time. */
+/**
+ * The first and the longest pause during which similar lines are held back, in milliseconds. The pause
+ * doubles each time.
+ */
 const PAUSE_MILLIS = 60_000;
 const PAUSE_MILLIS_MAX = 3_600_000;
 
-/** Lines within so many milliseconds are about connections that closed together, and are all written. */
+/** Similar lines within this many milliseconds of a written line are all written. They are about different
+ *  connections that closed together, not about retries. */
 const SAME_CLOSE_MILLIS = 500;
 
 /** Maximum number of stored lines. Above it, lines are written immediately. */
@@ -20,7 +24,7 @@ const CONNECTION = /^(\S+):\d+ - [a-z]id:\d+ - /;
 
 interface Line {
   readonly ip: string;
-  /** The next one is written `pause` after this. */
+  /** When such a line was last written. The next one is written after `pause`. */
   writtenAt: Millis;
   pause: Millis;
   heldBack: number;
@@ -31,14 +35,14 @@ export class RepeatedRefusalsSink implements LogSink {
 
   constructor(private readonly to: LogSink) {}
 
-  /** Only lines of gateways and leaf nodes are held back: these dial by themselves, again and again. */
+  /** Only lines about gateways and leaf nodes are held back, because these peers redial automatically. */
   write(level: Level, at: Millis, message: string, fields?: LogFields): void {
     const isServer = fields?.kind === "gateway" || fields?.kind === "leaf";
     const connection = isServer && level !== "debug" && level !== "trace" ? CONNECTION.exec(message) : null;
     if (connection === null) return this.to.write(level, at, message, fields);
     const [start, ip] = connection as unknown as [string, string];
     if (level === "info" && fields?.reason === undefined) {
-      // It was accepted: the next time that it is refused or ends is news.
+      // The peer was accepted, so log its next refusal or close at once.
       this.#forget((line) => line.ip === ip);
       return this.to.write(level, at, message, fields);
     }
@@ -48,7 +52,10 @@ export class RepeatedRefusalsSink implements LogSink {
     this.to.write(level, at, message + more, fields);
   }
 
-  /** null: this one is held back. Otherwise how many were since the last that was written. */
+  /**
+   * Returns null if this line must be held back; otherwise the number of lines held back since the last
+   * written one.
+   */
   #heldBack(key: string, ip: string, at: Millis): number | null {
     const line = this.#lines.get(key);
     if (line === undefined || isExpired(line, at)) {
@@ -74,7 +81,7 @@ export class RepeatedRefusalsSink implements LogSink {
   }
 }
 
-/** Nothing like it came for long, or the wall clock was set back. */
+/** Whether no such line has been written for a long time, or the wall clock was set back. */
 function isExpired({ writtenAt, pause }: Line, at: Millis): boolean {
   return at < writtenAt || at > writtenAt + 2 * pause;
 }

@@ -3,11 +3,12 @@
 export class Allowance {
   max = 0;
   used = 0;
-  /** What closed connections have used, and is still being removed. */
+  /** Bytes of closed connections whose data is still being removed. */
   leaving = 0;
 
-  /** What is leaving has as much room again: a region that reconnects sends its interest before the old
-   *  interest is gone. */
+  /** Free bytes. A region that reconnects sends its interest again before the old interest is removed, so
+   *  there must be room for both. The bytes in `leaving` therefore reduce the room only as far as they exceed
+   *  `max`. */
   get room(): number {
     return Math.max(0, this.max - this.used - Math.max(0, this.leaving - this.max));
   }
@@ -35,7 +36,7 @@ export class Charge {
     this.add(-this.bytes);
   }
 
-  /** Clears a charge whose memory is freed later. Returns the function to call then. */
+  /** Clears a charge whose memory is freed later. Returns a function to call once that memory is freed. */
   leave(): () => void {
     const { allowance, bytes } = this;
     this.clear();

@@ -1,5 +1,5 @@
-// The messages of one region that wait here for our own cluster. While they are too many, the region's
-// connections are not read. A gateway of a busy nats-server is not read either, and the backlog then waits in
+// The messages of one region that wait here for our own cluster. While there are too many, the region's
+// connections are not read, just as a busy nats-server does not read its gateways. The backlog then waits in
 // the sender's lanes.
 
 /** The output buffer of a connection. Sizes are in bytes. */
@@ -8,16 +8,18 @@ export interface Output {
   readonly pendingMax: number;
 }
 
-/** A smaller backlog is not counted, so that a region with a thousand accounts needs no long list. */
+/** An output with fewer pending bytes is not tracked, which keeps the set small with a thousand accounts. */
 const COUNTED_BYTES_MIN = 64 * 1024;
-/** One output may hold this many times its `max_pending`, whatever the budget. That is more than events can
- *  fill, and less than the size at which awaited messages are dropped. */
+/** The backlog is also full when one output holds this many times its `max_pending`, whatever the budget.
+ *  The value lies between two other limits. Events are dropped earlier, so they alone never reach it.
+ *  Awaited messages, such as requests, are dropped only later, so the region is paused before they are lost.
+ *  src/wan/lanes/inboxes.ts defines both kinds of message. */
 const OUTPUT_LIMIT = 2;
 
 export class ClusterBacklog {
   /** Maximum bytes in all outputs together. */
   max = 0;
-  /** An output counts with all its bytes, also those of other regions. */
+  /** The outputs that hold messages of the region. All their pending bytes count, even other regions'. */
   readonly #outputs = new Set<Output>();
 
   /** @hot A message of the region was written to this output. */

@@ -1,5 +1,6 @@
-// Charges subjects by the memory that they take in a nats-server, to which a sidecar passes them on. That is
-// more than they take here. The batch reader (src/interest/wasm/interest-lines.as) uses the same formula.
+// Charges a region's budget for subjects. The cost is the memory that a subject takes in a nats-server,
+// because a sidecar passes the interest on to its cluster, where it takes more memory than here. The batch
+// reader (src/interest/wasm/interest-lines.as) uses the same formula.
 
 import {
   COST_OF_BYTE,
@@ -13,7 +14,7 @@ import { type Allowance, Charge } from "./allowance.ts";
 
 export class InterestCharge {
   readonly usual: Charge;
-  /** For subjects with more than USUAL_TOKENS_MAX tokens or USUAL_BYTES_MAX bytes. */
+  /** The charge for subjects with more than USUAL_TOKENS_MAX tokens or USUAL_BYTES_MAX bytes. */
   readonly long: Charge;
   #cost = 0;
 
@@ -33,7 +34,7 @@ export class InterestCharge {
     this.#chargeOf(buf, from, to, queueBytes).add(-this.#cost);
   }
 
-  /** Whether the subject is a long one. */
+  /** Whether the subject is charged to `long` rather than to `usual`. */
   isLong(buf: Uint8Array, from: number, to: number, queueBytes: number): boolean {
     return this.#chargeOf(buf, from, to, queueBytes) === this.long;
   }
@@ -51,7 +52,7 @@ export class InterestCharge {
     };
   }
 
-  /** @hot Also sets #cost. */
+  /** @hot Returns the charge that the subject belongs to, and stores its cost in #cost. */
   #chargeOf(buf: Uint8Array, from: number, to: number, queueBytes: number): Charge {
     let tokens = 1;
     for (let at = from; at < to; at++) if (buf[at] === DOT) tokens++;

@@ -6,7 +6,8 @@ import type { Millis } from "../../lib/clock.ts";
 import { Shares } from "../../lib/shares.ts";
 import type { Refusals } from "./refusals.ts";
 
-/** A payer is the id of a connection to a region, or one of these two. */
+/** A payer is whoever is charged for the match cost of some interest. It is the id of a connection to a
+ *  region, or one of these two constants. */
 export const Payer = {
   /** The cluster, and all clients, leaf nodes and routes of this server. */
   OwnRegion: 0,
@@ -24,18 +25,20 @@ export interface MatchBudgetHost {
   now(): Millis;
 }
 
-/** What one payer uses in one account. It outlasts a closed connection until the last row is removed. */
+/** What one payer uses in one account. After a connection closes, the record remains until its last row of
+ *  interest is removed. */
 interface Charges {
-  /** null: the payer is no region. */
+  /** The payer's region; null if the payer is not a region. */
   readonly region: string | null;
-  /** The owner in `Shares`. */
+  /** The payer's owner id in `Shares`. */
   readonly owner: number;
   units: number;
 }
 
 export class MatchBudget {
   readonly #accounts = new Map<number, { readonly shares: Shares; readonly payers: Map<number, Charges> }>();
-  /** The owner in `Shares` of each region, and of the two other payers. None is 0, which may use all. */
+  /** The owner id in `Shares` for each region, and for the two constants of `Payer`. The ids start at 1,
+   *  because `Shares` does not limit owner 0 to a share of the capacity. */
   readonly #owners = new Map<string | number, number>();
 
   constructor(private readonly host: MatchBudgetHost) {}

@@ -1,4 +1,5 @@
-// Remembers what a limit has refused recently, so that a problem can name the peer and the key to change.
+// Remembers what a limit has refused recently, so that the list of problems can name the peer, and the
+// configuration key to change.
 
 import { AgedMap } from "../../lib/aged-map.ts";
 import type { Millis } from "../../lib/clock.ts";
@@ -9,7 +10,7 @@ export const REFUSAL_MILLIS: Millis = 60_000;
 /** Maximum number of different refusals that are remembered. Beyond it the oldest is forgotten. */
 const REFUSALS_MAX = 1_000;
 
-/** Equal fields are the same refusal. No field contains text that a peer has chosen. */
+/** Refusals with equal fields are counted as one. No field contains text that a peer has chosen. */
 export interface BudgetRefusal {
   /** The region, as `gateway.gateways` names it; "*" for those that it does not list; "" if the limit is
    *  that of an account. */

@@ -26,7 +26,7 @@ const MODES: Readonly<Record<string, CompressionMode>> = {
   "not supported": "not supported",
 };
 
-/** Spellings of the mode that is recommended for this kind of connection. */
+/** Spellings of "on". They select s2_auto for leaf nodes and s2_fast for routes. */
 const ON = ["on", "enabled", "true"];
 
 function compressionMode(on: CompressionMode) {
@@ -44,7 +44,7 @@ function compressionMode(on: CompressionMode) {
 
 const ROUND_TRIP = { min: 0, max: 3_600_000 };
 
-/** `on`: the mode that `on` stands for. */
+/** The kind of a `compression` value. The parameter is the mode that `compression: on` selects. */
 function compression(on: CompressionMode) {
   return choice(
     [
@@ -71,7 +71,7 @@ export const ROUTE_COMPRESSION = compression("s2_fast");
 
 type CompressionSettings = ValueOf<typeof LEAF_COMPRESSION>;
 
-/** Maximum number of thresholds; they must increase, and more would select no further level. */
+/** Maximum number of `rtt_thresholds`. A further threshold would have no compression level to select. */
 const THRESHOLDS_MAX = 4;
 
 export function checkCompression(
@@ -111,8 +111,9 @@ export function compressionOf(
 }
 
 /**
- * Trailing zeros are ignored. With fewer than three thresholds the last one is unlimited; a zero before the
- * last threshold disables its level. Source: nats-server 2.15 server/server.go, selectS2AutoModeBasedOnRTT.
+ * Trailing zeros are ignored. With fewer than three thresholds, the last threshold becomes infinite, so its
+ * compression level is also used for all longer round trips. A zero before the last threshold disables the
+ * level at that position. Source: nats-server 2.15 server/server.go, selectS2AutoModeBasedOnRTT.
  */
 function thresholdsOf(written: readonly number[]): CompressionOptions["rttThresholdsMillis"] {
   const last = written.findLastIndex((millis) => millis > 0);

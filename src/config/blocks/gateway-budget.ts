@@ -6,7 +6,7 @@ import { block, key, type ValueOf } from "../schema/schema.ts";
 
 const MIB = 1_024 ** 2;
 const TIB = 1_024 ** 4;
-/** The default memory is this many times the default `max_pending`. */
+/** The default memory budget of a trusted region is at least this many times `max_pending`. */
 const BACKLOGS = 16;
 
 export const BUDGET = block({
@@ -20,7 +20,10 @@ export const BUDGET = block({
   ),
 });
 
-/** A larger `max_pending` raises the default of a trusted region, so that its backlogs still fit. */
+/**
+ * Returns a region's budget with defaults. For a trusted region, the default memory grows with `max_pending`,
+ * so that its output buffers still fit.
+ */
 export function budgetOf(
   { memory, interest }: Partial<ValueOf<typeof BUDGET>>,
   isUntrusted: boolean,

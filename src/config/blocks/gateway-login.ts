@@ -78,7 +78,7 @@ export function checkLogin(
 }
 
 /**
- * `password` is every password with which a login is accepted, in plain text or as a bcrypt hash; null with
+ * `password` holds all accepted passwords, each in plain text or as a bcrypt hash. It is null with
  * verify_and_map, where the certificate authenticates the user.
  */
 interface GatewayAuthorization {

@@ -8,8 +8,10 @@ import { key } from "../schema/schema.ts";
 const MOVES = { touches: "keeps existing connections open" };
 
 /**
- * The keys of a listener that accepts `what`, a plural noun. Without a default port, the listener is disabled
- * unless the file has a port; the help then names the usual one, and `otherwise` as the default.
+ * Returns the keys of a listener. `what` is a plural noun for the peers that it accepts. `ofPort` has the
+ * options of the `port` key. If `ofPort` has no default, the listener is disabled unless the file sets a
+ * port. `usualPort` and `otherwise` are only for the help text of `port`: they give the conventional port,
+ * and what applies if no port is set.
  */
 export function listenerKeys<const P extends { default?: number }>(
   what: string,
@@ -36,7 +38,10 @@ export function listenerKeys<const P extends { default?: number }>(
   };
 }
 
-/** The keys that replace the top-level ones for `connection`. `longest`: the interval is cut to this. */
+/**
+ * Returns the keys that override the top-level PING settings for one kind of connection. `connection` names
+ * that kind, and `longest` is its maximum interval; both are for the help text.
+ */
 export function pingKeys(connection: string, longest?: string) {
   const atMost = longest === undefined ? "" : `, at most ${longest}`;
   return {
@@ -52,8 +57,8 @@ export function pingKeys(connection: string, longest?: string) {
 }
 
 /**
- * The default host. nats-server listens on 0.0.0.0 instead; here other machines can connect only if
- * configured.
+ * The default host. nats-server listens on 0.0.0.0 by default. Isthmus accepts connections from other
+ * machines only if a host is configured.
  */
 export const LOOPBACK = "127.0.0.1";
 
@@ -82,12 +87,13 @@ export interface ListenerAddresses {
   readonly advertise: AdvertisedAddress | null;
 }
 
-/** `advertise`, with the parts that it lacks from `listen`. */
+/** Returns the advertised address. A missing host or port is taken from `listen`. */
 export function advertisedAddress({ listen, advertise }: ListenerAddresses): BoundAddress {
   return { host: advertise?.host ?? listen.host, port: advertise?.port ?? listen.port };
 }
 
-/** `who` is the plural noun for what the listener accepts. The warning is reported at `at`. */
+/** Checks the address keys of the listener at `path`, and warns at `at` if no host is set. `who` is a part of
+ *  that warning, such as "gateways are accepted". */
 export function checkListener(
   block: HostAndPort,
   { path, at, who }: { path: Path; at: Path; who: string },
@@ -106,7 +112,10 @@ export function checkBesideListen(block: HostAndPort, path: Path, locations: Loc
     checkSame([...path, key], block[key], ["listen", block.listen?.[key] ?? undefined], locations);
 }
 
-/** Two keys may name the same host or port. If they differ, nats-server takes either one at each start. */
+/**
+ * Reports two keys that set different values for the same host or port. nats-server would pick one of them at
+ * random at each start.
+ */
 export function checkSame<T>(
   path: Path,
   value: T | undefined,
@@ -120,7 +129,7 @@ export function checkSame<T>(
 /** Time for a peer to authenticate. Source: nats-server 2.15, AUTH_TIMEOUT. */
 const AUTH_TIMEOUT_MILLIS = 2_000;
 
-/** With TLS, the authentication timeout is the handshake timeout plus this. Source: as above. */
+/** With TLS, the authentication timeout is the handshake timeout plus this. Source: nats-server 2.15. */
 const AUTH_AFTER_TLS_MILLIS = 1_000;
 
 /** Returns the default authentication timeout; `tlsMillis` is the handshake timeout, null without TLS. */

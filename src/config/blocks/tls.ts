@@ -1,4 +1,4 @@
-// What the `tls` blocks have in common, and those of gateways and clients.
+// The keys that all `tls` blocks share, and the `tls` blocks of gateways and clients.
 
 import type { Parsed } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
@@ -44,7 +44,7 @@ export const UNSUPPORTED_LISTENER_TLS: UnsupportedKeys = {
 
 const HTTPS_HANDSHAKE = ignored("https:// always starts with TLS", true);
 
-/** For connections to a proxy or resolver. */
+/** The unsupported keys of a `tls` block for connections to a proxy or resolver. */
 export const UNSUPPORTED_CALLER_TLS: UnsupportedKeys = {
   ...UNSUPPORTED_CERTIFICATES,
   verify: ignored("the server is verified unless insecure is set", true, false),
@@ -65,13 +65,14 @@ function certificatePin() {
 }
 
 /**
- * Time that "auto" waits for the first byte before it sends INFO. Unit: milliseconds. Source: leafnode.md
- * §11.
+ * With `handshake_first: auto`, how long the server waits for the peer's first byte before it sends INFO.
+ * Unit: milliseconds. Source: leafnode.md §11.
  */
 const FALLBACK_MILLIS = 50;
 
 /**
- * True: TLS before INFO; a number: TLS before INFO if the first byte arrives within that many milliseconds.
+ * Parses `handshake_first`. True: the TLS handshake always comes before INFO. A number: it comes before INFO
+ * only if the peer's first byte arrives within that many milliseconds.
  */
 export function handshakeFirst() {
   const note = { wants: "true, false, auto or a duration such as 300ms", example: "auto" };
@@ -87,7 +88,10 @@ export function handshakeFirst() {
   });
 }
 
-/** "optional" admits peers without a certificate, like false. Only an auth callout has a use for theirs. */
+/**
+ * Parses `verify`. "optional" is treated as false, because both admit peers without a certificate. Only an
+ * auth callout could use an optional certificate, and Isthmus has no auth callout.
+ */
 function verifies() {
   const isOptional = (value: unknown): boolean => String(value).toLowerCase() === "optional";
   const caution = (value: unknown) =>
@@ -99,7 +103,8 @@ function verifies() {
   });
 }
 
-/** Limits for handshake and authentication timeouts; longer ones would only help an attacker. */
+/** Bounds of handshake and authentication timeouts, in milliseconds. A longer timeout would only let an
+ *  attacker keep unauthenticated connections open. */
 export const HANDSHAKE_TIME = { min: 1, max: 10 * 60_000 };
 
 export const FILE = "a file name";
@@ -314,7 +319,7 @@ export function buildTls(tls: WrittenTls) {
     caFile: tls.ca_file ?? null,
     insecure: tls.insecure,
     timeoutMillis: tls.timeout,
-    /** Empty: any certificate that verifies. */
+    /** If empty, every certificate that passes verification is accepted. */
     pinnedCerts: tls.pinned_certs ?? [],
     ...versionAndCiphers(tls),
     /** OpenSSL's names in order of preference; null: the runtime's default. */

@@ -40,7 +40,8 @@ export function lintNoCredentials(linted: Linted): void {
   lintNoAuthUser(linted);
 }
 
-/** Returns false if any login is configured, even an invalid one. */
+/** Reports whether clients can connect without credentials. A login with an invalid value counts as
+ *  configured, so that it does not also cause this warning. */
 function mayAnybodyLogIn(settings: Settings, locations: Locations): boolean {
   if (admitsGuests(settings)) return true;
   if (settings.authorization?.token !== undefined || writtenUsers(settings).length > 0) return false;
@@ -76,13 +77,16 @@ function lintNoAuthUser(linted: Linted): void {
   }
 }
 
-/** For each listener, the text of the warning and the block whose absence disables TLS. */
+/**
+ * For each kind of listener: the texts of the warning about missing TLS, and the block that should contain
+ * `tls` (null: the top level).
+ */
 const CLEAR: Readonly<
   Record<ConfiguredListener["is"], { who: string; block: string | null; write: string } | null>
 > = {
   clients: { who: "clients send passwords and messages", block: null, write: "write tls" },
   gateways: { who: "gateways send passwords and messages", block: "gateway", write: "write gateway.tls" },
-  // They have the TLS of `gateways`.
+  // Tunnel ports use `gateway.tls`, so the warning for `gateways` covers them.
   tunnel: null,
   leafs: { who: "leaf nodes send passwords and messages", block: "leafnodes", write: "write leafnodes.tls" },
   webSocket: {
@@ -113,7 +117,10 @@ export function lintClearText({ settings, listeners, locations }: Linted): void 
   lintClearLogins(settings, locations);
 }
 
-/** A hub can ask for TLS, but only the remote's own settings make sure that it is used. */
+/**
+ * Warns about logins that may reach a hub without TLS. A hub can ask for TLS, but only the remote's own
+ * settings guarantee it.
+ */
 function lintClearLogins({ leafnodes }: Settings, locations: Locations): void {
   const hubs: Path[] = [];
   for (const [at, remote] of (leafnodes?.remotes ?? []).entries()) {

@@ -1,5 +1,5 @@
-// Warnings about entries of allow lists that open more than they seem to. The subjects are those of
-// jetstream_api.go, stream.go and events.go of nats-server 2.15.4.
+// Warnings about entries of allow lists that give another region more access than they appear to. The
+// subjects are those of jetstream_api.go, stream.go and events.go of nats-server 2.15.4.
 
 import { SubjectFilter } from "../../accounts/permissions/permission.ts";
 import { bytesOf } from "../../lib/bytes.ts";
@@ -12,18 +12,26 @@ import type { Linted } from "./lint.ts";
 const WAYS = ["export", "import"] as const;
 type Way = (typeof WAYS)[number];
 
-/** An entry that overlaps one of the subjects lets the region do what the table says for its direction. */
+/**
+ * A risk that an entry of an allow list creates if it overlaps one of `subjects`. The fields `export` and
+ * `import` say what the other region can then do, for an entry in that direction.
+ */
 interface Opening extends Partial<Record<Way, string>> {
   readonly subjects: readonly string[];
   readonly remedy: string;
 }
 
-/** In the table, `?` is a token that a server chooses or that stands for all names. Only a wildcard of an
- *  entry overlaps it. */
+/**
+ * In the subjects below, `?` is a placeholder for a token that a server chooses, or for an arbitrary name.
+ * `?` is not a wildcard, so an allow entry overlaps it only if the entry has a wildcard at that position. An
+ * entry that names one consumer, for example, gets no warning.
+ */
 const api = (...requests: string[]): string[] => requests.map((request) => `$JS.*.API.${request}`);
 const SINGLE_CONSUMERS = "list single consumers that you create, as in docs/guide/jetstream.md";
 
-/** The most dangerous first, because an entry gets one warning. */
+/**
+ * The risks, most dangerous first, because each entry gets a warning only for the first risk that matches.
+ */
 const OPENINGS: readonly Opening[] = [
   {
     subjects: ["_INBOX.>", "_R_.>"],
@@ -47,14 +55,14 @@ const OPENINGS: readonly Opening[] = [
     remedy: SINGLE_CONSUMERS,
   },
   {
-    // Each without and with `js_ack_fc_v2`.
+    // The acknowledgement and flow control subjects, each without and with `js_ack_fc_v2`.
     subjects: ["$JS.ACK.*.?.?.?.?.?.?", "$JS.ACK.*.?.*.?.?.?.?.?.?", "$JS.FC.*.?.?", "$JS.FC.*.?.*.?.?"],
     export: "make clients here acknowledge messages of your own consumers",
     import: "acknowledge the messages of your own consumers",
     remedy: SINGLE_CONSUMERS,
   },
   {
-    // Without and with `js_api_reply_v2`.
+    // The reply subjects of JetStream's internal API requests, without and with `js_api_reply_v2`.
     subjects: ["$JSC.R.?", "$JSC.R.*.?.*.?.?"],
     export: "read the responses to your own mirrors and sources",
     import: "send forged responses to your own mirrors and sources",
@@ -83,7 +91,9 @@ const OPENINGS: readonly Opening[] = [
   },
 ];
 
-/** Their second token is no domain, although they overlap `$JS.*.API.>`. */
+/**
+ * Subjects that overlap `$JS.*.API.>` but are not API requests, because their second token is not a domain.
+ */
 const NOT_API = /^\$JS\.(ACK|FC|M|S|EVENT|SNAPSHOT)\.API\./;
 
 /** One rule of the configuration. */
@@ -116,7 +126,7 @@ function listsOf(rules: Pick<RemoteSettings, "allow" | "deny" | Way>, path: Path
   const of = (written: RemoteSettings[Way], at: Path, ways: readonly Way[]): Lists => {
     const allow = written?.allow === undefined ? null : listOf(written.allow);
     const filter = new SubjectFilter({ allow, deny: listOf(written?.deny) });
-    // `>` says that there is no boundary.
+    // An allow list with `>` deliberately allows everything, so its entries get no warning.
     return { path: at, ways, allow: filter.hasAllowList ? allow! : [], filter };
   };
   return [of(rules, path, WAYS), ...WAYS.map((way) => of(rules[way], [...path, way], [way]))];

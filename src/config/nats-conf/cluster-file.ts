@@ -1,5 +1,5 @@
-// The configuration of a nats-server that is to get sidecars or tunnels: its values by key, diagnostics about
-// them, and edits of its text that leave all else as it is.
+// The configuration of a nats-server for which sidecars or tunnels are planned. Provides its values by key,
+// collects diagnostics, and edits its text without changing the rest.
 
 import { Scalar } from "yaml";
 import {
@@ -13,7 +13,7 @@ import { parseNatsConf } from "./parser.ts";
 import type { ConfEntry, ConfSource, ConfValue } from "./tree.ts";
 import { plainOf } from "./written.ts";
 
-/** Puts `text` in the place of `length` code units. */
+/** Replaces `length` code units at `offset` with `text`. */
 interface Edit {
   readonly offset: number;
   readonly length: number;
@@ -80,8 +80,11 @@ export class ClusterFile {
     return true;
   }
 
-  /** Replaces the key and value at `location`. If they use a variable they stay, and the new key overrides
-   *  them: nats-server refuses a file that defines a variable and does not use it. */
+  /**
+   * Replaces the key and value at `location`. If the old value uses a variable, the old entry stays, and the
+   * new entry is added after it to override it. Removing the old entry could leave the variable unused, and
+   * nats-server refuses a file with an unused variable.
+   */
   replace(location: FileLocation, length: number, entry: string): void {
     const { offset, indent } = this.#placeOf(location);
     const old = this.#texts.get(location.file)!.slice(offset, offset + length);
@@ -90,7 +93,7 @@ export class ClusterFile {
     this.#edit(location.file, offset, kept + text, length);
   }
 
-  /** `rest`: the line from the location on. */
+  /** Returns the offset of a location in its file, the rest of its line, and the indentation of that line. */
   #placeOf({ file, line, column }: FileLocation) {
     const lines = this.#texts.get(file)?.split("\n") ?? [];
     const written = lines[line - 1] ?? "";
@@ -109,7 +112,10 @@ export class ClusterFile {
   }
 }
 
-/** A key or an item of a list, which the file may lack. Reading a variable that is not set is an error. */
+/**
+ * A key or a list item, which need not exist in the file. Reading its value records an error if the value is
+ * an unset variable.
+ */
 export class ConfKey {
   constructor(
     private readonly file: ClusterFile,
@@ -132,12 +138,12 @@ export class ConfKey {
     return this.#read()?.is === "map";
   }
 
-  /** Whether it exists, and is not a switch that is off. */
+  /** Whether the key exists and its value is not false, off, no or disabled. */
   get isOn(): boolean {
     return this.exists && !/^(false|off|no|disabled?)$/i.test(this.text);
   }
 
-  /** A single value as a text, a size in bytes; "" for all else. */
+  /** A scalar value as text, with sizes converted to bytes; "" for a map, a list or a missing key. */
   get text(): string {
     const value = this.#read();
     return value === undefined || value.is === "map" || value.is === "list" ? "" : String(value.value);
@@ -155,7 +161,9 @@ export class ConfKey {
     return typeof this.value?.variable === "string";
   }
 
-  /** Like `text`, but a variable of the environment stays one, so that no secret is written out. */
+  /**
+   * Like `text`, but an environment variable is returned as its `$NAME`, so that no secret is written out.
+   */
   get secret(): string | Scalar {
     return typeof this.value?.variable === "string" ? yamlVariable(this.value.variable) : this.text;
   }
@@ -167,7 +175,7 @@ export class ConfKey {
     return value.items.map((item, at) => this.#child(at, item.value, item.value.location));
   }
 
-  /** The keys of a map, except those that only define a variable. The last one of a name counts. */
+  /** The keys of a map, except those that only define a variable. Of repeated keys, the last one is used. */
   get keys(): ConfKey[] {
     const value = this.#read();
     const entries = value?.is === "map" ? value.entries.filter(({ isVariable }) => !isVariable) : [];
@@ -190,7 +198,7 @@ export class ConfKey {
       this.refuse(NOT_EDITABLE);
   }
 
-  /** Gives a key of this map a value, which is written in nats-server's syntax. */
+  /** Sets a key of this map. `value` must be in nats-server's syntax. */
   set(name: string, value: string): void {
     const entry = this.get(name).entry;
     if (entry === undefined) this.add(`${name}: ${value}`);

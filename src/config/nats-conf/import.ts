@@ -73,7 +73,7 @@ class YamlPrinter {
     private readonly environment: EnvironmentVariables,
   ) {}
 
-  /** The top level is in the order of the schema. */
+  /** Converts the top-level map, and sorts its keys in the order of the schema. */
   root(root: ConfMap): YAMLMap {
     const order: readonly unknown[] = Object.keys(SETTINGS.keys);
     const map = this.#map(root, SETTINGS, []);
@@ -95,7 +95,8 @@ class YamlPrinter {
     return scalarNode(value, alternative(kind, "scalar"));
   }
 
-  /** A block stays even if all its keys are omitted: without `tls`, a listener would accept clear text. */
+  /** Converts a map. The map is written even if all its keys are omitted, because its presence can matter: a
+   *  listener without a `tls` block would accept clear text. */
   #map(value: ConfMap, kind: ValueKind, path: Path): YAMLMap<Scalar, Node> {
     const map = new YAMLMap<Scalar, Node>();
     const converted: ConfEntry[] = [];
@@ -139,7 +140,10 @@ class YamlPrinter {
   }
 }
 
-/** `first` begins the line. The comment after a value of several lines moves above it. */
+/**
+ * Adds the comments of an entry. `first` is the node with which the entry's line begins. If the value takes
+ * several lines, its trailing comment is moved above the entry.
+ */
 function addComments({ comments, trailing }: Commented, first: Node, value: Node): void {
   const after = trailing === null ? [] : [trailing];
   first.commentBefore = commentText(isOneLine(value) ? comments : [...comments, ...after]);
@@ -178,7 +182,10 @@ function scalarNode(value: ConfScalar, kind: ValueKind): Scalar {
   return node;
 }
 
-/** Returns `$NAME` instead of the value, or null if YAML would read the variable as another value. */
+/**
+ * Returns a `$NAME` node for a value that came from an environment variable. Returns null for other values,
+ * and if the variable would have a different value when it is read from a YAML file.
+ */
 function variableNode(value: ConfScalar, kind: ValueKind, environment: EnvironmentVariables): Scalar | null {
   const name = value.variable;
   if (name === null || !/^[A-Za-z_][A-Za-z0-9_]*$/.test(name)) return null;
@@ -189,7 +196,7 @@ function variableNode(value: ConfScalar, kind: ValueKind, environment: Environme
 
 function readsAlike(kind: ValueKind, one: unknown, other: unknown): boolean {
   const [left, right] = [readScalar(kind, one), readScalar(kind, other)];
-  // Two invalid values are only compared; the reader reports them.
+  // If both values are invalid, compare them as written. The settings reader reports the error.
   if ("problem" in left && "problem" in right) return one === other;
   return "value" in left && "value" in right && JSON.stringify(left.value) === JSON.stringify(right.value);
 }

@@ -59,7 +59,7 @@ export function parseNatsConf(text: string, source: ConfSource): ConfFile {
 
 interface Sized {
   readonly value: ConfValue;
-  /** Number of values, including this one, and the nesting depth. */
+  /** The number of values in this value, counting itself, and its nesting depth. */
   readonly values: number;
   readonly height: number;
 }

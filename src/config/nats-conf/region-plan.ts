@@ -1,5 +1,5 @@
-// What `isthmus import` plans for a region, and the parts that sidecars and tunnels share: one file for all
-// Isthmus servers of the region, and changes to the files of its nats-servers.
+// The result of `isthmus import` for a region: one file for all its Isthmus servers, and changes to the files
+// of its nats-servers. Also has the planning code that sidecars and tunnels share.
 
 import { Document, isCollection, isSeq, visit } from "yaml";
 import { type AdvertisedAddress, parseAdvertise } from "../schema/address.ts";
@@ -10,9 +10,9 @@ import type { ConfKey } from "./cluster-file.ts";
 const DEFAULT_LINE_BYTES = 4096;
 
 export interface RegionRequest {
-  /** The Isthmus servers of each region; none is empty. */
+  /** The addresses of each region's Isthmus servers; each list has at least one. */
   readonly regions: ReadonlyMap<string, readonly AdvertisedAddress[]>;
-  /** The hosts of the nats-servers; empty: those that the file names. */
+  /** The hosts of the nats-servers. If empty, the hosts are taken from the configuration file. */
   readonly servers: readonly string[];
 }
 
@@ -22,11 +22,13 @@ export interface RegionPlan {
   /** The new text of each file of the cluster that changes, by path. */
   readonly changed: ReadonlyMap<string, string>;
   readonly warnings: readonly Diagnostic[];
-  /** What to do, in this order. */
+  /** The steps for the user to carry out, in order. */
   readonly steps: readonly string[];
 }
 
-/** The hosts of the request, or else those of the cluster's routes. */
+/**
+ * Returns the hosts of the nats-servers: from the request if it has any, otherwise from the cluster's routes.
+ */
 export function serversOf(root: ConfKey, { servers }: RegionRequest): readonly string[] {
   if (servers.length > 0) return servers;
   const routes = root.get("cluster").get("routes");

@@ -165,7 +165,7 @@ function isSuffix(code: number): boolean {
   return code !== END && "kmgtpe".includes(String.fromCharCode(code).toLowerCase());
 }
 
-/** Characters after digits and a suffix turn the whole value into a text. */
+/** Reads a number with a suffix, such as 64KB. If other characters follow the suffix, the value is a text. */
 function readSuffixed(cursor: ConfCursor, start: number): ScalarOrReference {
   do cursor.at += 1;
   while (/^[bi]$/i.test(cursor.text.charAt(cursor.at)));

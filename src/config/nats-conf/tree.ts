@@ -45,7 +45,7 @@ export interface ConfList extends Located {
 
 export interface ConfMap extends Located {
   readonly is: "map";
-  /** All keys, including repeated ones; the last one of a name counts, as in nats-server. */
+  /** All keys, including repeated ones; of repeated keys, the last one is used, as in nats-server. */
   readonly entries: readonly ConfEntry[];
 }
 
@@ -97,7 +97,7 @@ export interface ConfSource {
   readonly file: string;
   readonly environment: EnvironmentVariables;
   readonly readFile: (file: string) => FileText;
-  /** A variable that is not set is no error, but an empty text with its name in `variable`. */
+  /** If true, an unset variable is not an error. It becomes an empty text with its name in `variable`. */
   readonly keepsUnset?: boolean;
 }
 

@@ -1,6 +1,7 @@
 // The gateway logins of a cluster that is to get tunnels. A nats-server sends the login of the URL that it
-// dials, or else that of its `authorization`. A tunnel checks the same `authorization` on all its ports, and
-// then sends the login of its own URL, if that has one. Source: gateway.md §6.
+// dials, or else the login in its `authorization`. A tunnel checks the same `authorization` on all its ports.
+// When the tunnel then dials the other side, it sends the login of the dialed URL, if that URL has one.
+// Source: gateway.md §6.
 
 import { isHash } from "../../accounts/passwords.ts";
 import type { ConfKey } from "./cluster-file.ts";
@@ -8,7 +9,7 @@ import type { Region, Regions } from "./tunnel-regions.ts";
 import { checksKnownUrls } from "./tunnel-tls.ts";
 
 export class TunnelLogins {
-  /** For the tunnels' file; undefined if the nats-servers check no user. */
+  /** The `authorization` block for the tunnels' file; undefined if the nats-servers check no user. */
   readonly authorization: object | undefined;
   /** The login that this cluster accepts, as `user:password@`; "" if it checks no password. */
   readonly #own: string = "";
@@ -18,7 +19,7 @@ export class TunnelLogins {
     const login = gateway.get("authorization");
     const [user, password] = [login.get("user", "username").text, login.get("password", "pass")];
     const timeout = login.get("timeout").plain;
-    // With either of these keys, nats-server looks only at the certificate.
+    // With verify_and_map or verify_cert_and_check_known_urls, nats-server checks only the certificate.
     if (gateway.get("tls").get("verify_and_map").isOn) this.authorization = { user, timeout };
     else if (user !== "" && !checksKnownUrls(gateway)) {
       this.authorization = { user, password: password.text, timeout };
@@ -40,14 +41,16 @@ export class TunnelLogins {
     );
   }
 
-  /** For the URLs in the nats-servers' new file: "" or `user:password@`. */
+  /** Returns the login for this region's URLs in the nats-servers' new file: "" or `user:password@`. */
   atServer(region: Region): string {
     if (this.#own === "") return loginOf(region);
     return this.#isHashed ? this.#own : "";
   }
 
-  /** For the URLs in the tunnels' file. A tunnel that checks no password adds none either, because any
-   *  peer that reaches the tunnel could use that login. */
+  /**
+   * Returns the login for this region's URLs in the tunnels' file. If the tunnel checks no password, the URLs
+   * get no login. Otherwise the tunnel would log in on behalf of any peer that reaches it.
+   */
   atTunnel(region: Region): string {
     if (this.#own === "") return "";
     const login = loginOf(region) || this.#own;

@@ -10,18 +10,24 @@ import {
 import type { ConfKey } from "./cluster-file.ts";
 import type { RegionRequest } from "./region-plan.ts";
 
-/** Not 7222, which a nats-server on the same host has until its restart. */
+/**
+ * The default gateway port of a tunnel. It is not 7222, because a nats-server on the same host keeps port
+ * 7222 until it is restarted.
+ */
 const TUNNEL_PORT = 7300;
 
 const NAME_THEM = "name the tunnels of each region: east=HOST,HOST west=HOST,HOST";
 
 export interface Region {
   readonly name: string;
-  /** Its entry in `gateways`; undefined if the nats-servers have learned of it from others. */
+  /** The region's entry in `gateways`; undefined if the nats-servers discovered the region by gossip. */
   readonly entry: ConfKey | undefined;
   /** The URLs of that entry. */
   readonly urls: readonly WrittenGatewayUrl[];
-  /** Empty: the region gets none, and its nats-servers are dialed. */
+  /**
+   * The addresses of the region's tunnels. If empty, the region has none, and its nats-servers are dialed
+   * directly.
+   */
   readonly tunnels: readonly BoundAddress[];
 }
 
@@ -30,8 +36,10 @@ export interface Regions {
   readonly others: readonly Region[];
 }
 
-/** Without regions in the request, each host in `gateways` gets a tunnel. After a refusal, `own` may have no
- *  tunnels. */
+/**
+ * Returns our region and the others. If the request names no regions, each host in `gateways` gets a tunnel.
+ * If an error was recorded, `own` may have no tunnels.
+ */
 export function regionsOf(gateway: ConfKey, request: RegionRequest): Regions {
   const ownName = gateway.get("name").text;
   const items = gateway.get("gateways").items;

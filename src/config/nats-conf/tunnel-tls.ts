@@ -1,5 +1,6 @@
-// The TLS of a cluster's gateways, for its tunnels. TLS ends at each tunnel, so the tunnel must check what
-// the nats-servers have checked, and they must accept its certificate. Source: nats-server 2.15 auth.go.
+// The TLS of a cluster's gateways, for its tunnels. TLS ends at each tunnel, so the tunnel must take over the
+// nats-servers' checks of their peers, and the nats-servers must accept the tunnel's certificate. Source:
+// nats-server 2.15 auth.go.
 
 import { GATEWAY_TLS } from "../blocks/tls.ts";
 import type { ConfKey } from "./cluster-file.ts";
@@ -22,7 +23,10 @@ export function checksKnownUrls(gateway: ConfKey): boolean {
 }
 
 export class TunnelTls {
-  /** The nats-server's path of each file in the tunnels' folder `tls`, by its name there. */
+  /**
+   * Maps each file name in the tunnels' folder `tls` to the path of the nats-server's file from which it is
+   * copied.
+   */
   readonly sources = new Map<string, string>();
   readonly #tls: ConfKey;
 
@@ -51,7 +55,10 @@ export class TunnelTls {
     return this.#converted(this.#tls, "");
   }
 
-  /** The pinned certificates of the gateway block apply to an entry too. */
+  /**
+   * Returns the `tls` block of a region's entry. The pinned certificates of the gateway block apply to it
+   * too.
+   */
   ofEntry({ name, entry }: Region): object | undefined {
     const tls = entry && this.#converted(entry.get("tls"), `${name.replaceAll(/[^\w-]/g, "_")}-`);
     return tls && { ...tls, pinned_certs: this.#tls.get("pinned_certs").plain };
@@ -74,7 +81,11 @@ export class TunnelTls {
   }
 }
 
-/** In the mode auto, only a certificate that demands it makes a server staple, and expect staples. */
+/**
+ * Checks `ocsp`, because a tunnel does not staple OCSP responses. In mode auto, a nats-server requires
+ * stapled responses only if its own certificate has the Must-Staple extension. So mode auto gets a warning
+ * instead of an error.
+ */
 function checkStapling(ocsp: ConfKey): void {
   const mode = ocsp.get("mode").text.toLowerCase();
   const why = "a tunnel staples no OCSP response";
@@ -84,8 +95,12 @@ function checkStapling(ocsp: ConfKey): void {
     ocsp.warn(`${why}; the nats-servers refuse it if their gateway certificates have Must-Staple`);
 }
 
-/** Until its restart, a nats-server accepts only the hosts of its old list, and dials the far tunnels itself.
- *  Those accept only the hosts of its region's tunnels. */
+/**
+ * Checks that the migration works with verify_cert_and_check_known_urls. Two things can fail while a
+ * nats-server is not restarted yet. It accepts only the hosts in its old `gateways`, so that list must have
+ * the hosts of its own tunnels. And it dials the other regions' tunnels directly, which accept only the hosts
+ * of tunnels, so it must run on such a host.
+ */
 function checkKnownUrls(key: ConfKey, { own, others }: Regions): void {
   const has = (all: readonly { host: string }[], some: readonly { host: string }[]): boolean =>
     some.every(({ host }) => all.some((other) => other.host === host));

@@ -1,5 +1,6 @@
-// The syntax of nats-server for the reader of settings, with nats-server's rules for keys: the last one of a
-// name counts, a key may only define a variable, 0 means the default, and listeners use all addresses.
+// Adapts a parsed nats-server configuration to the settings reader. It follows nats-server's rules: the last
+// of repeated keys is used, an unknown key is allowed if it defines a variable, 0 selects the default, and a
+// listener without a host listens on all addresses.
 
 import { SETTINGS } from "../blocks/config.ts";
 import { type ConfigurationSource, type Loaded, readWritten } from "../read/read.ts";
@@ -82,7 +83,9 @@ function lastOfEach(
   });
 }
 
-/** Reports whether the value is a zero that the key does not accept, although it accepts numbers. */
+/**
+ * Reports whether the value is a 0 that means "use the default": the key accepts other numbers, but not 0.
+ */
 function meansDefault({ key, value }: ConfEntry, block: BlockKind): boolean {
   if ((value.is !== "integer" && value.is !== "float") || Number(value.value) !== 0) return false;
   const kind = knownKey(block, key)?.kind;
@@ -123,7 +126,7 @@ function withHost({ entries, location: ofMap }: ConfMap, block: BlockKind): read
   return entries.toSpliced(Math.max(0, port), 0, host);
 }
 
-/** Adds the address to `4222` or `:4222`; returns null if the value has an address. */
+/** Adds the host 0.0.0.0 to a value such as `4222` or `:4222`. Returns null if the value has a host. */
 function withHostIn(value: ConfValue): ConfValue | null {
   const { location } = value;
   const written = value.is === "integer" ? `:${value.value}` : value.is === "text" ? value.value : "";

@@ -1,4 +1,5 @@
-// `gateway.name: east/*`: the servers of a region share one file, and each finds itself by its certificate.
+// `gateway.name: east/*`: the servers of a region share one file, and each server uses its certificate to
+// find its own number.
 
 import { X509Certificate } from "node:crypto";
 import { regionOf } from "../../lib/region-name.ts";
@@ -8,9 +9,9 @@ import type { Locations } from "../schema/diagnostic.ts";
 import type { FileText } from "../schema/written.ts";
 
 /**
- * Replaces the `*` by a number: the position, in the entry of its region, of the one URL whose host
- * `gateway.tls.cert_file` is valid for. That URL is also the default of `gateway.advertise`.
- * Records an error unless there is exactly one such URL.
+ * Replaces the `*` in the gateway name by this server's number. Among the URLs of its region's entry, exactly
+ * one must have a host for which `gateway.tls.cert_file` is valid; otherwise an error is recorded. The number
+ * is that URL's position, and the URL is also the default of `gateway.advertise`.
  */
 export function withOwnServer(
   settings: Settings,
@@ -38,7 +39,7 @@ export function withOwnServer(
       : `${file} is valid for ${own.length} of the hosts in the entry ${region} of gateways (${hosts})`;
   const remedy = `give it a certificate for its own host only, or write name: ${region}/1 and advertise: HOST`;
   locations.onValue(["gateway", "name"], `cannot tell which server this is: ${why}; ${remedy}`);
-  // A valid name, so that the other checks do not report this key again.
+  // Return a valid name anyway, so that the other checks do not report this key again.
   return { ...settings, gateway: { ...gateway, name: `${region}/1` } };
 }
 
@@ -55,7 +56,7 @@ function isValidFor(certificate: X509Certificate, host: string): boolean {
   try {
     return certificate.checkIP(host) !== undefined;
   } catch {
-    // The host is a name.
+    // checkIP throws if the host is a name instead of an IP address.
     return false;
   }
 }

@@ -30,7 +30,7 @@ export interface WrittenGatewayUrl {
   readonly password: string | null;
 }
 
-/** A value, or why the text could not be parsed; the problem follows the key in a diagnostic. */
+/** A parsed value, or why the text is invalid. In a diagnostic, `problem` is printed after the key. */
 export type Parsed<T> = { readonly value: T } | { readonly problem: string };
 
 /** Formats `host:port` as in a URL. */
@@ -107,7 +107,8 @@ const SCHEME = /^([a-z][a-z\d+.-]*):\/\//i;
 /** What URLs of servers look like. */
 interface UrlKind {
   readonly what: "gateway" | "route";
-  /** The usual scheme. Any is accepted, as in nats-server, and only tls:// has a meaning. */
+  /** The scheme that error messages suggest. As in nats-server, any scheme is accepted, and only tls:// has
+   *  an effect. */
   readonly usual: string;
   readonly port: number;
 }
@@ -135,8 +136,8 @@ export function parseRouteUrl(text: string): Parsed<WrittenGatewayUrl> {
 }
 
 /**
- * A problem never contains the text, which may hold a password. A URL without a port uses the usual one;
- * nats-server accepts such a URL and then fails on every dial.
+ * The error message never contains the text, which may hold a password. A URL without a port gets the
+ * conventional port, 7222 or 6222. nats-server also accepts such a URL, but then fails on every dial.
  */
 function parseServerUrl(text: string, kind: UrlKind): Parsed<WrittenGatewayUrl> {
   const example = `${kind.usual}host:${kind.port}`;
@@ -144,7 +145,7 @@ function parseServerUrl(text: string, kind: UrlKind): Parsed<WrittenGatewayUrl> 
   const written = SCHEME.exec(trimmed)?.[1];
   if (written === undefined) return { problem: `a URL needs a scheme; write ${example}` };
   const scheme = written.toLowerCase() === "tls" ? "tls" : "nats";
-  // Parse with the scheme nats: URL drops the default port of a scheme that it knows.
+  // Parse as nats://, because the URL class drops the default port of a scheme that it knows.
   const url = readUrl(`nats${trimmed.slice(written.length)}`);
   if (url === null) return { problem: NOT_A_URL };
   if (url.hostname === "") return { problem: `the URL has no host; write ${example}` };
@@ -189,15 +190,15 @@ export function isWebSocket({ scheme }: LeafUrl): boolean {
 }
 
 /**
- * Parses `nats://user:password@host:7422` or `wss://host:443/base`. A user without a password is a token. A
- * problem never contains the text, which may hold a password.
+ * Parses `nats://user:password@host:7422` or `wss://host:443/base`. A user without a password is a token. The
+ * error message never contains the text, which may hold a password.
  */
 export function parseLeafUrl(text: string): Parsed<LeafUrl> {
   const trimmed = text.trim();
   const written = SCHEME.exec(trimmed)?.[1];
   if (written === undefined) return { problem: `a URL needs a scheme; write nats://host:${LEAF_PORT}` };
   const scheme = leafSchemeOf(written);
-  // Parse with the scheme nats: URL drops port 80 from ws:// URLs as the default, but our default is 7422.
+  // Parse as nats://, because the URL class drops port 80 from ws:// URLs, and our default is 7422.
   const url = readUrl(`nats${trimmed.slice(written.length)}`);
   if (url === null) return { problem: NOT_A_URL };
   if (url.hostname === "") return { problem: `the URL has no host; write ${written}://host:${LEAF_PORT}` };

@@ -156,7 +156,7 @@ export class Locations {
     this.onValue(path, message, "warning", { danger });
   }
 
-  /** Records one warning for several locations, at the first of them; does nothing without locations. */
+  /** Records one warning about several keys, at the first of them. Does nothing if `paths` is empty. */
   dangers(danger: Danger, paths: readonly Path[], message: string): void {
     const [first, ...others] = paths;
     if (first === undefined) return;
@@ -196,7 +196,7 @@ export class Locations {
     return diagnostics;
   }
 
-  /** Further diagnostics are only counted, so callers need not create their messages. */
+  /** True if further diagnostics are only counted, so that callers need not build their messages. */
   get isFull(): boolean {
     return this.#diagnostics.length >= DIAGNOSTICS_MAX;
   }

@@ -1,4 +1,4 @@
-// Finds the key of the schema for a written name, and reports names that have none.
+// Looks up a written key in the schema, and reports keys that are unknown or unsupported.
 
 import type { Locations, Path } from "./diagnostic.ts";
 import { flag, text } from "./kinds.ts";
@@ -30,15 +30,15 @@ export function knownKey({ keys, names }: BlockKind, written: string): KnownKey 
   return { name: secret, kind: SECRET_FILE, isInFile: true };
 }
 
-/** Null: the name is no unsupported key of this block. */
+/** Returns the description of an unsupported key; null if the block lists no such key. */
 export function unsupportedKey({ unsupported }: BlockKind, written: string): Unsupported | null {
   const lower = written.toLowerCase();
   return Object.hasOwn(unsupported, lower) ? unsupported[lower]! : null;
 }
 
 /**
- * Records the diagnostic for an entry that is no key of the block at `path`, unless its value asks for what
- * Isthmus does anyway. Returns whether the diagnostic is an error.
+ * Records a diagnostic for an unknown or unsupported key of the block at `path`, unless its value selects the
+ * behaviour that Isthmus has anyway, as `syslog: false` does. Returns whether the diagnostic is an error.
  */
 export function reportOtherKey(
   block: BlockKind,
@@ -84,7 +84,7 @@ function reportUnknown(
   path: Path,
   locations: Locations,
 ): void {
-  // The search for a similar key is slow, and a diagnostic that is only counted needs none.
+  // Skip the slow search for a similar key if the diagnostic will only be counted, not shown.
   if (locations.isFull) return locations.at(location, path, "unknown key");
   const allowed = Object.keys(block.keys);
   const near = nearest(key.toLowerCase(), [...block.names.keys(), ...Object.keys(block.unsupported)]);

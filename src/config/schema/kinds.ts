@@ -1,4 +1,4 @@
-// Kinds of single values that several blocks have: how each is read, and what is said of an invalid one.
+// Kinds of scalar values that several blocks use, each with its parser and its error messages.
 
 import { bytesOf } from "../../lib/bytes.ts";
 import { isValidSubject } from "../../protocol/subject/subject.ts";
@@ -117,7 +117,7 @@ function isSubject(text: string): boolean {
   return isValidSubject(bytes, 0, bytes.length) && !/\p{Cc}/u.test(text);
 }
 
-/** A wildcard is a token of its own: `orders>` is only the subject with this name. */
+/** Warns about a wildcard character inside a token: `orders>` is a literal subject, not a wildcard. */
 function wildcardCaution(value: unknown): string | null {
   const wrong = String(value)
     .split(/[.\s]/)
@@ -152,7 +152,10 @@ export function subjectOrGroup() {
 
 const SUBJECT_PROBLEM = 'not a subject: tokens are separated by dots and have no spaces; write "orders.>"';
 
-/** nats-server 2.15.4 replaces these functions. As plain text, they would deny nothing. */
+/**
+ * Matches the account-hash template functions, which nats-server 2.15.4 expands. They are refused, because as
+ * literal text in a deny list they would deny nothing.
+ */
 const ACCOUNT_HASH = /\{\{\s*account-hash/i;
 
 const HASH_PROBLEM =

@@ -3,8 +3,10 @@
 /** Longer keys are not compared, because the cost grows with the product of the lengths. */
 const LENGTH_MAX = 64;
 
-/** Returns the first candidate that continues `word`, as cert_file does cert; else the one with the fewest
- *  edits to it, or null if none is similar enough to suggest. */
+/**
+ * Returns the first candidate that begins with `word` and an underscore, such as cert_file for cert.
+ * Otherwise returns the one with the smallest edit distance, or null if none is similar enough to suggest.
+ */
 export function nearest(word: string, candidates: Iterable<string>): string | null {
   if (word.length > LENGTH_MAX) return null;
   let best: string | null = null;

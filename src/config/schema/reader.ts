@@ -1,5 +1,6 @@
-// Reads a written configuration along the schema: keys, secrets in files, types and defaults. A wrong value
-// gets a diagnostic and is replaced by its default or omitted, so that the other values can still be checked.
+// Reads a written configuration according to the schema: keys, secrets in files, types and defaults. A wrong
+// value gets a diagnostic and is replaced by its default or omitted, so that the other values can still be
+// checked.
 
 import { isDeepStrictEqual } from "node:util";
 import type { FileLocation, Locations, Path } from "./diagnostic.ts";
@@ -27,9 +28,12 @@ import { wrongValue } from "./wrong-value.ts";
 /** `${NAME}` within a URL. */
 const IN_URL = /\$\{([A-Za-z_]\w*)\}/g;
 
-/** Its private methods return undefined for an invalid value, which then has a diagnostic. */
+/**
+ * Reads settings according to a schema. For an invalid value, its private methods record a diagnostic and
+ * return undefined.
+ */
 export class SettingsReader {
-  /** The files from which it has read a password or token. */
+  /** The files from which a password or token has been read. */
   readonly secretFiles = new Set<string>();
 
   constructor(
@@ -38,13 +42,18 @@ export class SettingsReader {
     private readonly readFile: (file: string) => FileText,
   ) {}
 
-  /** Returns the typed settings. If `locations` has errors afterwards, they are only fit for further
-   *  checks. */
+  /**
+   * Returns the typed settings. If `locations` has errors afterwards, use the settings only for further
+   * checks.
+   */
   read<T>(schema: BlockKind<T>, root: WrittenValue): T {
     return this.#member(schema, root, root.location, []) as T;
   }
 
-  /** Reads the whole file or an entry of a table. These may be empty if they are blocks: `ORDERS:`. */
+  /**
+   * Reads the whole file or an entry of a table. If a block is expected, the value may be empty, as in
+   * `ORDERS:`.
+   */
   #member(kind: ValueKind, written: WrittenValue, key: FileLocation, path: Path): unknown {
     const opened = this.#open(kind, written, key, path);
     if (kind.is !== "block") return this.#value(kind, opened, path);
@@ -64,7 +73,7 @@ export class SettingsReader {
     if (kind.is === "list" && opened.is === "list") return this.#list(kind.entry, opened.items, path);
     if (kind.is === "block" && opened.is === "map") return this.#block(kind, opened.entries, path);
     if (kind.is === "table" && opened.is === "map") return this.#table(kind.entry, opened.entries, path);
-    // A single value may accept a block without looking into it, like the `jetstream` of an account.
+    // A scalar kind may accept a block and ignore its contents, as the `jetstream` of an account does.
     const outcome = opened.is === "map" ? readScalar(kind, {}) : { problem: OTHER_KIND };
     return "value" in outcome ? outcome.value : this.#refuse(kind, opened, outcome.problem, path);
   }
@@ -130,7 +139,8 @@ export class SettingsReader {
     return first === undefined;
   }
 
-  /** Replaces invalid blocks by empty ones, so that later entries keep their index; omits invalid scalars. */
+  /** Reads a list. An invalid entry is omitted, unless the entries are blocks. An invalid block is replaced
+   *  by an empty block, so that later entries keep their index. */
   #list(kind: ValueKind, items: readonly WrittenValue[], path: Path): unknown {
     const list: unknown[] = [];
     for (const [at, item] of items.entries()) {
@@ -159,7 +169,10 @@ export class SettingsReader {
     this.locations.markBroken(path);
   }
 
-  /** Replaces each `${NAME}` in a URL by the variable, with any characters in it. Null: one is unset. */
+  /**
+   * Replaces each `${NAME}` in a URL by the variable's percent-encoded value. Returns null if a variable is
+   * unset.
+   */
   #withVariables(url: OpenedScalar, path: Path): OpenedScalar | null {
     if (typeof url.value !== "string" || url.origin !== null) return url;
     const names = [...url.value.matchAll(IN_URL)].map(([, name]) => name!);

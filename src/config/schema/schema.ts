@@ -11,12 +11,12 @@ export interface Range {
 
 /** How diagnostics and documentation describe a kind of value. */
 interface KindNote {
-  /** Follows "expected": `a duration such as 10s`. */
+  /** The text after "expected" in a diagnostic, such as `a duration such as 10s`. */
   readonly wants: string;
   /** A valid value as written in YAML. */
   readonly example: string;
   readonly unit?: string;
-  /** In `unit`. */
+  /** The valid range, in `unit`. */
   readonly range?: Range;
   /** All allowed values, without alternative spellings. */
   readonly values?: readonly string[];
@@ -51,7 +51,10 @@ export interface ScalarKind<T = unknown> extends Typed<T> {
 interface ListKind<T = unknown> extends Typed<T> {
   readonly is: "list";
   readonly entry: ValueKind;
-  /** Tells entries apart in the plan of a reload, without secrets. Absent: the list changes as a whole. */
+  /**
+   * Names an entry in the plan of a reload; the name must contain no secrets. If absent, the list is compared
+   * as a whole.
+   */
   readonly nameOf?: ((entry: never) => string) | undefined;
 }
 
@@ -66,7 +69,7 @@ export interface BlockKind<T = unknown, K extends Keys = Keys> extends Typed<T> 
   readonly is: "block";
   readonly keys: K;
   readonly unsupported: UnsupportedKeys;
-  /** The name of each key by its name and aliases, in lower case. */
+  /** Maps each name and alias, in lower case, to the key's name in the schema. */
   readonly names: ReadonlyMap<string, string>;
 }
 
@@ -83,30 +86,33 @@ export type ValueKind<T = unknown> =
   | BlockKind<T>
   | ChoiceKind<T>;
 
-/** What a reload does with a changed key. A key without any of these has those of the key around it. */
+/**
+ * What a reload does with a changed key. A key without any of these fields inherits the rule of the enclosing
+ * key.
+ */
 export interface ReloadRule {
   /** A reload cannot apply the change. */
   readonly restart?: true;
   /** Existing connections keep the old value. */
   readonly later?: true;
-  /** What the change does to connections; it continues "this applies at once and". */
+  /** What the change does to connections, as text that follows "this applies at once and". */
   readonly touches?: string;
 }
 
-/** For logins and TLS: a reload checks every connection again. */
+/** The reload rule for logins and TLS: a reload checks every connection again. */
 export const CHECKS_AGAIN = { touches: "closes connections that are no longer permitted" };
 
-/** What a key has beyond its kind and help. */
+/** The properties of a key other than its kind and its help text. */
 interface KeyOptions extends ReloadRule {
-  /** For a list or table: `touches` of an entry that is added or removed. */
+  /** For a list or table: the `touches` text for an entry that is added or removed. */
   readonly entries?: { readonly added: string; readonly removed: string };
-  /** The value as written in YAML that an absent key has. */
+  /** The value of an absent key, as it would be written in YAML. */
   readonly default?: unknown;
   /** Other names of the key in nats-server. */
   readonly aliases?: readonly string[];
   /** The error for a block without this key; it says what to write. */
   readonly required?: string;
-  /** Another key of the block, without which this one is an error. */
+  /** Another key of the same block that must be present if this key is given. */
   readonly needs?: string;
   /** Why the key is accepted but has no effect; `check` warns about any value but the default. */
   readonly withoutEffect?: string;
@@ -131,8 +137,9 @@ export interface Unsupported {
 }
 
 /**
- * A nats-server key for diagnosis or tuning. It cannot change who connects or who receives a message, so the
- * server starts with a warning. `what` says why the key has no effect.
+ * Describes a nats-server key for diagnosis or tuning that Isthmus ignores. Such a key cannot change who
+ * connects or who receives a message, so it causes a warning instead of an error. `what` says why the key has
+ * no effect.
  */
 export function ignored(what: string, ...off: readonly unknown[]): Unsupported {
   return { what, isIgnored: true, ...(off.length === 0 ? {} : { off }) };
@@ -213,22 +220,24 @@ export function alternative(kind: ValueKind, form: Form): ValueKind {
   return kind.of.find(({ is }) => (is === "block" || is === "table" ? "map" : is) === form) ?? kind;
 }
 
-/** The same for a value that has been read. */
+/** Returns the option of a choice that matches a value that has already been read. */
 export function alternativeOf(kind: ValueKind, value: unknown): ValueKind {
   if (Array.isArray(value)) return alternative(kind, "list");
   if (typeof value !== "object" || value === null) return alternative(kind, "scalar");
   const map = alternative(kind, "map");
-  // A single value may be read into an object, like `resolver: MEMORY`.
+  // A scalar such as `resolver: MEMORY` may be parsed into an object. Such an object is recognized by a field
+  // that is not a key of the block.
   const isScalar = map.is === "block" && Object.keys(value).some((name) => !Object.hasOwn(map.keys, name));
   return isScalar ? alternative(kind, "scalar") : map;
 }
 
 /**
- * The problem of a value of the wrong kind; the diagnostic then names the expected kind and the actual value.
+ * The `problem` that a parser returns for a value of the wrong kind. The diagnostic then names the expected
+ * kind and the actual value.
  */
 export const OTHER_KIND = "of another kind";
 
-/** Converts a single value. A kind without single values accepts none. */
+/** Parses a scalar value. Fails if the kind has no scalar form. */
 export function readScalar(kind: ValueKind, value: unknown): Parsed<unknown> {
   const one = alternative(kind, "scalar");
   if (one.is !== "scalar" || value === null || Array.isArray(value)) return { problem: OTHER_KIND };

@@ -20,8 +20,8 @@ const DURATION_PART = /(\d+\.?\d*|\.\d+)(ns|us|µs|μs|ms|s|m|h)/g;
 const MILLIS_OF_BARE_NUMBER = 1_000;
 
 /**
- * Maximum duration. Longer ones are probably mistakes in the unit, and the limit keeps deadlines safe
- * integers.
+ * Maximum duration. A longer duration is probably written with the wrong unit. The limit also keeps deadlines
+ * in the range of safe integers.
  */
 export const DURATION_MILLIS_MAX = 365 * 24 * 3_600_000;
 
@@ -46,7 +46,8 @@ function millisOfText(text: string): number | null {
   return sum;
 }
 
-/** A letter alone is a power of 1000; with b, i or ib it is a power of 1024. Case-insensitive. */
+/** The exponent of each suffix letter. The base is 1000 for a letter alone, and 1024 if b, i or ib
+ *  follows. */
 const POWER_OF_LETTER: Readonly<Record<string, number>> = { k: 1, m: 2, g: 3, t: 4, p: 5, e: 6 };
 
 const SUFFIXED = /^(-?\d+)(?:([kmgtpe])(b|i|ib)?)?$/i;

@@ -1,5 +1,6 @@
-// A configuration as it is written, in any syntax. A syntax only opens its values, one level at a time;
-// `reader.ts` does everything else. Values that the schema does not ask for are never opened.
+// A configuration as it is written, independent of its syntax. Each syntax implements `open`, which returns
+// one level of a value; `reader.ts` does everything else. Values that the schema does not ask for are never
+// opened.
 
 import type { FileLocation, Path } from "./diagnostic.ts";
 import type { ValueKind } from "./schema.ts";

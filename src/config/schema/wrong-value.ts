@@ -10,7 +10,7 @@ const SHOWN_MAX = 60;
 /** Matches a URL that holds only a scheme, a host and a port; anything more may contain a password. */
 const PLAIN_URL = /^([a-z+-]+:\/\/[\w.-]+|[\w.-]+:\d{4,5})$|^[a-z+-]+:\/\/[\w.-]+:\d{4,5}$/i;
 
-/** Returns the message of the diagnostic. `problem` is what the kind has against the value. */
+/** Returns the message of the diagnostic. `problem` is the error that the kind's parser returned. */
 export function wrongValue(kind: ValueKind, opened: OpenedValue, problem: string): string {
   if (opened.is !== "scalar") {
     const got = opened.is === "list" ? "a list" : "a block of keys";

@@ -66,7 +66,7 @@ class YamlFile {
       uniqueKeys: false,
       prettyErrors: false,
     });
-    // Without an anchor there is no target, and the walk through a large file takes time.
+    // Skip the slow walk through the document if the text has no anchors.
     this.#targets = text.includes("&") ? targetsOf(this.#document) : new Map();
   }
 
@@ -84,7 +84,10 @@ class YamlFile {
     return lines.size > 0 ? null : this.#written(contents, this.locations.nowhere, false);
   }
 
-  /** An empty value has no location of its own and gets `near`. `isAliased`: an alias led to this node. */
+  /**
+   * Wraps a YAML node. An empty value has no location of its own, so it gets `near`. `isAliased`: the node
+   * was reached through an alias.
+   */
   #written(node: unknown, near: FileLocation, isAliased: boolean): WrittenValue {
     const isEmpty = !isNode(node) || (isScalar(node) && node.value === null && !node.source);
     if (isEmpty) return { location: near, open: () => NO_VALUE };
@@ -152,7 +155,9 @@ class YamlFile {
   }
 }
 
-/** Returns the node of each alias: the last one before it that has an anchor of its name. */
+/**
+ * Maps each alias to the node that it refers to: the nearest earlier node whose anchor has the alias's name.
+ */
 function targetsOf(document: Document.Parsed): ReadonlyMap<Alias, Node> {
   const anchors = new Map<string, Node>();
   const targets = new Map<Alias, Node>();

@@ -2,11 +2,12 @@
 // which maintains it. The AssemblyScript compiler reads this file too, so it may only contain plain
 // constants.
 //
-// Everything stored has an address above 0, in words of 32 bits. A node contains its first group, and a group
-// its first row, because nearly every pattern has one group with one row. Such an entry takes one slot, and a
-// lookup reads one place in memory.
+// Addresses count 32-bit words, and 0 is never the address of an item. A node contains its first group, and a
+// group its first row, because nearly every pattern has one group with one row. Such an entry takes one slot,
+// and a lookup reads one place in memory.
 
-/** Totals. All words before them are always 0, so that address 0 reads as an empty item. */
+/** Word addresses of the store's totals. All words before them are always 0, so that address 0 reads as an
+ *  empty item. */
 export const NODES = 16;
 export const ROWS = 17;
 export const USED_WORDS = 18;
@@ -14,42 +15,49 @@ export const USED_PAGES = 19;
 export const CURSORS = 20;
 /** 1 when the last row added is the first one of its group. */
 export const IS_FIRST = 21;
-/** The last command recognized: 2 start, 3 complete. */
+/** The last command recognized: 1 for interest lines of another account, 2 for start, 3 for complete. */
 export const COMMAND = 22;
-/** Length in bytes of the name at NAME, and 1 when the previous command had another name. */
+/** NAME_LENGTH: the length in bytes of the account name at NAME. IS_OTHER: 1 if that name differs from the
+ *  name in the previous command. */
 export const NAME_LENGTH = 23;
 export const IS_OTHER = 24;
-/** The cost of the rows that the last batch has added, less that of the rows that it has removed. */
+/** The cost of the rows that the last batch has added, minus the cost of the rows that it has removed. */
 export const BATCH_COST = 25;
 
-/** The cost of a subscription: bytes of memory in nats-server 2.15.4 for a row, for each token that it shares
- *  with no other subject, and for each byte. Source: decision 50. */
+/** The cost of a subscription, in bytes of memory that nats-server 2.15.4 needs for it: a fixed amount, an
+ *  amount for each token, and an amount for each byte of the subject. The amount for a token assumes that no
+ *  other subject shares the token. Source: decision 50. */
 export const COST_OF_ROW = 320;
 export const COST_OF_TOKEN = 420;
 export const COST_OF_BYTE = 3;
-/** Subjects over these limits are long. The documentation of NATS advises to stay within them. */
+/** A subject over one of these limits counts as long. The documentation of NATS advises to stay within
+ *  them. */
 export const USUAL_TOKENS_MAX = 16;
 export const USUAL_BYTES_MAX = 256;
 
-/** The keys of the hash: 64-bit words from this byte on. */
+/** Byte position of the random keys of the hash, which are 64-bit words. */
 export const KEYS = 128;
 export const KEY_COUNT = 9;
 
 /** Bytes in a page of the pool. */
 export const PAGE_BYTES = 131072;
 
-/** Groups found by a match, from this word on. */
+/** Word address of the list of groups that a match has found. */
 export const FOUND = 256;
 
-/** Position of the subject for a call, and its maximum length in bytes, which is that of the largest slot. */
+/** Byte position at which TypeScript writes the subject before it calls the WebAssembly code. TEXT_BYTES is
+ *  the subject's maximum length: the most that the largest slot can hold. */
 export const TEXT = 16384;
 export const TEXT_BYTES = 131032;
-/** Position of the account name for lines to write. It has the same maximum length. */
+/** Byte position of the account name to use in the interest lines that are written. Its maximum length is
+ *  TEXT_BYTES too. */
 export const HEAD = TEXT + TEXT_BYTES + 64;
-/** Position of written lines, and the maximum number of bytes requested at a time. */
+/** Byte position of the interest lines that the WebAssembly code writes, and the maximum number of bytes that
+ *  one call may request. */
 export const LINES = HEAD + TEXT_BYTES + 64;
 export const LINES_BYTES = 65536;
-/** Lines received from a gateway. There is room for one more line after LINES. */
+/** Position of the lines received from a gateway. The gap before it lets the output at LINES exceed
+ *  LINES_BYTES by one line. */
 export const BATCH_TEXT = LINES + LINES_BYTES + 2 * TEXT_BYTES + 64;
 export const BATCH_TEXT_BYTES = 8192;
 /** The account name of these lines, followed by a space. */
@@ -83,11 +91,10 @@ export const NODE_BYTES = 10;
 export const ACCOUNT_MAX = 16777215;
 
 export const GROUP_NEXT = 0;
-/** Queue and class. */
+/** The queue group's id and the owners' class in one word: `queue << CLASS_BITS | class`. */
 export const GROUP_KEY = 1;
 
-/** A wildcard pattern or a queue group has a match cost of 1, and 1 more for each this many bytes of its
- *  text. */
+/** The match cost of a wildcard pattern or a queue group is 1 + floor(length in bytes / MATCH_UNIT_BYTES). */
 export const MATCH_UNIT_BYTES = 64;
 
 export const CLASS_BITS = 4;

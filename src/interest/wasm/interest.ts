@@ -1,5 +1,5 @@
 // The interest memory and the WebAssembly code that maintains it. The code needs no optional processor
-// features, so there is no other implementation.
+// features, so it runs everywhere and has no fallback in TypeScript.
 
 import { assert } from "../../lib/assert.ts";
 import { INTEREST_CODE } from "./interest-code.ts";

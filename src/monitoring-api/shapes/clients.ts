@@ -22,7 +22,7 @@ export interface Client extends ConnectionInfo, IdentityFields, SubjectFields {
   readonly reason?: string;
 }
 
-/** Of a user or account with a JWT. */
+/** The fields of a user or account that has a JWT. */
 export interface IdentityFields {
   readonly jwt?: string;
   readonly issuer_key?: string;
@@ -98,7 +98,7 @@ export interface DataStats {
   readonly bytes: number;
 }
 
-/** The sum over all connections, and the parts of those that are not clients. */
+/** The totals of all connections, with separate figures for gateways, routes and leaf nodes. */
 export interface DataStatsByKind extends DataStats {
   readonly gateways: DataStats;
   readonly routes: DataStats;

@@ -8,9 +8,9 @@ export interface Explainz extends ResponseHead, ExplainedSubject {
   readonly subject: string;
   readonly from: "client" | "leaf" | "gateway" | "route";
   readonly size: number;
-  /** The leaf node or hub that sends; absent if none is connected. */
+  /** The leaf node or hub that sends the message; absent if none is connected. */
   readonly leaf?: string;
-  /** This server is the standby of another one. */
+  /** If this server is a standby: the name of the active server. */
   readonly standby_of?: string;
   readonly reply?: ExplainedReply;
   /** The problems of this account, and of the remote that reads its imports. */
@@ -33,14 +33,14 @@ export interface ExplainedReply {
   readonly subject: string;
   readonly mapped: boolean;
   readonly why: string;
-  /** The regions for which it gets a tag, because of an allow list. */
+  /** The regions for which the reply subject is tagged, so that the response can pass an allow list. */
   readonly tagged?: readonly string[];
 }
 
 /** The receivers of one subject in one account. */
 export interface ExplainedSubject {
   readonly denied?: readonly DeniedRegion[];
-  /** Only of a tunnel: the regions from which the message passes to the cluster. */
+  /** Only for a tunnel: the regions from which the message passes to the cluster. */
   readonly passed_from?: readonly string[];
   readonly mapping?: { readonly by: string; readonly to: readonly MappedReceivers[] };
   readonly clients?: readonly ExplainedReceiver[];
@@ -86,7 +86,7 @@ export interface ExplainedReceiver {
   readonly by?: string | readonly string[];
   readonly bytes?: number;
   readonly slow?: boolean;
-  /** Of a server in a queue group: its number of members. */
+  /** For a server in a queue group: its number of members. */
   readonly weight?: number;
   /** Why a leaf node with interest does not get the message. */
   readonly refused?: string;
@@ -108,18 +108,18 @@ export interface ExplainedQueue {
 export interface ExplainedRegion {
   readonly name: string;
   readonly sends: boolean;
-  /** A stable key for tools; `says` has the same for people. */
+  /** A stable key for tools; `says` is the same reason as text for people. */
   readonly reason: string;
   readonly says: string;
   readonly state?: string;
-  /** Why that region's connection to its cluster is down, in its own words. */
+  /** Why that region's connection to its cluster is down, as the region reports it. */
   readonly code?: string;
   readonly gid?: number;
   readonly mode?: string;
   readonly by?: readonly string[];
   readonly queues?: readonly string[];
   readonly rule?: string;
-  /** Only of a tunnel: where the message waits if the link is full. */
+  /** Only for a tunnel: the lane in which the message waits if the link is full. */
   readonly lane?: string;
   readonly bytes?: number;
   readonly cost_per_million?: number;

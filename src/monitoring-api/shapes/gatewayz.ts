@@ -23,25 +23,30 @@ export interface Gatewayz extends ResponseHead {
   readonly inbound_gateways: Readonly<Record<string, readonly GatewayEntry[]>>;
   /** Only with `history`. */
   readonly ended_lately?: readonly EndedLately[];
-  /** Only of a tunnel. Its entries of gateways are sums: of all connections with a region since its start. */
+  /**
+   * Only for a tunnel. Each gateway entry above is then the sum of all connections with that region since the
+   * start.
+   */
   readonly tunnel?: { readonly cluster: RemoteFields; readonly connections: readonly TunneledConnection[] };
 }
 
-/** A gateway connection that passes a tunnel. `connection` is its socket to the other region. */
+/**
+ * A gateway connection that passes through a tunnel. `connection` describes its socket to the other region.
+ */
 export interface TunneledConnection {
   readonly region: string;
   readonly direction: "outbound" | "inbound";
   /** The names of the nats-servers that have dialed and accepted it. */
   readonly from: string;
   readonly to: string;
-  /** Only of outbound connections: the tunnel of the other region; absent if it has none. */
+  /** Only for outbound connections: the name of the other region's tunnel; absent if that region has none. */
   readonly via?: string;
   /** paused: its resumable link waits for the next socket. closing: its last messages are being sent. */
   readonly state: "connected" | "paused" | "closing";
   readonly connection: GatewayConnection;
 }
 
-/** An inbound connection, and what an outbound one has in common with it. */
+/** The entry of an inbound connection. The entry of an outbound connection extends it. */
 export interface GatewayEntry extends GatewayAccounts {
   readonly configured: boolean;
   readonly connection: GatewayConnection;
@@ -50,7 +55,10 @@ export interface GatewayEntry extends GatewayAccounts {
   readonly modes?: readonly ModeEvent[];
 }
 
-/** While the region is down, or no connection to it passes a tunnel, `connection.cid` is 0. */
+/**
+ * The entry of an outbound connection. `connection.cid` is 0 while the region is down, or in a tunnel while
+ * no connection to that region passes through it.
+ */
 export interface OutboundGateway extends GatewayEntry, RemoteFields, LaneFields {
   readonly resumptions?: number;
   readonly usage: UsageByDate;
@@ -65,10 +73,10 @@ export interface GatewayConnection extends ConnectionInfo, TcpFields {
   readonly unwanted?: number;
 }
 
-/** Only with `accs` or `acc_name`. */
+/** The accounts of a connection; present only with the parameter `accs` or `acc_name`. */
 export interface GatewayAccounts {
   readonly accounts?: readonly GatewayAccountInfo[];
-  /** Only if `accounts` is a page. */
+  /** The number of all matching accounts; present only if `accounts` is paged. */
   readonly accounts_total?: number;
 }
 
@@ -79,11 +87,11 @@ export interface GatewayAccountInfo extends ModeFields, TransitionFields, Subjec
   readonly refused?: number;
   readonly refused_by?: string;
   readonly refused_by_rule?: Readonly<Record<string, number>>;
-  /** Only of a tunnel: denied messages for which a queue group had been chosen. */
+  /** Only for a tunnel: denied messages for which a queue group had been chosen. */
   readonly refused_jobs?: number;
-  /** Only of inbound connections. */
+  /** Only for inbound connections: messages that had no receiver here. */
   readonly unwanted?: number;
-  /** This field and the following ones: only of outbound connections. */
+  /** This field and the following ones exist only for outbound connections. */
   readonly suppressed?: number;
   readonly refused_interest?: number;
   readonly num_subs?: number;
@@ -120,7 +128,7 @@ export interface ModeEvent {
   readonly after_ms?: number;
 }
 
-/** By date in UTC, such as 2026-12-31 and 2026-12. */
+/** The bytes sent, keyed by day or month in UTC, such as 2026-12-31 and 2026-12. */
 export interface UsageByDate {
   readonly days: Readonly<Record<string, Sent>>;
   readonly months: Readonly<Record<string, Sent>>;
@@ -130,7 +138,7 @@ export interface UsageByDate {
 export interface Sent {
   readonly wire_bytes: number;
   readonly saved_bytes: number;
-  /** Absent without a price. */
+  /** Absent if no price is configured for the link. */
   readonly cost?: number;
 }
 
@@ -138,14 +146,14 @@ export interface OtherRegion {
   /** up: one of its gateways is connected in both directions. */
   readonly state: "up" | "one way" | "down";
   readonly configured: boolean;
-  /** Its keys in `outbound_gateways` and `inbound_gateways`. */
+  /** The names of the region's gateways, which are the keys in `outbound_gateways` and `inbound_gateways`. */
   readonly gateways: readonly string[];
 }
 
 /** The servers of our region, and which of them is active. */
 export interface OwnRegion {
   readonly name: string;
-  /** "" while none is known. */
+  /** The gateway name of the active server; "" while none is known. */
   readonly active: string;
   readonly since: string;
   readonly reason: string;

@@ -66,7 +66,7 @@ export interface LeafRemoteInfo extends RemoteFields {
   readonly account: string;
   readonly attempts: number;
   readonly loops: number;
-  /** Absent until it was connected for the first time. */
+  /** The name of the peer's cluster; absent until the remote has connected once. */
   readonly remote_cluster?: string;
   readonly resumptions?: number;
   readonly last_url?: string;

@@ -30,7 +30,7 @@ export interface ConnectionFields extends TrafficFields, TlsFields {
 export interface ConnectionInfo extends ConnectionFields {
   readonly cid: number;
   readonly kind: "Client" | "Leafnode" | "Gateway";
-  /** Only of clients. */
+  /** Only for clients. */
   readonly type?: "nats" | "websocket";
   readonly name?: string;
   readonly pending_bytes: number;
@@ -93,7 +93,7 @@ export interface RemoteFields {
   readonly urls: readonly string[];
   /** One of the reasons in docs/operate/troubleshooting.md; absent while connected. */
   readonly reason?: string;
-  /** Absent while it is connected, and before the first dial. */
+  /** Start of the outage; absent while the remote is connected, and before the first dial. */
   readonly down_since?: string;
   readonly last_error?: string;
   readonly last_close?: { readonly reason: string; readonly at: string };
@@ -108,7 +108,8 @@ export interface HistoryEntry {
   readonly reason?: string;
 }
 
-/** Absent if nothing waits for the link, nothing was dropped, and the configuration has no lanes. */
+/** The lanes of a link. Both fields are absent if nothing waits for the link, nothing was dropped, and the
+ *  configuration has no lanes. */
 export interface LaneFields {
   readonly lanes?: readonly {
     readonly name: string;

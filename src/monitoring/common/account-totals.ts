@@ -18,7 +18,10 @@ import {
 import { stillCounted } from "../../status/region-links.ts";
 import { forEachInSlices, type Sliced } from "./slices.ts";
 
-/** An account of a gateway in one direction, and the connections that were open when it was found. */
+/**
+ * An account on one direction of a gateway link, with the connections that were open when the account was
+ * listed.
+ */
 export interface LinkAccount {
   readonly gateway: string;
   readonly direction: Direction;
@@ -38,13 +41,16 @@ export function* linkAccounts(core: Core, open: readonly RegionConnection[]): Sl
     yield* forEachInSlices(accounts.keys(), (id) =>
       add({ gateway, direction, account: core.accounts.text(id) }),
     );
-  // Last, so that it has the accounts of a connection that has closed meanwhile.
+  // Read the closed connections last, to include the accounts of a connection that closed during the loop
+  // above.
   yield* forEachInSlices(core.past.accounts.keys(), (key) => add(partsOfAccountKey(key)));
   return [...found.values()];
 }
 
-/** Adds up in one step, so that no count decreases if a connection closes between two slices. `states`: the
- *  account on the connections that are still open. */
+/**
+ * Sums an account's counts without yielding, so that no total decreases if a connection closes between two
+ * slices. `states` has the account's state on each connection that is still open.
+ */
 export function totalsOfAccount(
   core: Core,
   { gateway, direction, account, connections }: LinkAccount,
@@ -52,7 +58,8 @@ export function totalsOfAccount(
   const before = core.past.accounts.get(accountKey(gateway, direction, account));
   const totals = before === undefined ? emptyAccountTotals() : copyOf(before);
   const id = core.accounts.idOf(account);
-  // A tunnel counts the accounts that have no name under the id 0.
+  // Id 0 is returned for an unknown name, but a tunnel also counts its nameless accounts under that id. So
+  // only the account "" may read the state of id 0.
   const open = id === 0 && account !== "" ? [] : stillCounted(core, connections);
   const states = open.flatMap(({ accounts }) => accounts.get(id) ?? []);
   for (const state of states) addAccount(totals, state);

@@ -13,7 +13,7 @@ const ANSWER_BYTES_MAX = 96 * MIB;
 /** Number of characters that are encoded in one step. */
 const ENCODED_AT_ONCE = 16_384;
 
-/** An object or list with more values, at any depth, is written entry by entry. */
+/** An object or list that contains more values than this, counting nested ones, is written entry by entry. */
 const VALUES_AT_ONCE = 100;
 
 export class AnswerText {
@@ -62,7 +62,7 @@ export function* jsonInSlices(value: unknown, indent: 0 | 2): Sliced<Uint8Array<
   return yield* text.bytes();
 }
 
-/** `line`: the text between two lines at this depth. */
+/** `line`: the line break and indentation at this depth; "" for compact JSON. */
 function* write(to: AnswerText, value: unknown, indent: string, line: string, pace: Pace): Sliced<void> {
   if (pace.isOver()) yield;
   if (isSmall(value)) return to.add(smallText(value, indent, line));

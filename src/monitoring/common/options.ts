@@ -4,7 +4,7 @@
 import { Query, type Subs } from "./query.ts";
 import type { BodyMembers, BodyShape, BodyValues, GoType } from "./request-body.ts";
 
-/** What a request brings along. One of the two is empty. */
+/** The input of a request: a URL query or a JSON body. The other one is empty. */
 export interface GivenOptions {
   readonly query: Query;
   readonly body: BodyValues;
@@ -19,7 +19,7 @@ export function inBody(body: BodyValues): GivenOptions {
 }
 
 export interface Option<T> {
-  /** The members of a body that it reads. */
+  /** The members of a JSON body that this option reads. */
   readonly members: BodyMembers;
   /** Returns "", false or 0 for an option that is absent. Throws QueryError for an invalid one. */
   read(given: GivenOptions): T;
@@ -27,7 +27,9 @@ export interface Option<T> {
 
 export type OptionValue<Declared> = Declared extends Option<infer T> ? T : never;
 
-/** Each of these takes the name in a URL, and the name in a body if bodies have the option. */
+/**
+ * Constructors for options. Each takes the option's name in a URL, and optionally its name in a JSON body.
+ */
 export const text = ofType("string", (query, name) => query.text(name));
 export const flag = ofType("bool", (query, name) => query.flag(name));
 export const int = ofType("int", (query, name) => query.int(name));
@@ -40,7 +42,7 @@ function ofType<T>(type: GoType, fromUrl: (query: Query, name: string) => T) {
   });
 }
 
-/** Only bodies have lists. */
+/** An option with a list of strings. It exists only in JSON bodies, not in URLs. */
 export function texts(member: string): Option<readonly string[]> {
   return { members: { [member]: "[]string" }, read: ({ body }) => (body.get(member) ?? []) as string[] };
 }
@@ -59,8 +61,11 @@ export function parsed<From, To>({ members, read }: Option<From>, parse: (value:
   return { members, read: (given) => parse(read(given)) };
 }
 
-/** Several options as one object. They are read in this order, which decides the error that is reported.
- *  `go`: how the names of nats-server's types for the body begin, such as "Connz"; error texts have them. */
+/**
+ * Combines several options into one object. They are read in the given order, so the first invalid one is
+ * reported. `go` is the prefix of nats-server's Go type names for the body, such as "Connz", which appear in
+ * error texts.
+ */
 export function declared<T>(
   options: { readonly [Name in keyof T]: Option<T[Name]> },
   go = "",

@@ -1,6 +1,6 @@
-// The other servers in the system account, as each describes itself. Those of regions send their statistics
-// every ten seconds. Those behind leaf nodes only answer, so this server asks them only when the
-// list is requested. All texts are those of peers. Source: nats-server 2.15, events.go.
+// The other servers in the system account, as each describes itself. Servers in other regions publish their
+// statistics every ten seconds. Servers behind leaf nodes only reply to requests, which this server sends
+// when the list is requested. All strings are untrusted peer input. Source: nats-server 2.15, events.go.
 
 import { keptText } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
@@ -9,11 +9,14 @@ import { fieldsOf, parsedObject } from "./request-body.ts";
 
 /** A server that sends no statistics for this long is not counted any more. Source: nats-server. */
 const COUNTED_MILLIS = 150_000;
-/** It is listed longer, so that people see what they have lost. */
+/** A silent server stays in the list for this long, so that operators can see which servers are gone. */
 const LISTED_MILLIS = 3_600_000;
-/** Three missing statistics. */
+/** A server counts as silent after it has missed three of its periodic statistics messages. */
 const SILENT_MILLIS = 35_000;
-/** Minimum time between two questions to all servers, and the number without an answer that means silence. */
+/**
+ * Minimum time between two requests to all servers. A server counts as silent after more than UNANSWERED_MAX
+ * unanswered requests.
+ */
 const ASK_MILLIS = 10_000;
 const UNANSWERED_MAX = 3;
 
@@ -21,27 +24,27 @@ export interface OtherServer {
   readonly id: string;
   readonly name: string;
   readonly cluster: string;
-  /** The version of nats-server that it is, or says to be compatible with. */
+  /** Its nats-server version, or the version that it claims to be compatible with. */
   readonly version: string;
   /** Name and version of another product; "" for a nats-server. */
   readonly product: string;
   readonly productVersion: string;
-  /** A time as text, if the server is honest. */
+  /** The start time as the server reported it; not validated. */
   readonly start: string;
   readonly connections: number;
   readonly heardAt: Millis;
-  /** It sends its statistics without being asked. */
+  /** True if the server publishes its statistics without being asked. */
   readonly sends: boolean;
-  /** How many questions had been sent when it was heard. */
+  /** The number of requests that we had sent when this server was last heard from. */
   readonly asks: number;
-  /** It has announced that it will stop. */
+  /** True if the server has announced lame duck mode. */
   readonly isLame: boolean;
 }
 
 export class OtherServers {
-  /** Sends a question to all servers; set by the system account's service. */
+  /** Sends a request to all servers; set by the system account's service. */
   ask: () => void = () => {};
-  /** In the order in which they were heard last. */
+  /** The servers by id, ordered from the least to the most recently heard. */
   readonly #byId = new Map<string, OtherServer>();
   #askedAt: Millis = Number.NEGATIVE_INFINITY;
   #asks = 0;
@@ -52,7 +55,7 @@ export class OtherServers {
     return this.#byId.values();
   }
 
-  /** Notes that the list was requested. */
+  /** Call it when the list is requested. Polls all servers, at most once every ASK_MILLIS. */
   look(now: Millis): void {
     if (now - this.#askedAt < ASK_MILLIS) return;
     this.#askedAt = now;
@@ -71,7 +74,10 @@ export class OtherServers {
     return count;
   }
 
-  /** Records the statistics of a server, which it sent to all; true if it is new, or was lost. */
+  /**
+   * Records the statistics that a server has broadcast. Returns true if this is its first broadcast, or if it
+   * had been silent for longer than COUNTED_MILLIS.
+   */
   sent(payload: Uint8Array, now: Millis): boolean {
     return this.#record(payload, true, now);
   }
@@ -107,13 +113,13 @@ export class OtherServers {
     return before?.sends !== true || now - before.heardAt > COUNTED_MILLIS;
   }
 
-  /** Makes room for another server; false if all are there. */
+  /** Evicts the server that was heard from least recently, if it has timed out. Returns false otherwise. */
   #dropLost(now: Millis): boolean {
     const [oldest] = this.all;
     return now - oldest!.heardAt > COUNTED_MILLIS && this.#byId.delete(oldest!.id);
   }
 
-  /** The server will stop. */
+  /** Records that the server has entered lame duck mode. */
   leaves(id: string): void {
     const server = this.#byId.get(id);
     if (server !== undefined) this.#byId.set(id, { ...server, isLame: true });

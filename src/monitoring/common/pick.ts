@@ -1,8 +1,11 @@
-// Filter, order and page of a long list, in slices.
+// Filters, sorts and pages a long list, in time slices.
 
 import { forEachInSlices, type Sliced } from "./slices.ts";
 
-/** Texts ascend and numbers descend, as most lists want it. Negate a number to make it ascend. */
+/**
+ * Strings sort in ascending order and numbers in descending order, as most lists need. Negate a number to
+ * sort it in ascending order.
+ */
 export type SortKey<T> = (item: T) => number | string;
 
 export interface Selection<T> {
@@ -41,7 +44,7 @@ export function* pick<T>(
   return { items: first.slice(offset, offset + limit).map(({ item }) => item), total: all.length };
 }
 
-/** Sorts by merging. The result may end after `count` items. */
+/** Merge sort that returns at least the first `count` items; later items may be left out. */
 function* firstOf<T>(all: Keyed<T>[], count: number): Sliced<Keyed<T>[]> {
   yield;
   if (all.length <= SORTED_AT_ONCE) return all.sort(compare);

@@ -79,7 +79,7 @@ function unreadable(parser: string, value: string, why: "syntax" | "range"): str
   return `strconv.${parser}: parsing ${quoted(value)}: ${text}`;
 }
 
-/** In Go's quoting syntax. */
+/** Quotes a string in Go's syntax. */
 function quoted(value: string): string {
   return JSON.stringify(value)
     .replace(/\\u00([0-9a-f]{2})/g, "\\x$1")

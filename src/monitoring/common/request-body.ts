@@ -98,7 +98,10 @@ function quoted(character: string): string {
   return character === "'" ? `'\\''` : `'${JSON.stringify(character).slice(1, -1).replace('\\"', '"')}'`;
 }
 
-/** For a number of the wrong range, Go's text includes the value. */
+/**
+ * Returns Go's name for the type of a JSON value. For a number that is not a valid integer, Go's text
+ * includes the value.
+ */
 function kindOf(value: unknown, wanted?: GoType): string {
   if (Array.isArray(value)) return "array";
   if (typeof value === "boolean") return "bool";

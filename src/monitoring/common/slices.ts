@@ -1,6 +1,7 @@
-// Work in slices, so that messages are forwarded in between. Fields and sums of responses are plain
-// functions. Only work that takes long with many connections or subjects pauses: choosing the entries of a
-// list (pick.ts), making their rows, walking through subjects, and writing the text (answer-text.ts).
+// Runs monitoring work in time slices, so that messages are forwarded in between. Simple fields and sums are
+// computed by plain functions. Only work that takes long with many connections or subjects yields: choosing
+// the entries of a list (pick.ts), making their rows, walking through subjects, and writing the text
+// (answer-text.ts).
 
 import type { Millis } from "../../lib/clock.ts";
 
@@ -8,7 +9,7 @@ import type { Millis } from "../../lib/clock.ts";
  *  changed: connections may be closed, subscriptions removed. */
 export type Sliced<T> = Generator<void, T>;
 
-/** Number of short looks, such as at one connection or subject, in one step. */
+/** Number of cheap items, such as connections or subjects, that are processed between two yields. */
 const ITEMS_AT_ONCE = 32;
 
 /** Runs all slices at once and returns the result. */
@@ -19,7 +20,7 @@ export function runAtOnce<T>(sliced: Sliced<T>): T {
   }
 }
 
-/** Work that is always short. */
+/** Wraps work that is always short, and so needs only one step. */
 export function* inOneStep<T>(work: () => T): Sliced<T> {
   yield;
   return work();
@@ -39,7 +40,7 @@ export function runSlice<T>(
   return null;
 }
 
-/** Counts short looks: a yield after each of them would take longer than the look. */
+/** Tells a loop over cheap items when to yield. A yield after each item would cost more than the item. */
 export class Pace {
   #items = 0;
 

@@ -61,7 +61,7 @@ export function* accstatz(
 
 interface Accounts {
   readonly named: readonly Named[];
-  /** By the ids in `named`. */
+  /** The traffic of each account, keyed by the ids in `named`. */
   readonly traffic: AccountVolumes;
 }
 
@@ -74,8 +74,10 @@ function* ownAccounts(core: Core, unused: boolean): Sliced<Accounts> {
   return { named, traffic };
 }
 
-/** The accounts that the connections of a tunnel have named. They lose their ids with those connections, so
- *  they get numbers of their own here. */
+/**
+ * The accounts seen on a tunnel's connections. Their ids are released when those connections close, so this
+ * function numbers the accounts itself.
+ */
 function* tunneledAccounts(core: Core): Sliced<Accounts> {
   const byName = new Map<string, Named>();
   const traffic = new AccountVolumes();
@@ -114,9 +116,12 @@ function* connectedByAccount(core: Core): Sliced<ReadonlyMap<number, Connected>>
   return connected;
 }
 
-/** Traffic of open and closed connections. Both are taken at the same moment: one that closes between two
- *  slices is neither missing nor counted twice, so that the sums never decrease. Gateways are added in the
- *  first step, because they forget their accounts when they close. */
+/**
+ * Returns the traffic of open and closed connections. Both sets are captured in the same step, so that a
+ * connection that closes between two slices is counted exactly once and the sums never decrease. The counts
+ * of gateway connections are also added in that first step, because a gateway session clears its per-account
+ * counts when it closes.
+ */
 function* trafficByAccount(core: Core): Sliced<AccountVolumes> {
   core.forwarder.flushCounters();
   const volumes = core.past.volumes.copy();

@@ -1,5 +1,5 @@
-// /gatewayz of a tunnel. It has the connections of several nats-servers with each region, so the entry of a
-// region is their sum since the start, and `tunnel.connections` lists the open ones.
+// /gatewayz of a tunnel. A tunnel forwards the connections of several nats-servers to each region. A region's
+// entry is the sum of these connections since the start, and `tunnel.connections` lists the open ones.
 
 import { NEVER } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
@@ -34,7 +34,7 @@ import { isPaged, type Orders, selectionOf } from "./listing.ts";
 import { usageFields } from "./usage.ts";
 
 interface Options extends AccountOptions {
-  /** A region; "": all. */
+  /** The region to show; "": all. */
   readonly name: string;
   readonly accounts: boolean;
   readonly history: boolean;
@@ -112,7 +112,9 @@ function openOf(core: Core, region: string, direction: Direction): RegionConnect
   return connectionsOf(core).filter((each) => each.gateway === region && each.direction === direction);
 }
 
-/** The fields that cannot be added up are those of the oldest open connection. */
+/**
+ * Sums the connections of a link. Fields that cannot be added up are taken from the oldest open connection.
+ */
 function sumOfLink(source: MonitorSource, region: string, direction: Direction): GatewayConnection {
   const open = openOf(source.core, region, direction);
   const { counters } = totalsOfLink(source.core, region, direction, open);
@@ -153,7 +155,7 @@ function* accountPage(core: Core, all: readonly LinkAccount[], options: Options)
   return accounts.length === 0 ? cut : { accounts, ...cut };
 }
 
-/** The mode is that of the connection on which it has changed last. */
+/** Shows the interest mode of the connection on which the account's mode changed most recently. */
 function accountEntry(core: Core, summed: Summed, options: Options): GatewayAccountInfo {
   const { gateway, direction, account: name, totals, states } = summed;
   const [latest] = states.toSorted((a, b) => (b.changed?.at ?? 0) - (a.changed?.at ?? 0));

@@ -6,11 +6,13 @@ import type { Session } from "../../sessions/common/session.ts";
 import { sumOf } from "../../status/tunnel-status.ts";
 import type { Losses } from "../../wan/lanes/losses.ts";
 
-/** Maximum number of counts of dropped messages for one link; the largest are shown. */
+/** Maximum number of entries in a link's list of dropped messages; the largest are shown. */
 const DROPPED_MAX = 100;
 
-/** The sum of the connections of one link. Empty if nothing waits, nothing was dropped, and the configuration
- *  has no lanes. */
+/**
+ * Sums the lanes of all connections of one link. Empty if nothing is queued, nothing was dropped, and no
+ * lanes are configured.
+ */
 export function laneFields(sessions: readonly Session[], losses: Losses): LaneFields {
   const queues = sessions.flatMap(({ egress }) => egress.lanes ?? []);
   if (losses.messages === 0 && queues.every(({ lanes, bytes }) => lanes.length === 1 && bytes === 0))

@@ -9,7 +9,7 @@ import { LIST_MAX } from "../common/response.ts";
 export interface Listing<Order extends string> {
   /** "": nats-server's order. */
   readonly sort: Order | "";
-  /** In lower case; "": all. */
+  /** The text to search for, in lower case; "": all entries. */
   readonly filter: string;
   readonly offset: number;
   /** 0: as many as an answer can hold. */
@@ -22,7 +22,7 @@ export const WHOLE: Listing<never> = { sort: "", filter: "", offset: 0, limit: 0
 /** Sort keys by order name. */
 export type Orders<T, Order extends string> = Readonly<Record<Order, SortKey<T>>>;
 
-/** Only URLs have these options. */
+/** The paging, sorting and filter options. They exist only in URLs, not in JSON bodies. */
 export function listingOptions<Order extends string>(orders: Orders<never, Order>): Option<Listing<Order>> {
   return declared({
     sort: parsed(text("sort"), (name) => orderNamed(name, orders)),
@@ -43,7 +43,9 @@ export function isPaged({ sort, filter, offset, limit }: Listing<string>): boole
   return sort !== "" || filter !== "" || offset > 0 || limit > 0;
 }
 
-/** What to pick for a listing. Its filter searches the texts that `names` returns. */
+/**
+ * Converts listing options into a Selection for `pick`. The filter searches the strings that `names` returns.
+ */
 export function selectionOf<T, Order extends string>(
   { sort, filter, offset, limit }: Listing<Order>,
   orders: Orders<T, Order>,

@@ -34,7 +34,10 @@ export class PeerSubjects {
     return true;
   }
 
-  /** As text, or in the shape of a client's subscriptions. `wanted`: how many subjects the peer wants. */
+  /**
+   * Returns the subjects as strings, or in the shape of a client's subscriptions. `wanted`: the number of
+   * subjects in which the peer has interest.
+   */
   fields(wanted: number, subs: Subs): SubjectFields {
     if (wanted === 0) return {};
     const detailOf = (subject: string) => ({ subject, sid: subject, msgs: 0, cid: this.id });
@@ -43,7 +46,10 @@ export class PeerSubjects {
   }
 }
 
-/** By connection id; a subject appears once for each of its queue groups. Stops when the budget is spent. */
+/**
+ * Returns the subjects of each connection by its id. A subject appears once for each of its queue groups.
+ * Stops when the budget is spent.
+ */
 export function* peerSubjects(
   core: Core,
   links: readonly (LeafSession | RouteSession)[],
@@ -51,7 +57,8 @@ export function* peerSubjects(
   budget: Budget,
 ): Sliced<ReadonlyMap<number, PeerSubjects>> {
   const lists = new Map(links.map(({ id }) => [id, new PeerSubjects(id, options)]));
-  // Bounds the scan for all connections together, since each account is scanned once.
+  // This SubjectPage selects nothing; it only limits the number of visited entries. All connections share
+  // that limit, because each account is scanned once for all of them.
   const page = new SubjectPage(options);
   for (const [account, wanted] of rowsByAccount(links)) {
     yield* collect(core, account, wanted, lists, {
@@ -65,7 +72,9 @@ export function* peerSubjects(
 /** The limits of one answer. */
 type Limits = Pick<Budget, "line" | "visit">;
 
-/** The number of rows to find in each account. Routes do not count theirs by account. */
+/**
+ * The number of interest rows to find in each account. Infinite for routes, which have no count per account.
+ */
 function rowsByAccount(links: readonly (LeafSession | RouteSession)[]): Map<number, number> {
   const rows = new Map<number, number>();
   const add = (account: number, count: number): void =>
@@ -96,7 +105,7 @@ function* collect(
       if (pace.isOver()) yield;
       for (const peer of peers) {
         const list = lists.get(peer);
-        if (list === undefined) continue; // Of a closing connection: removed in steps.
+        if (list === undefined) continue; // A closing connection's rows are removed gradually.
         if (!list.add(subject, budget)) return;
         left--;
         if (pace.isOver()) yield;

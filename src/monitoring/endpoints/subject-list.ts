@@ -29,15 +29,17 @@ export const EVERY_SUBJECT: SubjectOptions = { filter: "", offset: 0, limit: Num
 /** Maximum number of interest entries that a paged answer visits: a bound for its processor time. */
 const PAGE_VISITS_MAX = 100_000;
 
-/** Only URLs have these options. */
+/** The options for paging subjects. They exist only in URLs, not in JSON bodies. */
 export const SUBJECT_OPTIONS: Option<SubjectOptions> = declared({
   limit: parsed(int("subs_limit"), (limit) => (limit <= 0 ? Number.POSITIVE_INFINITY : limit)),
   filter: text("subs_filter"),
   offset: parsed(int("subs_offset"), (offset) => Math.max(0, offset)),
 });
 
-/** Takes subjects one by one and selects those on the page. The filter matches part of the text, or any
- *  subject that overlaps with it. */
+/**
+ * Takes subjects one by one and selects those on the page. A subject matches the filter if it contains the
+ * filter's text, or if it overlaps the filter read as a subject pattern.
+ */
 export class SubjectPage {
   /** Number of subjects that match the filter, on this page or not. */
   #total = 0;
@@ -95,8 +97,10 @@ export function subscriptionDetail(core: Core, subscription: Subscription): Subs
   };
 }
 
-/** The subscriptions of a client. They may change between slices, and the slot of a removed one may be reused
- *  for another client: use each before the next yield. */
+/**
+ * Yields the subscriptions of a client. Use each one before the slice ends: between slices it may be removed,
+ * and its slot may be reused for another client.
+ */
 export function* subscriptionsIn(client: ClientSession): Generator<Subscription> {
   for (const subscription of client.subscriptions.values())
     if (subscription.session === client) yield subscription;

@@ -51,7 +51,8 @@ export const JSZ_OPTIONS = {
 /** nats-server's text, sent with status 404. */
 export const NO_RAFT = "No Raft nodes registered";
 
-/** Queues between goroutines: nats-server omits empty ones, and there are none here. */
+/** Options of /ipqueuesz, which lists nats-server's queues between goroutines. Isthmus has no such queues, so
+ *  it answers `{}`, as nats-server does when all are empty. */
 export const IPQUEUESZ_OPTIONS = declared({ all: flag("all") });
 
 export const PROFILEZ_OPTIONS = declared(
@@ -59,7 +60,9 @@ export const PROFILEZ_OPTIONS = declared(
   "Profilez",
 );
 
-/** Profiles belong to the Go runtime. */
+/**
+ * Always returns nats-server's error for an unknown profile, because only the Go runtime has these profiles.
+ */
 export function profilez(name: string): JsonObject {
   const error = name === "" ? "Profile name not specified" : `Profile ${JSON.stringify(name)} not found`;
   return { profile: null, error };

@@ -6,11 +6,13 @@ import type { Core } from "../../server/core.ts";
 import type { Period } from "../../server/statistics/wire-usage.ts";
 import { linkOptionsOf, usageOf } from "../../status/region-links.ts";
 
-/** The unit of prices: providers bill in powers of ten. */
+/** Bytes in a gigabyte, the unit of prices. Providers bill in powers of ten. */
 const GB = 1e9;
 
-/** Days and months by their date in UTC; only those in which something was sent. `account`: "" for the sum of
- *  the cluster. `all`: also those before the current ones. */
+/**
+ * Returns the usage by day and month (UTC), leaving out periods without traffic. `account`: "" for the total
+ * of the cluster. `all`: include earlier periods, not only the current day and month.
+ */
 export function usageFields(
   core: Core,
   cluster: string,
@@ -26,7 +28,7 @@ export function usageFields(
         const found = clusters.get(cluster);
         const bytes = account === "" ? found?.all : found?.accounts.get(account);
         if (bytes === undefined) return [];
-        // Parts of accounts have fractions.
+        // An account's share of the bytes can be fractional.
         const [wire, plain] = [Math.round(bytes.wireBytes), Math.round(bytes.plainBytes)];
         const cost = pricePerGb === 0 ? {} : { cost: (wire * pricePerGb) / GB };
         return [[name, { wire_bytes: wire, saved_bytes: plain - wire, ...cost }] as const];
@@ -36,8 +38,10 @@ export function usageFields(
   return { usage: { days: sent(usage.days), months: sent(usage.months) } };
 }
 
-/** What a million messages cost that have this many bytes before compression, which is assumed to save as
- *  much as it did so far. Nothing without a price. */
+/**
+ * Estimates the cost of a million messages of `plainBytes` each, assuming the compression ratio measured so
+ * far. Empty if the link has no price.
+ */
 export function costFields(
   core: Core,
   cluster: string,

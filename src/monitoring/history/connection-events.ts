@@ -1,5 +1,5 @@
-// Events from what connections record anyway: their ends, and the changes of interest modes. All of one
-// reason or mode since the last sample are one event.
+// Derives events from what connections already record: closes, and changes of interest mode. All closes with
+// the same reason since the last sample become one event, as do all changes to the same mode.
 
 import type { Millis } from "../../lib/clock.ts";
 import { regionOf } from "../../lib/region-name.ts";
@@ -9,7 +9,7 @@ import { KIND_WORDS, Kind } from "../../sessions/common/kind.ts";
 import { connectionsOf, remotesOf } from "../../status/region-links.ts";
 import { type Happening, listText } from "./timeline.ts";
 
-/** These follow from a switchover or reload, which has its own event. */
+/** Close reasons that result from a switchover or reload, which has its own event. */
 const PLANNED: ReadonlySet<CloseReason> = new Set(["Standby", "Configuration Changed"]);
 
 /** Connections to other servers that have ended or broken after `from`. `region`: our own. */

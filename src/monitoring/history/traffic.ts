@@ -1,5 +1,6 @@
 // The traffic of the last hour: of the server, of each gateway and route, and of each cluster behind leaf
-// node connections. All connections to one peer share a series, so their number does not change the memory.
+// node connections. All connections to one peer share a series, so memory use does not grow with the number
+// of connections.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
@@ -11,31 +12,34 @@ import { connectionsOf } from "../../status/region-links.ts";
 import { pick } from "../common/pick.ts";
 import { forEachInSlices, type Sliced } from "../common/slices.ts";
 
-/** An hour, at one sample every five seconds. */
+/** Number of samples kept: one hour, at one sample every five seconds. */
 export const SAMPLES_MAX = 720;
 
-/** A series takes 17 kB. If there are this many, a new one replaces that of the leaf nodes that have not been
- *  among the busiest for the longest time. */
+/**
+ * Maximum number of series; each takes 17 kB. At the limit, a new series replaces the leaf node series that
+ * has gone longest without a connection among the BUSIEST_LEAFS.
+ */
 export const SERIES_MAX = 128;
 
-/** Number of accepted leaf nodes whose clusters get a series: those that have sent the most bytes. */
+/** A cluster of accepted leaf nodes gets a series only if one of its connections is among the busiest. This
+ *  is the number of those connections; they are ranked by the bytes received from them. */
 const BUSIEST_LEAFS = 50;
 
 /** A peer with a longer name gets no series. */
 const KEY_LENGTH_MAX = 300;
 
-/** The counters of the first columns. */
+/** The counters that fill the first columns of a sample. */
 const RATES = [Count.OutMessages, Count.InMessages, Count.OutBytes, Count.InBytes] as const;
 const RTT = SERIES_COLUMNS.indexOf("rtt_ms");
 const PENDING = SERIES_COLUMNS.indexOf("pending");
 const WIDTH = SERIES_COLUMNS.length;
 
 class Recording {
-  /** A ring of rows; NaN: no connection. */
+  /** A ring buffer with one row for each sample; NaN means that there was no connection. */
   readonly rows = new Float32Array(SAMPLES_MAX * WIDTH).fill(Number.NaN);
   /** The row that is being summed up. */
   readonly next = new Float64Array(WIDTH).fill(Number.NaN);
-  /** The number of the last sample for which it was chosen. */
+  /** The number of the latest sample in which this series was recorded. */
   chosenAt = 0;
 
   /** `before`: the counters at the previous sample; null: unknown. */
@@ -68,7 +72,9 @@ export class TrafficHistory {
     this.#lastTotals = core.totals().all;
   }
 
-  /** What a connection sends between the last sample and its end counts only in `total`. */
+  /**
+   * Takes one sample. Traffic of a connection between its last sample and its close counts only in `total`.
+   */
   *sample(): Sliced<void> {
     const { core } = this;
     const now = core.now();
@@ -109,7 +115,7 @@ export class TrafficHistory {
     this.#store(now);
   }
 
-  /** Returns the last samples of one series, or with "" of all. */
+  /** Returns the last samples of the series `key`, or of all series if `key` is "". */
   read(key: string, samples: number): { times: Millis[]; series: Record<string, Series> } {
     const length = Math.min(samples, this.#count, SAMPLES_MAX);
     const rows = Array.from({ length }, (_, i) => (this.#count - length + i) % SAMPLES_MAX);
@@ -122,7 +128,7 @@ export class TrafficHistory {
     return { times: rows.map((row) => this.#times[row]!), series };
   }
 
-  /** Returns the recording, which may be new; undefined if there is no room for it. */
+  /** Returns the recording of a series, creating it if needed; undefined if there is no room for it. */
   #choose(key: string): Recording | undefined {
     let recording = this.#recordings.get(key);
     if (recording === undefined) {

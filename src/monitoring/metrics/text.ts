@@ -13,7 +13,7 @@ export interface Family {
   readonly help: string;
 }
 
-/** The text between the braces, made once and used by many families. */
+/** The formatted labels of a series, without the braces. Built once and reused for many metric families. */
 export type Labels = string & { readonly __labels?: never };
 
 export const NO_LABELS: Labels = "";
@@ -57,7 +57,7 @@ export class MetricsText<Name extends string> {
   }
 }
 
-/** The format has no escape for most control characters, so a label has them as logs show them. */
+/** The format has no escape for most control characters, so they are escaped as in the log. */
 function escapedValue(value: string): string {
   return printable(value).replace(/[\\"]/g, "\\$&");
 }
@@ -66,7 +66,7 @@ function escapedHelp(help: string): string {
   return printableLines(help).replaceAll("\\", "\\\\").replaceAll("\n", "\\n");
 }
 
-/** In the syntax that Go parses. */
+/** Formats a number in the syntax that Go parses. */
 function numberText(value: number): string {
   if (value === Number.POSITIVE_INFINITY) return "+Inf";
   return value === Number.NEGATIVE_INFINITY ? "-Inf" : String(value);

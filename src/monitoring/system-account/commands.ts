@@ -24,8 +24,10 @@ export class Commands {
     session.close("Kicked");
   }
 
-  /** Asks one client to reconnect to another server. Without a body, where nats-server does nothing, the
-   *  whole server enters lame duck mode. */
+  /**
+   * Asks the client named in the body to reconnect to another server. Without a body, the whole server enters
+   * lame duck mode; nats-server does nothing in that case.
+   */
   lameDuck(payload: Uint8Array): void {
     const { core } = this;
     if (payload.length === 0) {

@@ -14,11 +14,13 @@ import { varz } from "../endpoints/varz.ts";
 import type { OwnServer } from "./own-server.ts";
 import type { SystemOptions } from "./service.ts";
 
-/** The interval after the start; it doubles up to HEARTBEAT_MILLIS, so that others notice a new server
- *  quickly. */
+/**
+ * The first interval is short, so that other servers notice a new server quickly. It then doubles up to
+ * INTERVAL_MILLIS_MAX.
+ */
 const FIRST_INTERVAL_MILLIS = 250;
 const INTERVAL_MILLIS_MAX = 10_000;
-/** Minimum time between two publications, unless one is published at once, in milliseconds. */
+/** Minimum time between two publications, in milliseconds. `publish` with `atOnce` ignores it. */
 const INTERVAL_MILLIS_MIN = 1_000;
 
 /** Publishes the statistics periodically and on request. */

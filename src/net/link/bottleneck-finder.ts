@@ -1,25 +1,29 @@
-// Finds out from the kernel's counts which limit of TCP keeps messages waiting for one connection.
+// Uses the kernel's TCP statistics to find out what limits a connection that has a backlog: the send buffer,
+// the peer's receive window, or packet loss.
 
 import type { Millis } from "../../lib/clock.ts";
 import type { Bottleneck } from "../../wan/link-progress.ts";
 import type { TcpInfo } from "../linux/socket-options.ts";
 
-/** Counts are compared over periods of this length. A cause begins and ends with two periods that agree. */
+/** Counts are compared over periods of this length. The reported cause changes only when two successive
+ *  periods agree. */
 const PERIOD_MILLIS: Millis = 5_000;
-/** A limit counts if it kept the connection from sending for this part of a period. */
+/** A limit counts if it kept the connection from sending for this fraction of a period. */
 const LIMITED_SHARE = 0.1;
-/** Below this many bytes a round trip, a closed window means a receiver that reads slowly. */
+/** If fewer bytes than this are sent per round trip, a closed receive window means that the receiver reads
+ *  slowly, not that its window is too small. */
 const WINDOW_BYTES_MIN = 32 * 1024;
-/** CUBIC and Reno lose fewer packets than this by probing for bandwidth on a full link. */
+/** From this share of retransmitted bytes on, the cause is packet loss. The losses that CUBIC and Reno cause
+ *  themselves, by probing for bandwidth on a full link, stay below this share. */
 const RETRANSMITTED_SHARE = 0.005;
 
 export class BottleneckFinder {
   #found: Bottleneck | null = null;
   #lastCause: Bottleneck["cause"] | null = null;
-  /** Samples of this period in which messages waited, less those in which none did. */
+  /** Number of samples in this period with a backlog, minus the number without one. */
   #backlogs = 0;
 
-  /** `usesBbr`: packet loss does not slow the connection. */
+  /** `usesBbr`: the connection uses BBR, which packet loss does not slow, so loss is never the cause. */
   constructor(
     private readonly usesBbr: boolean,
     private start: TcpInfo,
@@ -50,7 +54,8 @@ export class BottleneckFinder {
     const retransmitted = grown("retransmittedBytes") / Math.max(1, grown("sentBytes"));
     const figures = { since: now, bytesPerSecond, rttMillis, retransmitted };
     const roundTripBytes = (bytesPerSecond * rttMillis) / 1_000;
-    // The kernel also counts the limit on unsent bytes as a full buffer, so the buffer must really be in use.
+    // The kernel also reports a full buffer when our own limit on unsent bytes is reached. So blame the
+    // buffer only if the bytes in flight fill at least half of it.
     if (grown("bufferLimitedMillis") >= millis * LIMITED_SHARE && roundTripBytes >= info.bufferBytes / 2)
       return { cause: "send buffer", ...figures };
     if (grown("windowLimitedMillis") >= millis * LIMITED_SHARE && roundTripBytes >= WINDOW_BYTES_MIN)

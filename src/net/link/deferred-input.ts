@@ -3,18 +3,17 @@
 import { freeBytes } from "../../lib/bytes.ts";
 import { grown } from "../../lib/grown.ts";
 
-/** Maximum bytes processed at a time while no other connection has data: about a tenth of a millisecond. */
+/** Maximum bytes processed at a time. Processing them takes about a tenth of a millisecond. */
 export const CHUNK_BYTES = 8 * 1024;
-/** Size of a turn's first slice: less work than one message. It doubles while no other connection has
- *  data. */
+/** Size of the first chunk that a link processes in a turn. The size doubles while time is left. */
 export const FIRST_CHUNK_BYTES = 1024;
 
 /** The size of Bun's own read buffer. */
 const BUFFER_BYTES = 512 * 1024;
 const NONE = new Uint8Array(0);
 
-/** Copies the chunks that it keeps: Bun's own would survive the quick garbage collections and stay in memory
- *  until a full one. */
+/** Copies the chunks that it keeps: Bun's own buffers would survive minor garbage collections and stay in
+ *  memory until a full collection. */
 export class DeferredInput {
   /** The held bytes are #bytes[#at, #end). */
   #bytes = NONE;
@@ -64,12 +63,13 @@ export class DeferredInput {
     return this.#bytes.subarray(from, this.#at);
   }
 
-  /** Puts the last `bytes` bytes of what was taken last back to the front. */
+  /** Returns the last `bytes` bytes of the latest take() to the front of the buffer. */
   putBack(bytes: number): void {
     this.#at -= bytes;
   }
 
-  /** Frees the buffer, unless it is `isReused` and of the usual size. What was taken is invalid then. */
+  /** Empties the buffer, and frees it unless `isReused` is set and it has the usual size. This invalidates
+   *  the results of take(). */
   clear(isReused = false): void {
     this.#at = this.#end = 0;
     if (!isReused || this.#bytes.length > BUFFER_BYTES) this.#replace(NONE);

@@ -1,14 +1,17 @@
-// Limits the time that a turn spends on slow output, for all connections together: compression, lists of
-// interest, large backlogs, and answers to handshakes. What finds no time waits in a queue.
+// Limits the time that a turn spends on slow output, for all connections together: compression, snapshots of
+// interest, large backlogs, and answers to handshakes. Each piece of such work, usually the flush of one
+// link, is a *job*. When the turn's time is used up, further jobs wait in a queue for later turns.
+// input-budget.ts explains turns.
 
 import { type Clock, type Millis, NEVER } from "../../lib/clock.ts";
 import { TurnQueue } from "./turn-queue.ts";
 
-/** Time of a turn for new jobs. The queue gets as much again, so that neither starves the other. */
+/** The time that one turn may spend on new jobs. Queued jobs have a separate budget of the same size in each
+ *  turn, so that neither kind starves the other. */
 const OUTPUT_MILLIS: Millis = 2;
 
 export class OutputBudget {
-  /** A job is here once, however often it is run meanwhile. */
+  /** The waiting jobs. Each is queued only once, however often run() is called for it. */
   readonly #queue = new TurnQueue<() => void>();
   #leftMillis = OUTPUT_MILLIS;
   /** When the time of the running job ends; NEVER between jobs. */
@@ -26,7 +29,7 @@ export class OutputBudget {
   }
 
   /** Runs the job now if this turn has time left or the job `isUrgent`; otherwise in a later turn. `region`
-   *  is that of the job's session. */
+   *  is the region of the job's session. */
   run(job: () => void, isUrgent = false, region: string | null = null): void {
     if (this.#leftMillis <= 0 && !isUrgent) return this.queue(job, region);
     this.#queue.served(job);
@@ -49,7 +52,8 @@ export class OutputBudget {
     return this.#queue.has(job);
   }
 
-  /** Runs the jobs that waited longest, and begins the next turn. */
+  /** Runs queued jobs for up to OUTPUT_MILLIS, the longest-waiting first. Then restores the budget for the
+   *  new jobs of the next turn. */
   turn(): void {
     this.#leftMillis = OUTPUT_MILLIS;
     if (this.isIdle) return;

@@ -6,7 +6,8 @@ import type { Session } from "../../sessions/common/session.ts";
 import type { SocketOptions, TcpInfo } from "../linux/socket-options.ts";
 import { BottleneckFinder } from "./bottleneck-finder.ts";
 
-/** Unlike CUBIC, it does not take a lost packet for congestion, and does not fill the buffers on its way. */
+/** Unlike CUBIC, BBR does not treat a lost packet as congestion, and does not fill the buffers on the
+ *  path. */
 export const BBR = "bbr";
 
 export type TcpOptions = Pick<SocketOptions, keyof SocketOptions>;
@@ -16,7 +17,7 @@ export class TcpConnection {
   readonly congestionControl: string;
   readonly #finder: BottleneckFinder;
   #last: TcpInfo;
-  /** The session's `sentBytes` at that time. */
+  /** The session's `sentBytes` at the last check(). */
   #sentBytes = -1;
   #rateMax = 0;
 
@@ -33,14 +34,15 @@ export class TcpConnection {
     this.#finder = new BottleneckFinder(this.congestionControl === BBR, this.#last, now);
   }
 
-  /** Call it each second. Applies a reloaded rate, and updates the session's bottleneck. Returns true if
-   *  segments have been under way since the last call, and none was acknowledged. A peer that does not read
-   *  is no such case: it closes its window. */
+  /** Call it each second. Applies the rate limit, which a reload may have changed, and updates the session's
+   *  bottleneck. Returns true if the connection is stuck: segments have been in flight since the last call,
+   *  and none was acknowledged. A peer that merely stops reading does not count as stuck, because it closes
+   *  its window, and then no segments are in flight. */
   check(session: Session, now: Millis): boolean {
     this.limitRate(session);
     const before = this.#last;
     const { sentBytes, pendingBytes } = session.egress;
-    // A sidecar has a connection for each account, and the counts of an idle one stay as they are.
+    // Skip the system call for an idle connection to the cluster: a sidecar has one for each account.
     const isIdle = sentBytes === this.#sentBytes && pendingBytes === 0 && before.unacknowledgedSegments === 0;
     const info = isIdle && !session.isLongDistance ? before : this.options.tcpInfo(this.fd);
     this.#last = info;
@@ -49,8 +51,8 @@ export class TcpConnection {
     return before.unacknowledgedSegments > 0 && info.acknowledgedBytes === before.acknowledgedBytes;
   }
 
-  /** Applies the rate of the session's lanes. Not between a sidecar and its cluster: the probes of the
-   *  election would wait behind paced messages. */
+  /** Applies the rate limit of the session's lanes, except between a sidecar and its cluster, where the
+   *  probes of the election would wait behind paced messages. */
   limitRate({ isLongDistance, egress, log, name, fields }: Session): void {
     const rateMax = isLongDistance ? (egress.lanes?.rateMax ?? 0) : 0;
     if (rateMax === this.#rateMax) return;

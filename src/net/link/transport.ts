@@ -10,12 +10,12 @@ export interface Transport {
   /** Takes as much as it can of buf[from, from + length) and returns that number; negative once it is closed.
    *  After a partial write, it calls the link's flush when there is room again. */
   write(buf: Uint8Array, from: number, length: number): number;
-  /** For transports that copy what they take: whether a write would take anything. If not, the link's flush
-   *  is called as soon as one would. */
+  /** For transports that copy the bytes written to them: whether write() would accept any bytes now. If not,
+   *  the transport calls the link's flush as soon as it has room. */
   isReady?(): boolean;
   /** Closes after all accepted bytes are sent. */
   end(): void;
-  /** The same, but input is still read. Without TLS, a socket's end() closes both directions. */
+  /** Like end(), but input is still read. Without TLS, a socket's end() closes both directions. */
   shutdown?(): void;
   /** Resets the connection, and drops what is not sent. */
   terminate(): void;
@@ -24,26 +24,28 @@ export interface Transport {
   resume?(): void;
   /** For transports that compress: the bytes that they compress in one step. A write should offer no more. */
   readonly chunkBytes?: number | undefined;
-  /** Bytes on the wire so far, if they are not those that were written. */
+  /** Bytes sent on the wire so far, for transports where that differs from the bytes written. */
   readonly wireBytes?: number;
-  /** Bytes of its own buffers, apart from output that waits for an acknowledgement. */
+  /** Bytes of the transport's own buffers, apart from output that waits for an acknowledgement. */
   readonly heldBytes?: number;
-  /** For transports whose peer acknowledges: this many messages were written so far, all of them whole. */
+  /** For transports whose peer acknowledges: tells the transport that the bytes written so far hold exactly
+   *  `count` complete messages. */
   tookMessages?(count: number): void;
   /** The socket below has room again; for transports that hold written bytes themselves. */
   drained?(): void;
 }
 
-/** The file descriptor of the socket below, which Bun's sockets have but its types do not show; -1: there is
- *  none, or the socket is closed. */
+/** Returns the file descriptor of the underlying socket; -1 if there is none or the socket is closed. Bun's
+ *  sockets have an `fd` property, although their types do not declare it. */
 export function fdOf(transport: object): number {
   const { fd } = transport as { fd?: unknown };
   return typeof fd === "number" ? fd : -1;
 }
 
-/** Ends the output, and reads until the peer has closed its end too. The system answers input to a closed
- *  socket with a reset. The peer then loses the -ERR that it has not read yet, and a nats-server that is
- *  writing the CONNECT of a leaf node never dials again (2.15, leafNodeResumeConnectProcess). */
+/** Ends the output, and keeps reading until the peer has closed its end too. If we closed the socket fully,
+ *  the system would answer further input with a reset. The peer would then lose an -ERR that it has not read
+ *  yet, and a nats-server that is writing the CONNECT of a leaf node would never dial again (2.15,
+ *  leafNodeResumeConnectProcess). */
 export function closeInOrder(transport: Transport, isTls: boolean, clock: Clock): void {
   const isHalfClosed = !isTls && transport.shutdown !== undefined;
   if (isHalfClosed) {
@@ -51,7 +53,7 @@ export function closeInOrder(transport: Transport, isTls: boolean, clock: Clock)
     transport.shutdown!();
   } else transport.end();
   after(clock, LINGER_MILLIS, () => {
-    // After end(), the system still sends a slow reader the rest.
+    // Call end() first, so that the system still sends the remaining output to a slow reader.
     if (isHalfClosed) transport.end();
     transport.terminate();
   });

@@ -1,9 +1,10 @@
-// A queue of work that waits for a later turn. All connections of a region have one place in it together,
-// and every other connection has a place of its own. So a region gains no time by opening more connections.
+// A round-robin queue of work that waits for a later turn. All connections of one region share a single
+// position in the queue, called a *place*. Every other connection has a place of its own. So a region gains
+// no time by opening more connections.
 
 export class TurnQueue<Item extends object> {
-  /** The items of each place, by region or by the item itself. Both are ordered by how long they have
-   *  waited. */
+  /** The items of each place. The key is the region, or the item itself if it has no region. The places, and
+   *  the items within each place, are ordered with the longest wait first. */
   readonly #places = new Map<string | Item, Set<Item>>();
   readonly #placeOf = new Map<Item, string | Item>();
 
@@ -16,7 +17,7 @@ export class TurnQueue<Item extends object> {
     return this.#placeOf.has(item);
   }
 
-  /** Adds an item behind the others of its region. One that waits already keeps its position. */
+  /** Adds an item behind the other items of its region. An item that is already queued keeps its position. */
   add(item: Item, region: string | null): void {
     if (this.has(item)) return;
     const place = region ?? item;
@@ -24,7 +25,7 @@ export class TurnQueue<Item extends object> {
     this.#places.set(place, (this.#places.get(place) ?? new Set<Item>()).add(item));
   }
 
-  /** Removes an item that has had its time. The other items of its region go to the end of the queue. */
+  /** Removes an item that has been served. The other items of its region go to the end of the queue. */
   served(item: Item): void {
     const place = this.#placeOf.get(item);
     if (place === undefined) return;

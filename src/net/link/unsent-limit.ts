@@ -1,17 +1,18 @@
-// Keeps the kernel's queue of one socket as short as 20 ms of its link, so that what waits for a slow link
-// waits in the lanes of its connection, where urgent messages and protocol lines overtake it. A fast link has
-// a long queue, which saves system calls.
+// Keeps the kernel's queue of one socket at about 20 ms of sending time, so that the backlog of a slow link
+// stays in the connection's lanes, where urgent messages and protocol lines overtake it. A fast link has a
+// long queue, which saves system calls.
 
 import { type Clock, type Millis, NEVER } from "../../lib/clock.ts";
 
-/** Time for which the link is busy with the bytes in the queue. */
+/** Target length of the queue, as the time that the link needs to send it. */
 const QUEUE_MILLIS = 20;
-/** At 1 Mbit/s, half of it lasts while we are busy for 50 ms. With a third of it, such a link often stood
- *  still on a busy machine. */
+/** The smallest limit. The kernel asks for more when half of the queue is sent. At 1 Mbit/s, the other half
+ *  keeps the link busy for 50 ms, in case this process is late. With a third of this value, such a link was
+ *  often idle on a busy machine. */
 const BYTES_MIN = 12 * 1024;
-/** Shorter times are errors of the clock. */
+/** Lower bound for a measured interval; anything shorter is an error of the clock. */
 const MEASURED_MILLIS_MIN = 0.01;
-/** What the kernel takes at most without this limit, by default. */
+/** The largest limit: the kernel's default maximum for a send buffer. */
 const BYTES_MAX = 4 * 1024 * 1024;
 
 /** What can limit the unsent bytes of a socket. */
@@ -49,11 +50,11 @@ export class UnsentLimit {
     if (this.#fullSince !== NEVER) this.#adapt(this.#taken + this.#bytes / 2);
   }
 
-  /** The link has sent `sent` bytes since the queue was full. */
+  /** Adjusts the limit to the link's rate. The link has sent `sent` bytes since the queue became full. */
   #adapt(sent: number): void {
     const millis = Math.max(this.clock.now() - this.#fullSince, MEASURED_MILLIS_MIN);
     this.#fullSince = NEVER;
-    // At most twice as much at once: a link that was idle takes the first bytes faster than the next ones.
+    // At most double the limit in one step: after being idle, a link takes its first bytes unusually fast.
     const wanted = Math.min((sent * QUEUE_MILLIS) / millis, this.#bytes * 2, BYTES_MAX);
     const bytes = Math.max(BYTES_MIN, Math.round(wanted));
     // Small changes are not worth a system call.

@@ -23,7 +23,8 @@ const TCP_NOTSENT_LOWAT: Option = [6, 25];
 
 const UNLIMITED_RATE = 0xffff_ffff;
 
-/** What the kernel knows of a connection. Counts are from its begin; 0 where an old kernel has none. */
+/** What the kernel knows of a connection. Counts are totals since it opened; 0 if an old kernel lacks
+ *  them. */
 export interface TcpInfo {
   /** Segments that were sent and are not acknowledged yet. */
   readonly unacknowledgedSegments: number;
@@ -50,14 +51,14 @@ export class SocketOptions {
 
   private constructor(private readonly libc: Record<keyof typeof CALLS, (...args: number[]) => number>) {}
 
-  /** null: this system has no such calls. */
+  /** Returns null on systems other than Linux, or if the C library cannot be loaded. */
   static open(): SocketOptions | null {
     const libc = openLibc(CALLS);
     return libc && new SocketOptions(libc);
   }
 
-  /** Limits the bytes that the kernel takes from the process before it can send them. They can no longer be
-   *  overtaken. */
+  /** Limits the unsent bytes that the kernel accepts. Bytes in the kernel can no longer be overtaken by more
+   *  urgent ones. */
   limitUnsent(fd: number, bytes: number): void {
     this.#setNumber(fd, TCP_NOTSENT_LOWAT, bytes);
   }
@@ -73,13 +74,13 @@ export class SocketOptions {
     this.libc.setsockopt(fd, ...TCP_CONGESTION, this.#valueAt, this.#bytes.write(name));
   }
 
-  /** "" if the socket is closed. */
+  /** Returns the name of the socket's congestion control algorithm; "" if the socket is closed. */
   congestionControl(fd: number): string {
     this.#get(fd, TCP_CONGESTION);
     return textOf(this.#bytes, 0, this.#bytes.indexOf(0));
   }
 
-  /** All 0 if the socket is closed. */
+  /** Returns the kernel's statistics for the socket; all 0 if it is closed. */
   tcpInfo(fd: number): TcpInfo {
     this.#get(fd, SO_SNDBUF);
     const bufferBytes = this.#value[0]!;

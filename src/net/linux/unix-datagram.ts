@@ -31,7 +31,7 @@ export function openUnixDatagram(path: string): SendDatagram | null {
   };
 }
 
-/** Bytes in an ArrayBuffer of their own, because the garbage collector may move those of small arrays. */
+/** Returns the text's bytes in their own ArrayBuffer, because the garbage collector may move small arrays. */
 function pinned(text: string): Buffer {
   const bytes = Buffer.from(new ArrayBuffer(Buffer.byteLength(text)));
   bytes.write(text);

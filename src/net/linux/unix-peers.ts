@@ -32,14 +32,14 @@ export class UnixPeers {
 
   private constructor(private readonly libc: Record<keyof typeof CALLS, (...args: number[]) => number>) {}
 
-  /** null: this system has no such calls. */
+  /** Returns null on systems other than Linux, or if the C library cannot be loaded. */
   static open(): UnixPeers | null {
     const libc = openLibc(CALLS);
     return libc && new UnixPeers(libc);
   }
 
   /** The processes that are connected to the socket with this path. Looks at all open files, because Bun does
-   *  not tell the connection of a request. */
+   *  not expose the socket of an HTTP request. */
   at(path: string): UnixPeer[] {
     const peers: UnixPeer[] = [];
     for (const fd of readdirSync("/proc/self/fd").map(Number)) {
@@ -50,7 +50,7 @@ export class UnixPeers {
     return peers;
   }
 
-  /** "" for other files. */
+  /** Returns the path of the Unix socket with this descriptor; "" for any other kind of file. */
   #pathOf(fd: number): string {
     this.#length[0] = this.#value.byteLength;
     if (this.libc.getsockname(fd, ptr(this.#value), ptr(this.#length)) !== 0) return "";

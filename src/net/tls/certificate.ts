@@ -22,15 +22,15 @@ function addressInUrl(address: string): string {
   return address.includes(":") ? new URL(`http://[${address}]`).hostname.slice(1, -1) : address;
 }
 
-/** The subject as nats-server writes it, last part first; "" without one. Bun returns undefined in this case,
- *  although its types say string. */
+/** Returns the subject as nats-server writes it, last part first; "" if the certificate has none. Bun gives
+ *  undefined for a missing subject, although its types say string. */
 export function subjectOf(certificate: X509Certificate): string {
   const { subject }: Partial<X509Certificate> = certificate;
   return (subject ?? "").split("\n").reverse().join(",");
 }
 
-/** Whether one of these authorities, in PEM, signed the certificate directly. null: the system's authorities,
- *  which are not checked here. */
+/** Whether one of `authorities` (in PEM) signed the certificate directly. Returns false if `authorities` is
+ *  null, because the system's authorities are not checked here. */
 export function isIssuedBy(certificate: X509Certificate, authorities: string | null): boolean {
   return certificatesIn(authorities).some((authority) => hasSigned(authority, certificate));
 }
@@ -52,7 +52,8 @@ function certificatesIn(pem: string | null): X509Certificate[] {
   return blocks.map((block) => new X509Certificate(block));
 }
 
-/** A self-signed certificate can be trusted as it is, without the right to sign others. */
+/** Whether `issuer` signed the certificate, or is that same certificate: a self-signed certificate can be
+ *  trusted directly, without the right to sign others. */
 function hasSigned(issuer: X509Certificate, certificate: X509Certificate): boolean {
   if (issuer.fingerprint256 === certificate.fingerprint256) return true;
   return certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
@@ -75,7 +76,8 @@ export function validityOf(pem: string): { readonly from: Millis; readonly to: M
   return { from: Date.parse(validFrom), to: Date.parse(validTo) };
 }
 
-/** Bun quotes a name that contains a separator, so that one name cannot pass for two. */
+/** Removes the quotes that Bun puts around a name that contains a separator. Bun adds them so that one name
+ *  cannot pass for two. */
 function unquoted(name: string): string {
   if (!name.startsWith('"')) return name;
   try {

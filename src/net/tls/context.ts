@@ -19,7 +19,7 @@ export interface TlsDetails {
   readonly first?: boolean;
   /** The peer's certificate, if it sent one. */
   readonly peer?: X509Certificate;
-  /** The authorities that verified it, in PEM; null: those of the system. */
+  /** The authorities that verified the peer's certificate, in PEM; null: those of the system. */
   readonly authorities?: string | null;
 }
 
@@ -50,8 +50,8 @@ export class TlsContext {
     this.#notAfter = options.cert === null ? null : expiryOrNull(options.cert);
   }
 
-  /** Replaces the contents. Throws an Error that says what is wrong with the new ones, and then keeps the
-   *  old. */
+  /** Replaces the options, including the certificate. If the new options are invalid, keeps the old ones and
+   *  throws an Error that says what is wrong. */
   renew(options: TlsOptions): void {
     checkOptions(options);
     this.#options = options;
@@ -64,12 +64,12 @@ export class TlsContext {
     return this.#options;
   }
 
-  /** Whether the contents are the same. */
+  /** Whether the context already has exactly these options. */
   hasOptions(options: TlsOptions): boolean {
     return isDeepStrictEqual(this.#options, options);
   }
 
-  /** For users that pass `server` to Bun only once: `listener` is called whenever it changes. */
+  /** Calls `listener` whenever `server` changes. It is for callers that pass `server` to Bun only once. */
   onRenewal(listener: () => void): void {
     this.#renewalListeners.push(listener);
   }
@@ -79,7 +79,7 @@ export class TlsContext {
     return this.#server;
   }
 
-  /** The same for node:tls, which leaves it to us to refuse peers that do not verify. */
+  /** Server options for node:tls, which leaves it to us to refuse peers that do not verify. */
   get nodeServer(): TLSSocketOptions {
     const { verify } = this.#options;
     return {
@@ -105,22 +105,24 @@ export class TlsContext {
     return cert === null || isFor(new X509Certificate(cert), [host]);
   }
 
-  /** Options for Bun.connect, with the same certificate. Bun verifies only one name, and accepts no wildcard
-   *  for a name of two labels. Then it leaves the connection open, and refusalOfServer() decides. */
+  /** Options for Bun.connect, with the same certificate as `server`. Bun can verify only one name, and
+   *  accepts no wildcard certificate for a name of two labels. So if there are two names, or the name has two
+   *  labels, Bun is told to leave the connection open, and refusalOfServer() decides. */
   client([serverName, other = serverName]: ServerNames): TLSOptions {
     const options = this.verifiedClient(serverName);
     const canBunDecide = other === serverName && !TWO_LABELS.test(serverName);
     return canBunDecide ? options : { ...options, rejectUnauthorized: false };
   }
 
-  /** The same for a connection whose socket we do not see, so that Bun must refuse the server. */
+  /** Client options for a connection whose socket we cannot inspect, so that Bun must verify the server. */
   verifiedClient(serverName: string): TLSOptions {
     return { ...bunOptions(this.#options), serverName, rejectUnauthorized: !this.#options.insecure };
   }
 
-  /** The same for a WebSocket. Bun shows the peer's certificate only to checkServerIdentity, which replaces
-   *  its own check of the name, and calls it only for certificates that verify. So pinned certificates count
-   *  as checked only if it was called; `refusal` returns the reason to close the open connection, or null. */
+  /** Client options for a WebSocket. Bun passes the peer's certificate only to checkServerIdentity, which
+   *  replaces Bun's own check of the name. Bun calls that function only for certificates that verify. Without
+   *  the call we cannot compare pins, so the peer is then refused if any are configured. Call `refusal` once
+   *  the connection is open: it returns the reason to close it, or null. */
   webSocketClient(names: ServerNames): { readonly tls: TLSOptions; refusal(): string | null } {
     const { pinned, insecure } = this.#options;
     let refusal = pinned.length === 0 ? null : NOT_PINNED;
@@ -158,8 +160,8 @@ export class TlsContext {
     if (peer === undefined) {
       return verify || pinned.length > 0 ? "a client certificate is required now" : null;
     }
-    // Intermediate certificates of the chain are not kept. If one is needed and an authority was removed, the
-    // peer must reconnect and send them again.
+    // We do not keep the peer's intermediate certificates. So after an authority was removed, a peer whose
+    // chain needs them cannot be verified here, and must reconnect to send them again.
     const keepsAll = ca === authorities || (typeof authorities === "string" && ca?.includes(authorities));
     const isTrusted = !verify || insecure || keepsAll || isIssuedBy(peer, ca);
     if (!isTrusted) return "the CA of its certificate is not trusted now";
@@ -183,7 +185,7 @@ export class TlsContext {
     [name, other = name]: ServerNames,
   ): string | null {
     const { insecure } = this.#options;
-    // Bun compares the name last: with this code, the authority and the dates are right.
+    // Bun checks the name last, so this error code means that the authority and the dates are valid.
     const hasOtherName = (error as { code?: string } | null)?.code === "ERR_TLS_CERT_ALTNAME_INVALID";
     if (hasOtherName && isFor(socket.getPeerX509Certificate?.(), [name, other]))
       return this.#unpinned(socket);
@@ -212,8 +214,8 @@ export class TlsContext {
 const NOT_PINNED = "certificate is not in pinned_certs";
 const OTHER_NAME = "Hostname/IP does not match certificate's altnames";
 
-/** As in nats-server, only alternative names count. Bun also accepts the common name, in which authorities
- *  allow any text. */
+/** Options for checkHost(). As in nats-server, only alternative names count. By default Bun would also accept
+ *  the common name, in which certificate authorities allow any text. */
 const LITERALLY = { subject: "never", wildcards: false } as const;
 
 const TWO_LABELS = /^[^.]+\.[^.]+\.?$/;
@@ -223,8 +225,9 @@ export function checkServerName(host: string, { raw }: { readonly raw: Buffer })
   return isFor(new X509Certificate(raw), [host]) ? undefined : new Error(OTHER_NAME);
 }
 
-/** As in nats-server, a wildcard stands for the first label, whatever follows it. The TLS library would
- *  refuse `*.nats-headless`, which names the pods of a service in Kubernetes. */
+/** Whether the certificate is valid for one of the names. As in nats-server, a wildcard matches the first
+ *  label, however few labels follow. The TLS library's own matching would refuse `*.nats-headless`, which
+ *  names the pods of a service in Kubernetes. */
 function isFor(certificate: X509Certificate | undefined, names: ServerNames): boolean {
   const find = (name: string): string | undefined => {
     if (isIP(name) !== 0) return certificate?.checkIP(name);
@@ -243,7 +246,7 @@ function serverOptions(options: TlsOptions): TLSOptions {
   return { ...bunOptions(options), requestCert: verify, rejectUnauthorized: verify };
 }
 
-/** An unreadable certificate is reported when a socket is opened with it. */
+/** Returns the certificate's expiry; null if it is unreadable, which is reported when a socket uses it. */
 function expiryOrNull(pem: string): Millis | null {
   try {
     return validityOf(pem).to;
@@ -252,14 +255,14 @@ function expiryOrNull(pem: string): Millis | null {
   }
 }
 
-/** BoringSSL has error codes of its own for some unencrypted requests. */
+/** Returns the text for a handshake error. BoringSSL's codes for unencrypted requests become NOT_TLS. */
 export function reasonOf(error: Error | null | undefined): string {
   const message = error?.message ?? "handshake failed";
   return /:(HTTP_REQUEST|HTTPS_PROXY_REQUEST|WRONG_VERSION_NUMBER)\b/.test(message) ? NOT_TLS : message;
 }
 
-/** Bun reports a failed handshake if the certificate does not verify, even if verification is off. TLS works
- *  in this case. */
+/** Whether TLS works and only the verification of the certificate failed. Bun reports this as a failed
+ *  handshake even if verification is off. */
 function isUnverifiedOnly(socket: SecureSocket, error: Error | null | undefined): boolean {
   const { code } = (error ?? {}) as { code?: string };
   return code !== "EPROTO" && code !== "ECONNRESET" && Boolean(socket.getCipher()?.name);

@@ -14,8 +14,8 @@ export interface ListenerTls {
   /** null: no TLS. Each handshake uses the current certificate of the context. */
   readonly context: TlsContext | null;
   readonly handshakeFirst: HandshakeFirst;
-  /** Clients that do not begin with TLS are accepted without it. Absent: they are not. No effect if TLS comes
-   *  first. */
+  /** Whether clients that do not start TLS are accepted unencrypted. Absent: false. Has no effect if
+   *  `handshakeFirst` is true. */
   readonly allowClear?: boolean;
   /** Maximum number of TLS handshakes per second; connections over it are closed. Absent or null: no
    *  limit. */
@@ -27,7 +27,7 @@ export interface LeafTls extends ListenerTls {
   /** Contexts of remotes with a tls block, by index; the others are verified with the system's
    *  authorities. */
   readonly remotes: ReadonlyMap<number, TlsContext>;
-  /** The same for their https proxies. */
+  /** Contexts for the HTTPS proxies of those remotes, by the same index. */
   readonly proxies: ReadonlyMap<number, TlsContext>;
 }
 
@@ -52,5 +52,5 @@ export function listenerTls(
   return kind === "leaf" ? leafs : clients;
 }
 
-/** What a new connection must meet. A reload may change it. */
+/** The TLS requirements for a new connection. A reload may change them. */
 export type TlsPolicy = Pick<ListenerTls, "context" | "allowClear">;

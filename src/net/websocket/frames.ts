@@ -27,7 +27,8 @@ export interface FrameEvents {
   close(): void;
   /** Maximum size of a compressed message, before and after inflating. */
   messageBytesMax(): number;
-  /** Called after each frame and each step of inflating; false: the next one must wait. */
+  /** Called after each frame and each step of inflating. If it returns false, feed() stops and sets
+   *  `unread`. */
   mayContinue(): boolean;
 }
 
@@ -44,7 +45,7 @@ export class FrameReader {
   #at = 0;
   /** A message has begun and is not complete. */
   #isOpen = false;
-  /** For the current message; null if it is not compressed. */
+  /** The inflater of the current message; null if the message is not compressed. */
   #inflater: Inflater | null = null;
   readonly #control = new Uint8Array(CONTROL_BYTES_MAX);
   /** Bytes at the end of the last chunk that must be passed to feed() again, because of mayContinue(). */
@@ -84,7 +85,7 @@ export class FrameReader {
     return null;
   }
 
-  /** As far as it is known from the bytes that have arrived. */
+  /** Returns the size of the frame header, as far as the bytes that have arrived determine it. */
   #headerSize(): number {
     if (this.#headerBytes < 2) return 2;
     const second = this.#header[1]!;
@@ -169,7 +170,7 @@ export function closeFrame(status: number): Uint8Array {
   return frame(FINAL | Opcode.Close, Uint8Array.of(status >> 8, status & 0xff));
 }
 
-/** For payloads of up to 4 GiB. */
+/** Builds a frame whose first byte is `first`. The payload may have up to 4 GiB. */
 function frame(first: number, payload: Uint8Array): Uint8Array {
   const { length } = payload;
   const headerBytes = length < 126 ? 2 : length < 65_536 ? 4 : 10;

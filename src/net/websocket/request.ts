@@ -12,7 +12,7 @@ export interface OriginRules {
 
 export interface HttpRefusal {
   readonly status: number;
-  /** For the log; the client gets only the status. */
+  /** The reason, for the log; the client gets only the status. */
   readonly why: string;
 }
 
@@ -40,7 +40,7 @@ export function offersDeflate({ headers }: Request): boolean {
   return /(?:^|,)\s*permessage-deflate\s*(?:[;,]|$)/i.test(headers.get("sec-websocket-extensions") ?? "");
 }
 
-/** null: the request may become a WebSocket. */
+/** Returns why the request is refused; null if it may become a WebSocket. */
 export function refusalOf(request: Request, rules: OriginRules): HttpRefusal | null {
   const { headers } = request;
   const wrong = (status: number, why: string): HttpRefusal => ({ status, why });
@@ -71,7 +71,7 @@ function originRefusal(request: Request, { sameOrigin, allowedOrigins }: OriginR
   if (text === "") return null; // Only browsers send an Origin, and only they need this check.
   const origin = URL.parse(text);
   if (origin === null || origin.host === "") return `invalid origin "${text}"`;
-  // The scheme only gives the default port.
+  // The same-origin check compares only host and port. The scheme just supplies the default port.
   const asked = URL.parse(request.url);
   if (sameOrigin && hostAndPortOf(origin) !== (asked === null ? "" : hostAndPortOf(asked)))
     return "not same origin";

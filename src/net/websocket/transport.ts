@@ -5,8 +5,8 @@ import type { Millis } from "../../lib/clock.ts";
 import { fdOf, type Transport } from "../link/transport.ts";
 import { closeFrame, messageFrame, pongFrame } from "./frames.ts";
 
-/** Maximum bytes of one message: less than the default max_payload of nats-server, which limits what it
- *  inflates. */
+/** Maximum bytes of one WebSocket message. It is below nats-server's default max_payload, because nats-server
+ *  limits the inflated size of a message by max_payload. */
 const MESSAGE_BYTES = 65_536;
 
 /** Maximum bytes in Bun's own buffer; the rest stays in the output buffer. */
@@ -28,7 +28,7 @@ const CLOSE_CODE = 1_000;
 export class AcceptedWebSocket implements Transport {
   /** Frame bytes that the transport has not taken yet. */
   #rest: Uint8Array = NOTHING;
-  /** Ends the transport below, after the last frame; null while the WebSocket is open. */
+  /** Ends the underlying transport after the last frame; null while the WebSocket is open. */
   #endBelow: (() => void) | null = null;
   #isClosed = false;
 
@@ -56,7 +56,8 @@ export class AcceptedWebSocket implements Transport {
     return this.#isClosed ? -1 : taken;
   }
 
-  /** Answers a ping, unless the peer does not read its input. */
+  /** Answers a ping. The pong is skipped while an earlier frame is still unsent, so that pongs do not pile up
+   *  for a peer that does not read. */
   pong(payload: Uint8Array): void {
     if (this.#sendRest()) this.#send(pongFrame(payload));
   }
@@ -112,7 +113,7 @@ export class AcceptedWebSocket implements Transport {
 
 /** A dialed WebSocket. It has no drain event, so a timer checks for room while bytes are pending. */
 export class DialedWebSocket implements Transport {
-  /** Bun masks each message, and may compress it. */
+  /** Writes are limited in size because they cost CPU time: Bun masks each message, and may compress it. */
   readonly chunkBytes = MESSAGE_BYTES;
   #timer: Timer | null = null;
 

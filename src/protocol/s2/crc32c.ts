@@ -1,7 +1,6 @@
 // CRC-32C (Castagnoli), the checksum of S2 chunks. The runtime only has the IEEE polynomial. Each step reads
 // four words with four independent checksums and three table lookups per word. No lookup waits for the
-// previous word, so this takes half the time of the usual eight bytes with eight tables. Source: leafnode.md
-// §9.3.
+// previous word, so this takes half the time of the usual slicing-by-8 algorithm. Source: leafnode.md §9.3.
 
 /** The polynomial 0x1EDC6F41 with its bits reversed. */
 const POLYNOMIAL = 0x82f63b78;
@@ -35,7 +34,7 @@ export function crc32c(buf: Uint8Array, from: number, to: number): number {
       third = stepped(third ^ view.getInt32(i + 8, true));
       fourth = stepped(fourth ^ view.getInt32(i + 12, true));
     }
-    // Each of the four checksums is added to its word of the last step.
+    // The last step merges the four checksums into one, by XORing each into the word that it would read next.
     crc = word(first ^ view.getInt32(i, true));
     crc = word(crc ^ second ^ view.getInt32(i + 4, true));
     crc = word(crc ^ third ^ view.getInt32(i + 8, true));
@@ -67,8 +66,9 @@ function word(bits: number): number {
   return crc;
 }
 
-/** Returns the checksum of each value of `bits` bits, shifted left by `shift` and followed by zeros, `bytes`
- *  bytes in all. The entry of a value is the XOR of the entries of its bits. */
+/** Returns a lookup table with one entry for each value of `bits` bits. The entry is the checksum of the
+ *  value shifted left by `shift` bits and padded with zeros to `bytes` bytes. The entry of a value is the XOR
+ *  of the entries of its bits. */
 function makeTable(bits: number, bytes: number, shift = 0): Int32Array {
   const table = new Int32Array(1 << bits);
   for (let value = 1; value < table.length; value++) {

@@ -14,13 +14,14 @@ const SHORT_LITERAL_MAX = 60;
 /** Below this many bytes a loop is faster than a call into the runtime. */
 const LOOP_BYTES = 32;
 const WORD_BYTES = 4;
-/** At this distance from both ends, an element of one tag cannot reach beyond them, even when copied word by
- *  word. */
+/** While input and output both have more than this many bytes left, a short literal or copy cannot overrun
+ *  either, even when it is copied word by word. */
 const MARGIN_BYTES = 72;
 
 const COPY_LENGTH_MAX = 64;
 
-/** Lengths of a repeat: codes up to 4 are in the tag, larger ones in one to three bytes after it. */
+/** The length of a repeat: a code up to 4 in the tag gives the length itself. A larger code means that the
+ *  length follows the tag in one to three bytes. */
 const REPEAT_SHORT_MAX = 4;
 const REPEAT_SHORT_BASE = 4;
 const REPEAT_1_BASE = 8;
@@ -129,8 +130,8 @@ function repeatBase(bytes: number): number {
   return bytes === 2 ? REPEAT_2_BASE : REPEAT_3_BASE;
 }
 
-/** Does the same as copyBack, but by words and at least four of them. The bytes after the copy must not be
- *  written yet, and `offset` must be at least a word. */
+/** Like copyBack(), but copies word by word, and always at least four words. It may overwrite bytes after the
+ *  end of the copy, so these must not hold output yet. `offset` must be at least one word. */
 function copyWords(out: DataView, at: number, offset: number, size: number): void {
   const from = at - offset;
   out.setInt32(at, out.getInt32(from, true), true);
@@ -140,8 +141,8 @@ function copyWords(out: DataView, at: number, offset: number, size: number): voi
   for (let i = 16; i < size; i += WORD_BYTES) out.setInt32(at + i, out.getInt32(from + i, true), true);
 }
 
-/** Copies `size` bytes from `offset` before `at`, forwards. When the ranges overlap, the copied bytes are
- *  copied again, and each round copies twice as much. */
+/** Copies `size` bytes from position `at - offset` to `at`. If the ranges overlap, the first `offset` bytes
+ *  repeat, and each round of the loop copies twice as much as the one before. */
 function copyBack(out: Uint8Array, at: number, offset: number, size: number): void {
   const from = at - offset;
   const end = at + size;

@@ -1,11 +1,13 @@
 // Buffers of S2 decoders: a pool for chunks that have not arrived completely, and one for the decoded block.
-// Any number of connections can share them, because each holds a buffer only while it is inside a chunk.
+// Any number of connections can share them, because each holds a buffer only while it waits for the rest of a
+// chunk.
 
 import { S2_STOCK_BYTES } from "../../lib/limits.ts";
 
 const SMALLEST_SHIFT = 12;
 const SIZE_COUNT = 12;
-/** After this many returns, buffers of sizes that were not requested since the last sweep are released. */
+/** Whenever this many buffers have been returned to the pool, buffers of sizes that were not requested since
+ *  the last sweep are released. */
 const RETURNS_PER_SWEEP = 256;
 
 /** Buffer sizes are powers of two from 4 KiB to 8 MiB. The pool keeps at most two of each size. */

@@ -1,6 +1,6 @@
-// Decoder for S2 and Snappy streams that arrive in chunks of any size. The peer is not trusted: every length
-// is checked before memory is allocated, and an invalid stream is reported with a reason. Source: leafnode.md
-// §9.3.
+// Decoder for S2 and Snappy streams whose bytes may arrive split at any position. A chunk is a unit of S2's
+// framing. The peer is not trusted: every length is checked before memory is allocated, and an invalid stream
+// is reported with a reason. Source: leafnode.md §9.3.
 
 import { rangeEquals } from "../../lib/bytes.ts";
 import { S2_FEED_BYTES_MAX, SNAPPY_BLOCK_BYTES_MAX } from "../../lib/limits.ts";
@@ -37,20 +37,20 @@ export class S2Decoder {
   #isSnappy = false;
   #broken: string | null = null;
   #stopped = false;
-  /** Bytes at the end of the last chunk that must be passed to feed() again, because goesOn() was false. */
+  /** Number of bytes at the end of the last input that feed() did not read, because goesOn() returned false.
+   *  The caller must pass them to feed() again. */
   unread = 0;
-  /** The current chunk: bytes received of its head, its type, bytes after the head, and how many of those
-   *  were already skipped or stored in `#carry`. */
+  /** State of the current chunk: how many bytes of its head have arrived, its type, the size of its body, and
+   *  how many bytes of the body were already skipped or stored in `#carry`. */
   #headBytes = 0;
   #type = 0;
   #size = 0;
   #taken = 0;
   #carry: Uint8Array | null = null;
 
-  /**
-   * A block that decodes to more than `blockMax` bytes makes the stream invalid. `blockMax` may be raised
-   * between two calls. Decoders that share `buffers` hold memory only while they are inside a chunk.
-   */
+  /** A block that decodes to more than `blockMax` bytes makes the stream invalid. `blockMax` may be raised
+   *  between two calls. Decoders that share `buffers` hold memory only while they wait for the rest of a
+   *  chunk. */
   constructor(
     public blockMax: number,
     private readonly buffers: S2Buffers = new S2Buffers(OWN_STOCK_BYTES),
@@ -68,12 +68,11 @@ export class S2Decoder {
     this.#release();
   }
 
-  /**
-   * Decodes the next bytes and passes each block to `sink`, never an empty one. Returns the reason when the
-   * stream is invalid, else null. An invalid or stopped decoder ignores further bytes. A few bytes can decode
-   * to a whole block, so the output of one call is bounded, and with it its duration. `goesOn` is called
-   * after each block; if it returns false, the next one must wait.
-   */
+  /** Decodes the next bytes and passes each block to `sink`, never an empty one. Returns the reason when the
+   *  stream is invalid, else null. An invalid or stopped decoder ignores further bytes. A few bytes can
+   *  decode to a whole block, so the output of one call is limited, which also limits its duration. `goesOn`
+   *  is called after each block; if it returns false, decoding stops and `unread` has the number of bytes
+   *  left. */
   feed(chunk: Uint8Array, sink: Sink, goesOn = (): boolean => true): string | null {
     this.unread = 0;
     if (this.#stopped || this.#broken !== null) return this.#broken;

@@ -19,7 +19,7 @@ import { snappy } from "./snappy.ts";
 /** All levels above s2_uncompressed compress alike. */
 export type S2Level = "s2_uncompressed" | "s2_fast" | "s2_better" | "s2_best";
 
-/** Shorter blocks are not compressed: a copy and its checksum rarely save anything. */
+/** Shorter blocks are not compressed: compressing them rarely saves anything. */
 const COMPRESSED_BYTES_MIN = 32;
 
 export class S2Encoder {
@@ -29,7 +29,7 @@ export class S2Encoder {
   outBytes = 0;
   #identified = false;
   readonly #compress = snappy();
-  /** Bytes that take a few milliseconds at most. */
+  /** Maximum number of bytes to pass to one encode() call, so that it takes a few milliseconds at most. */
   readonly chunkBytes = S2_BLOCK_BYTES;
 
   /** `level` may be changed between two calls. */
@@ -41,8 +41,8 @@ export class S2Encoder {
     return CHUNK_HEAD_BYTES + IDENTIFIER_BYTES + blocks * (CHUNK_HEAD_BYTES + CHECKSUM_BYTES) + length;
   }
 
-  /** Writes buf[from, to) as chunks at `at` of target, which must have room for maxBytes. Returns the
-   *  new end. The receiver can decode all of it at once. */
+  /** Writes buf[from, to) as chunks at `at` of target, which must have room for maxBytes. Returns the new
+   *  end. Nothing is held back, so the receiver can decode all of it without waiting for more. */
   encode(buf: Uint8Array, from: number, to: number, target: Uint8Array, at: number): number {
     let d = at;
     if (!this.#identified) {
@@ -60,7 +60,7 @@ export class S2Encoder {
     return d;
   }
 
-  /** The chunk is never longer than an uncompressed one. Returns its end. */
+  /** Writes `plain` as one chunk, compressed only if that makes it shorter. Returns the end of the chunk. */
   #writeChunk(plain: Uint8Array, target: Uint8Array, at: number): number {
     const block = this.level === "s2_uncompressed" ? plain : this.#compressed(plain);
     const type = block === plain ? CHUNK_UNCOMPRESSED : CHUNK_COMPRESSED;
@@ -71,8 +71,8 @@ export class S2Encoder {
     return d + block.length;
   }
 
-  /** Returns `plain` itself without a compressor, or if the block saves too little to be worth the receiver's
-   *  time. The reference encoder uses the same limit. */
+  /** Returns `plain` itself if there is no compressor, or if compression saves too little to be worth the
+   *  receiver's time. The reference encoder uses the same limit. */
   #compressed(plain: Uint8Array): Uint8Array {
     const compress = this.#compress;
     if (plain.length < COMPRESSED_BYTES_MIN || compress instanceof Error) return plain;

@@ -4,8 +4,8 @@
 /** Returns one Snappy block in a new buffer. */
 type Compress = (plain: Uint8Array) => Uint8Array;
 
-/** Returns the compressor, or why it cannot be loaded: an executable must first write the module to the
- *  temporary folder. */
+/** Returns the compressor, or the error from loading it. Loading can fail because a compiled executable must
+ *  first write the native module to the temporary folder. */
 export function snappy(): Compress | Error {
   try {
     const { compressSync } = require("@napi-rs/snappy") as { compressSync?: Compress };

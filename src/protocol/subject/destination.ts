@@ -4,10 +4,11 @@ import { type FunctionName, isBroken, type MappingFunction, readToken } from "./
 
 /** A destination is expanded by at most this many tokens, which bounds the work for a tenant's mappings. */
 const ADDED_TOKENS_MAX = 7;
-/** A longer token counts as a literal, because the time to parse one can grow with its square. */
+/** A token longer than this is treated as a literal, not as a function, because the time to parse a token is
+ *  quadratic in its length. */
 const FUNCTION_CHARACTERS_MAX = 256;
 
-/** How many tokens a function can add to the one that it is given. */
+/** Maximum number of extra tokens that each function can produce by splitting its input token. */
 const ADDED_TOKENS: Partial<Record<FunctionName, number>> = {
   splitFromLeft: 1,
   splitFromRight: 1,
@@ -22,16 +23,15 @@ export function patternOf(destination: string): string {
   return tokens.map((token) => (functionOf(token) === null ? token : "*")).join(".");
 }
 
-/**
- * Returns patterns for the subjects that a destination gives to messages. Subjects that it leaves unchanged
- * are left out, unless it has a weight: a second mapping would then choose among the destinations again.
- * Literal tokens between two functions that split count as `*`.
- */
+/** Returns patterns for the subjects that a mapping's destination can produce. Subjects that the mapping
+ *  leaves unchanged are omitted, unless the destination is weighted: then applying the mapping a second time
+ *  could choose another destination. Literal tokens between two splitting functions are widened to `*`. */
 export function mappedPatterns(source: string, destination: string, isWeighted: boolean): string[] {
   return expanded(destination).slice(!isWeighted && keepsTokens(source, destination) ? 1 : 0);
 }
 
-/** One pattern for each number of tokens. In the first one, no function has split its token. */
+/** Returns one pattern for each possible number of tokens. In the first pattern, no function has split its
+ *  token. */
 function expanded(destination: string): string[] {
   const functions = destination.split(".").map(functionOf);
   const added = functions.map((each) => (each && ADDED_TOKENS[each.name]) ?? 0);
@@ -45,7 +45,8 @@ function expanded(destination: string): string[] {
   return [tokens, ...longer].map((each) => each.join("."));
 }
 
-/** Whether each token stays as it is and where it is, unless a function splits it. */
+/** Reports whether the destination keeps every token of the source unchanged and in place, as long as no
+ *  function splits one. */
 function keepsTokens(source: string, destination: string): boolean {
   if (patternOf(destination) !== source) return false;
   const functions = destination.split(".").flatMap((token) => functionOf(token) ?? []);

@@ -1,6 +1,6 @@
-// Subjects that name a consumer or an object store, which two clusters may both have, and the patterns to
-// which a nats-server subscribes for them. Source: jsAckT and jsFlowControl in jetstream_api.go of
-// nats-server; ADR 20 of NATS for object stores.
+// Recognizes subjects that name a consumer or an object store, and gives the pattern to which its nats-server
+// subscribes. The sidecar needs both to keep two clusters apart that use the same name. Source: jsAckT and
+// jsFlowControl in jetstream_api.go of nats-server; ADR 20 of NATS for object stores.
 
 import { latin1TextOf } from "../../lib/bytes.ts";
 
@@ -11,10 +11,12 @@ const LETTER_O = 0x4f;
 /** nats-server limits the names of streams and consumers to 255 bytes. */
 const NAME = "[^.*>]{1,255}";
 const CONSUMER = `(${NAME}\\.${NAME})`;
-/** The format v2 names domain and account first. Two clusters may have no domain, or the same one. */
+/** In the v2 format, domain and account precede the stream name. Names can still clash, because two clusters
+ *  may both have no domain, or the same domain. */
 const DOMAIN = `${NAME}\\.${NAME}`;
 
-/** A subject is `start`, and then the tokens that `wildcards` stands for. */
+/** The forms of these subjects. Each is the regular expression `start`, followed by tokens that the server's
+ *  subscription matches with `wildcards`. */
 const FORMS = [
   form("consumer", `\\$JS\\.ACK\\.${CONSUMER}`, "{5}", ".*.*.*.*.*"),
   form("consumer", `\\$JS\\.FC\\.${CONSUMER}`, "", ".*"),
@@ -27,16 +29,18 @@ function form(kind: JetStreamName["kind"], start: string, count: string, wildcar
   return { kind, wildcards, regex: new RegExp(`^(${start})(?:\\.[^.]+)${count}$`) };
 }
 
-/** Texts have one character for each byte. */
+/** A consumer or object store, as named in a subject. The strings are Latin-1: one character for each
+ *  byte. */
 export interface JetStreamName {
   readonly kind: "consumer" | "object store";
   /** `stream.consumer`, or the bucket. */
   readonly name: string;
-  /** The subscription of the server that has it. */
+  /** The pattern to which the server that hosts the consumer or bucket subscribes. */
   readonly pattern: string;
 }
 
-/** Returns what the subject or pattern buf[from, to) belongs to; null if it has none of these forms. */
+/** Returns the consumer or object store that the subject or pattern buf[from, to) names; null if it names
+ *  none. */
 export function jetStreamNameOf(buf: Uint8Array, from: number, to: number): JetStreamName | null {
   if (buf[from] !== DOLLAR || (buf[from + 1] !== LETTER_J && buf[from + 1] !== LETTER_O)) return null;
   const text = latin1TextOf(buf, from, to);

@@ -69,7 +69,7 @@ export class SubjectTransform {
       if (isStrict && !isLiteral && part.name !== "wildcard") {
         return { problem: `"${token}": imports take wildcards only, no other functions` };
       }
-      // A literal source always maps to the same partition, whatever tokens are named. So does nats-server.
+      // As in nats-server, a literal source always maps to the same partition, whatever tokens are named.
       const wanted = isLiteral && part.name === "partition" ? [] : part.tokens;
       if (wanted.some((at) => isLiteral || at > from.stars.length)) {
         return { problem: `"${token}" names a wildcard that "${source}" does not have` };

@@ -99,7 +99,8 @@ function withArguments(
   return placeholder(name, [token], number);
 }
 
-/** Tokens have one character per byte, so the delimiter must have the same form. */
+/** Converts a text to one character per UTF-8 byte. Tokens are held in that form, so a delimiter must be
+ *  too. */
 function oneAByte(text: string): string {
   return String.fromCharCode(...bytesOf(text));
 }

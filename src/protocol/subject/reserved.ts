@@ -19,7 +19,8 @@ const DOLLAR = 0x24;
 export const ROUTING_PREFIX_BYTES = 19;
 const OLD_ROUTING_PREFIX_BYTES = 9;
 
-/** Where the active sidecar shows itself in its cluster: src/sidecar/failover/presence.ts. */
+/** Prefix of the presence subscriptions by which the active sidecar announces itself in its cluster:
+ *  src/sidecar/failover/presence.ts. */
 export const PRESENCE_PREFIX = "$LDS.REGION.";
 
 function startsWith(buf: Uint8Array, from: number, to: number, prefix: Uint8Array): boolean {
@@ -44,16 +45,16 @@ export function routingPrefixBytes(buf: Uint8Array, from: number, to: number): n
   return 0;
 }
 
-/** @hot Returns where the subject begins behind all its prefixes. The server that removes one may find
- *  another behind it, so permissions and rules apply to what is left in the end. */
+/** @hot Returns the start of the subject after all its routing prefixes. Prefixes can be nested, and each
+ *  server on the way may remove one, so permissions and rules must apply to what finally remains. */
 export function behindPrefixes(buf: Uint8Array, from: number, to: number): number {
   let start = from;
   for (let bytes = 1; bytes > 0; start += bytes) bytes = routingPrefixBytes(buf, start, to);
   return start;
 }
 
-/** @hot Returns false when no rule for the subjects of servers applies. These begin with `$` or a routing
- *  prefix. */
+/** @hot Reports whether the subject may be reserved for servers, because it begins with `$` or a routing
+ *  prefix. If not, none of the rules for reserved subjects applies. */
 export function mayBeServers(buf: Uint8Array, from: number, to: number): boolean {
   return buf[from] === DOLLAR || isPrefixedSpace(buf, from, to);
 }
@@ -82,11 +83,11 @@ export function isServiceReply(buf: Uint8Array, from: number, to: number): boole
   return startsWith(buf, from, to, SERVICE_REPLY);
 }
 
-/** What the replies begin with that client libraries and service imports make for their requests. */
+/** Prefixes of the reply subjects that client libraries and service imports generate for requests. */
 export const INBOX_PREFIXES = ["_INBOX.", "_R_."];
 const INBOX = bytesOf("_INBOX.");
 
-/** @hot Returns the length of the one of INBOX_PREFIXES with which the subject begins; 0: it is no inbox. */
+/** @hot Returns the length of the subject's prefix from INBOX_PREFIXES; 0 if the subject is not an inbox. */
 export function inboxPrefixBytes(buf: Uint8Array, from: number, to: number): number {
   if (startsWith(buf, from, to - 1, INBOX)) return INBOX.length;
   return startsWith(buf, from, to - 1, SERVICE_REPLY) ? SERVICE_REPLY.length : 0;
@@ -96,8 +97,8 @@ const ACK_DOTS = 8;
 const DOT = 0x2e;
 const AT = 0x40;
 
-/** Returns the position of the `@` in `$JS.ACK.….@subject`, or -1 without a subject behind it. The last
- *  server on the way delivers the message to the subject after the `@`. Source: gateway.md §7.7. */
+/** Returns the position of the `@` in `$JS.ACK.….@subject`, or -1 if there is no `@` with a subject after it.
+ *  The last server on the way delivers the message to the subject after the `@`. Source: gateway.md §7.7. */
 export function ackSubjectAt(buf: Uint8Array, from: number, to: number): number {
   if (buf[from] !== DOLLAR || !startsWith(buf, from, to, JETSTREAM_ACK)) return -1;
   let dots = 0;
@@ -108,7 +109,8 @@ export function ackSubjectAt(buf: Uint8Array, from: number, to: number): number 
   return -1;
 }
 
-/** @hot Reports whether the reply is an acknowledgement whose last `@` is not the one of ackSubjectAt. */
+/** @hot Reports whether the reply is an acknowledgement whose last `@` is not the `@` that ackSubjectAt()
+ *  finds. Versions of nats-server disagree on the subject of such a message: see readsLastAt(). */
 export function hasFurtherAt(buf: Uint8Array, from: number, to: number): boolean {
   if (!isJetStreamAck(buf, from, to)) return false;
   let last = to - 1;
@@ -116,18 +118,19 @@ export function hasFurtherAt(buf: Uint8Array, from: number, to: number): boolean
   return last > from && last !== ackSubjectAt(buf, from, to);
 }
 
-/** Reports whether a nats-server of this version delivers to the subject behind the last `@` instead. */
+/** Reports whether a nats-server of this version delivers to the subject after the last `@` of an
+ *  acknowledgement, instead of the `@` that ackSubjectAt() finds. */
 export function readsLastAt(version: string): boolean {
   return !isAtLeast(version, version.startsWith("2.11.") ? "2.11.2" : "2.10.28");
 }
 
-/** @hot Reports whether the subject is that of a response to a consumer's flow control. */
+/** @hot Reports whether the subject is a consumer's flow control reply: `$JS.FC.`. */
 export function isFlowControl(buf: Uint8Array, from: number, to: number): boolean {
   return startsWith(buf, from, to, FLOW_CONTROL);
 }
 
-/** @hot Reports whether the subject begins with `$JS.API.` or `$JS.<domain>.API.`. An acknowledgement for a
- *  stream with the name API does not count, nor does its flow control. */
+/** @hot Reports whether the subject begins with `$JS.API.` or `$JS.<domain>.API.`. `$JS.ACK.API.` and
+ *  `$JS.FC.API.` do not count: they belong to a stream named API. */
 export function isJetStreamApi(buf: Uint8Array, from: number, to: number): boolean {
   if (buf[from] !== DOLLAR || !startsWith(buf, from, to, JETSTREAM)) return false;
   if (startsWith(buf, from, to, JETSTREAM_ACK) || isFlowControl(buf, from, to)) return false;
@@ -143,12 +146,13 @@ const SYSTEM = bytesOf("$SYS.");
  *  streams, results of assignments. Source: raft.go, jetstream_cluster.go of nats-server. */
 const RAFT = bytesOf("$NRG.");
 const CLUSTER_OWN = ["$NRG.", "$JSC.", "$SYS.JSC."];
-/** API requests without a domain, and key-value stores. nats-server denies `$OBJ.` too, but object stores use
- *  `$O.`, which must reach other domains; see jetstream-name.ts. */
+/** Subjects that must stay within one JetStream domain: API requests without a domain, and key-value stores.
+ *  nats-server denies `$OBJ.` too, but object stores use `$O.`, which must reach other domains; see
+ *  jetstream-name.ts. */
 const DOMAIN_OWN = ["$JS.API.", "$KV.", "$OBJ."];
 const JETSTREAM_OWN = [...CLUSTER_OWN, ...DOMAIN_OWN].map(bytesOf);
-/** Replies to mirrors and sources, whose stream may be in another domain. Source: infoReplySubject of
- *  nats-server. */
+/** Replies to mirrors and sources. Unlike other `$JSC.` subjects they may cross a leaf node connection,
+ *  because the stream being copied may be in another domain. Source: infoReplySubject of nats-server. */
 const STREAM_REPLY = bytesOf("$JSC.R.");
 /** Statistics of a server: `$SYS.SERVER.<id>.STATSZ`. */
 const STATISTICS = { start: bytesOf("$SYS.SERVER."), end: bytesOf(".STATSZ") };
@@ -164,20 +168,19 @@ export function isSystemSubject(buf: Uint8Array, from: number, to: number): bool
 }
 
 /** Reports whether servers exchange interest in the subject regardless of permissions: loop detection, routed
- *  replies, and responses to service imports. A hub does check a literal subject of the last kind, and closes
- *  the connection. Source: leafnode.md §3. */
+ *  replies, and responses to service imports. The exception is interest in a literal `_R_.` subject that goes
+ *  to a hub: the hub checks it against the permissions, and closes the connection if it is denied. Source:
+ *  leafnode.md §3. */
 export function isServersOwn(buf: Uint8Array, from: number, to: number, isForHub: boolean): boolean {
   if (isServiceReply(buf, from, to)) return !isForHub || !isLiteral(buf, from, to);
   return isLoopSubject(buf, from, to) || isPrefixedSpace(buf, from, to);
 }
 
-/**
- * Reports whether the subject belongs to the JetStream on one side of a leaf node connection. In every
- * account, neither messages nor interest on it cross the connection. Otherwise two clusters would count each
- * other's votes, because Raft groups have the same names in all clusters. A new cluster would also wait for
- * the votes of all servers whose statistics it receives. Source: leafnode.md §14; denyAllJs and
- * trackedJetStreamServers of nats-server.
- */
+/** Reports whether the subject belongs to the JetStream on one side of a leaf node connection. Neither
+ *  messages nor interest for such a subject cross the connection, in any account. Otherwise two clusters
+ *  would count each other's votes, because Raft groups have the same names in all clusters. A new cluster
+ *  would also wait for the votes of all servers whose statistics it receives. Source: leafnode.md §14;
+ *  denyAllJs and trackedJetStreamServers of nats-server. */
 export function isJetStreamOwn(buf: Uint8Array, from: number, to: number): boolean {
   if (buf[from] !== DOLLAR || startsWith(buf, from, to, STREAM_REPLY)) return false;
   return JETSTREAM_OWN.some((prefix) => startsWith(buf, from, to, prefix)) || isStatistics(buf, from, to);

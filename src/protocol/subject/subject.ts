@@ -30,11 +30,9 @@ function isSpace(byte: number): boolean {
   return byte === SP || byte === TAB || byte === LF || byte === CR || byte === FORM_FEED;
 }
 
-/**
- * Reports whether buf[from, to) has white space of any kind that Unicode knows. A nats-server accepts most of
- * it in names, but splits its stored interest there when it sends that to a new route: `a<U+00A0>b` becomes
- * the queue group `b` of the subject `a`. Source: sendSubsToRoute of nats-server 2.10 to 2.15.
- */
+/** Reports whether buf[from, to) contains any Unicode white space. A nats-server accepts most such characters
+ *  in names, but treats them as separators when it sends its stored interest to a new route: `a<U+00A0>b`
+ *  becomes the queue group `b` of the subject `a`. Source: sendSubsToRoute of nats-server 2.10 to 2.15. */
 export function hasWhiteSpace(buf: Uint8Array, from: number, to: number): boolean {
   for (let i = from; i < to; i++)
     if (buf[i]! <= SP || buf[i]! >= NON_ASCII) return /\p{White_Space}/u.test(textOf(buf, i, to));

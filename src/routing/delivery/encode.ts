@@ -1,6 +1,6 @@
-// Writes a frame as the protocol line of a client, gateway, route or leaf node. Usually everything after the
-// subject is copied unchanged: one prefix and one copy. Sources: gateway.md §2.3, leafnode.md §4, route.md
-// §4, client-and-auth.md §1.1.
+// Writes a frame as the protocol line of a client, gateway, route or leaf node. Usually it writes only the
+// verb and account, and copies the rest of the received line unchanged. Sources: gateway.md §2.3,
+// leafnode.md §4, route.md §4, client-and-auth.md §1.1.
 
 import { CR, LF, PIPE, PLUS, SP, ZERO } from "../../lib/ascii.ts";
 import { bytesOf, copyBytes } from "../../lib/bytes.ts";
@@ -16,7 +16,7 @@ const HMSG = bytesOf("HMSG ");
 const RMSG = bytesOf("RMSG ");
 const LMSG = bytesOf("LMSG ");
 const NOTHING = new Uint8Array(0);
-/** Bytes for the verb, spaces, two numbers and line ends: what a line needs besides names and payload. */
+/** Bytes that a line needs for its verb, spaces, two sizes and line ends. */
 export const LINE_BYTES = 48;
 
 /** @hot Writes MSG or HMSG to the client's output buffer. */
@@ -42,16 +42,16 @@ export function writeClient(frame: Frame, view: MessageView, subscription: Subsc
   egress.mark();
 }
 
-/** A server whose lines name the account. */
+/** A gateway or route as a receiver: its message lines name the account. */
 interface RemoteServer {
   readonly session: { readonly egress: Egress; readonly headers: boolean };
-  /** `account ` as it is in the line. */
+  /** The account name and a space, as written in the line. */
   readonly account: Uint8Array;
 }
 
-/** @hot Writes RMSG or HMSG to the output buffer of an outbound gateway or a route, and returns how many
- *  bytes it has. `prefix` is put before the reply and may be empty. The groups to name are queues[0,
- *  queuesBytes). */
+/** @hot Writes RMSG or HMSG to the output buffer of an outbound gateway or a route, and returns the number of
+ *  bytes written. `prefix` is put before the reply and may be empty. The groups to name are
+ *  queues[0, queuesBytes). */
 export function writeRemote(
   frame: Frame,
   view: MessageView,
@@ -81,8 +81,8 @@ export function writeRemote(
   return egress.to - start;
 }
 
-/** Writes LMSG with the cluster of the leaf node that the message came from to a route's output buffer.
- *  The line always has the size of the headers. */
+/** Writes LMSG to a route's output buffer. The line names `origin`, the cluster of the leaf node that sent
+ *  the message, and always includes the header size, even if that is 0. */
 export function writeOrigin(
   frame: Frame,
   view: MessageView,
@@ -137,7 +137,8 @@ function writeNames(
   return at;
 }
 
-/** @hot Writes LMSG or HMSG to a leaf node's output buffer, with the groups that chose it. */
+/** @hot Writes LMSG or HMSG to a leaf node's output buffer, naming the queue groups that chose this leaf
+ *  node. */
 export function writeLeaf(frame: Frame, view: MessageView, to: LeafTarget): void {
   const { session, chosenBy, chosenBytes } = to;
   const { egress } = session;
@@ -158,8 +159,8 @@ export function writeLeaf(frame: Frame, view: MessageView, to: LeafTarget): void
   egress.mark();
 }
 
-/** True if everything from the subject to the end of the line is unchanged; the subject may only have lost a
- *  prefix. */
+/** True if the received line can be copied from the view's subject on: the view changes nothing, except that
+ *  it may skip a prefix of the subject. */
 function isWhole(frame: Frame, view: MessageView): boolean {
   return (
     view.subjectBuf === frame.buf &&

@@ -7,7 +7,7 @@ import { ackSubjectAt, routingPrefixBytes } from "../../protocol/subject/reserve
 import type { SessionCore } from "../../sessions/common/core.ts";
 import type { WayBack } from "../../sessions/common/routed-replies.ts";
 
-/** The subject and reply that the receiver gets instead of the frame's own, as ranges of `buf`. */
+/** The subject (a range of `subjectBuf`) and the reply (a range of the frame's buffer) for a receiver. */
 export interface MessageView {
   /** The frame's buffer, or another one when only the subject is replaced. */
   subjectBuf: Uint8Array;
@@ -15,17 +15,17 @@ export interface MessageView {
   subjectTo: number;
   replyFrom: number;
   replyTo: number;
-  /** The gateway from which the message came; "" if it came from none. */
+  /** The gateway from which the message came; "" for other senders. */
   gateway: string;
 }
 
 /** A message as its receivers get it. */
 export interface MessageViews {
-  /** As regions, routes and leaf nodes get it. */
+  /** The view for regions, routes and leaf nodes. */
   readonly forServers: MessageView;
-  /** As clients get it. */
+  /** The view for clients. */
   readonly forClients: MessageView;
-  /** null: the reply has no routing prefix. */
+  /** The routing prefix that receivers must remember for the response; null if the reply has none. */
   wayBack: WayBack | null;
 }
 
@@ -40,7 +40,7 @@ export const newView = (): MessageView => ({
   gateway: "",
 });
 
-/** @hot Sets the frame's own reply and its subject from `subjectFrom` on. */
+/** @hot Points the view at the frame's own reply, and at the frame's subject from `subjectFrom` on. */
 export function viewOf(view: MessageView, frame: Frame, subjectFrom: number): MessageView {
   view.subjectBuf = frame.buf;
   view.subjectFrom = subjectFrom;
@@ -51,7 +51,7 @@ export function viewOf(view: MessageView, frame: Frame, subjectFrom: number): Me
   return view;
 }
 
-/** @hot Sets both views to the frame's own reply, and to its subject from `subjectFrom` on. */
+/** @hot Points both views at the frame's own reply, and at the frame's subject from `subjectFrom` on. */
 export function viewsOf(views: MessageViews, frame: Frame, subjectFrom: number): MessageViews {
   viewOf(views.forServers, frame, subjectFrom);
   viewOf(views.forClients, frame, subjectFrom);
@@ -59,10 +59,11 @@ export function viewsOf(views: MessageViews, frame: Frame, subjectFrom: number):
   return views;
 }
 
-/** Removes from the clients' view what servers add to a reply: the routing prefix, which becomes `wayBack`,
- *  and the subject behind a JetStream acknowledgement, which becomes the message's subject. `leaf` is as in
- *  WayBack. Call it right before the delivery: it ends the fast path's entry for a reply that receivers will
- *  remember. */
+/** Removes from the clients' view what servers add to a reply. The routing prefix moves to `wayBack`, and the
+ *  subject after the `@` of a JetStream acknowledgement becomes the message's subject. `leaf` is the id of
+ *  the leaf node that sent the message, or 0. Call it right before the delivery. If the reply has a routing
+ *  prefix, this function also invalidates the fast path's cache entry for the reply subject, because only the
+ *  slow path can restore the prefix on the response. */
 export function stripReply(
   views: MessageViews,
   frame: Frame,
@@ -86,7 +87,7 @@ export function stripReply(
   views.wayBack = { account, buf, from: replyFrom, to: view.replyTo, prefixBytes, hash, leaf, now };
 }
 
-/** The same message under another subject. */
+/** Returns a copy of the view with another subject. */
 export function viewAs(view: MessageView, subject: Uint8Array): MessageView {
   return { ...view, subjectBuf: subject, subjectFrom: 0, subjectTo: subject.length };
 }

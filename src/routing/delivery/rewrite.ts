@@ -18,7 +18,7 @@ export interface Rewritten {
 
 /** Bytes for spaces, two numbers and line ends. */
 const LINE_BYTES = 48;
-/** A larger buffer is kept only until a message comes that does not need it. */
+/** A buffer above this size in bytes is freed at the next message that does not need one so large. */
 const KEPT_BYTES = 2 * 1024 * 1024;
 
 /** Writes the message of `from` into `frame`, whose buffer may be replaced. `seed` is the seed of the
@@ -42,7 +42,7 @@ export function rewrite(
   const { buf } = frame;
   frame.written++;
   frame.account = account;
-  // The queue groups precede the line, so that the line can be sent as it is.
+  // The queue group names are stored before the line, not inside it, so that the line can be sent unchanged.
   frame.queuesFrom = 0;
   let at = copyBytes(from.buf, from.queuesFrom, from.queuesTo, buf, 0);
   frame.queuesTo = at;

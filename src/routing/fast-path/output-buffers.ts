@@ -1,5 +1,5 @@
-// The output buffers to which the fast path writes. It holds the open block of each while it runs, and
-// returns it before any other code writes there.
+// The output buffers to which the fast path writes. During a run, the fast path borrows the current block of
+// each buffer that it writes to. It returns the blocks before any other code writes to those buffers.
 
 import { Count } from "../../lib/counters.ts";
 import { LARGE_BLOCK_BYTES } from "../../lib/limits.ts";
@@ -8,11 +8,11 @@ import type { MessageSource } from "../../wan/source.ts";
 import type { FastPathMemory } from "./memory.ts";
 
 export class OutputBuffers {
-  /** By number; 0 is unused. */
+  /** The sessions by the number of their record; 0 is unused. */
   readonly #sessions: (Session | undefined)[] = [undefined];
   readonly #numbers = new Map<Session, number>();
   readonly #free: number[] = [];
-  /** Numbers of closed sessions, to which plans may still refer. */
+  /** Record numbers of closed sessions. They cannot be reused yet, because plans may still refer to them. */
   readonly #retired: number[] = [];
   /** Numbers of the output buffers whose block the fast path holds now. */
   readonly #held: number[] = [];
@@ -23,7 +23,8 @@ export class OutputBuffers {
     memory.acquire = (output, size) => this.#acquire(output, size);
   }
 
-  /** Returns the address of a session's record, which is made if needed; 0 if there are too many. */
+  /** Returns the address of the session's output buffer record, and creates the record if needed. Returns 0
+   *  if all records are in use. */
   addressOf(session: Session): number {
     const { OUTPUTS, OUTPUT_BYTES, OUTPUT_COUNT } = this.memory.layout;
     let number = this.#numbers.get(session);
@@ -36,7 +37,7 @@ export class OutputBuffers {
     return OUTPUTS + number * OUTPUT_BYTES;
   }
 
-  /** The session is closed. Nothing more is written to its output buffer. */
+  /** Retires the record of a closed session, so that nothing more is written to its output buffer. */
   close(session: Session): void {
     const number = this.#numbers.get(session);
     if (number === undefined) return;
@@ -50,7 +51,7 @@ export class OutputBuffers {
     return this.#retired.length > this.memory.layout.OUTPUT_COUNT / 4;
   }
 
-  /** No plan refers to any record: those of closed sessions can be reused. */
+  /** Makes the records of closed sessions reusable. Call it only when no plan refers to any record. */
   reuseClosed(): void {
     this.#free.push(...this.#retired.splice(0));
   }
@@ -74,7 +75,8 @@ export class OutputBuffers {
     const number = (output - layout.OUTPUTS) / layout.OUTPUT_BYTES;
     const session = this.#sessions[number];
     if (session === undefined || session.egress.full) return false;
-    // The slow path writes line by line, and so notices when the peer has too much pending.
+    // Leave output larger than a block to the slow path, which checks the peer's pending limit after each
+    // line.
     if (size > LARGE_BLOCK_BYTES) {
       this.outOfBlocks = true;
       return false;

@@ -130,7 +130,8 @@ export class ImportTable {
     }
   }
 
-  /** Collects the rows before any change, because shadow rows may be in the same store. */
+  /** Returns the account's rows that stream imports shadow. They are collected first, because adding shadow
+   *  rows would change the store during the iteration. */
   #rowsOf(account: number): number[] {
     const { store } = this;
     const rows: number[] = [];

@@ -18,12 +18,12 @@ const PERCENT = 100;
 
 /** A stream import: the importing account gets messages of the exporting one under its own subjects. */
 export class StreamImport {
-  /** Transforms from exporting to local form and back; null if subjects are unchanged or there is only
-   *  one. */
+  /** Transforms from the exporter's subject to the local subject, and back; null if the import does not
+   *  rename, or its subject has no wildcard. */
   readonly #out: SubjectTransform | null = null;
   readonly #back: SubjectTransform | null = null;
   readonly subject: Uint8Array;
-  /** The local form, as a pattern. */
+  /** The subject pattern in the importing account. */
   readonly local: Uint8Array;
 
   constructor(
@@ -38,13 +38,14 @@ export class StreamImport {
     this.#back = this.#out?.reverse() ?? null;
   }
 
-  /** Returns the local name of a literal subject of the exporting account. */
+  /** Translates a literal subject of the exporting account into its subject in the importing account. */
   localOf(buf: Uint8Array, from: number, to: number): Uint8Array {
     if (this.#out !== null) return this.#out.map(buf, from, to);
     return this.#isUnchanged ? buf.slice(from, to) : this.local;
   }
 
-  /** Returns the subject of the exporting account that matches a local pattern; null for none. */
+  /** Translates a pattern of the importing account into the pattern to subscribe to in the exporting account.
+   *  Returns null if the pattern does not overlap this import. */
   importedPattern(buf: Uint8Array, from: number, to: number): Uint8Array | null {
     const { local } = this;
     if (covers(buf, from, to, local, 0, local.length)) return this.subject;
@@ -64,7 +65,7 @@ export class ServiceImport {
   readonly response: ResponseType;
   readonly thresholdMillis: Millis;
   readonly share: boolean;
-  /** The local form, as a pattern. */
+  /** The subject pattern in the importing account. */
   readonly local: Uint8Array;
   readonly #subject: Uint8Array;
   readonly #out: SubjectTransform | null = null;
@@ -85,7 +86,7 @@ export class ServiceImport {
     this.#out = strict(pattern, withPlaceholders(to))?.reverse() ?? null;
   }
 
-  /** Returns the name of a request's literal subject in the exporting account. */
+  /** Translates a request's literal subject into its subject in the exporting account. */
   subjectOf(buf: Uint8Array, from: number, to: number): Uint8Array {
     if (this.#out !== null) return this.#out.map(buf, from, to);
     return hasWildcard(this.#subject, 0, this.#subject.length) ? buf.slice(from, to) : this.#subject;
@@ -129,8 +130,8 @@ export class Mapping {
     return matches(this.source, 0, this.source.length, buf, from, to);
   }
 
-  /** Returns all subjects that a message may get, with their percentages. Messages in the rest up to 100 are
-   *  dropped. */
+  /** Returns all subjects that a message may be mapped to, with their percentages. If these add up to less
+   *  than 100, the remaining share of messages is dropped. */
   choices(buf: Uint8Array, from: number, to: number, random: Random): { to: Uint8Array; percent: number }[] {
     return this.#choices.map(({ transform, upTo }, at) => ({
       to: transform.map(buf, from, to, random),
@@ -149,7 +150,7 @@ export class Mapping {
   }
 }
 
-/** Adds the source itself for the rest of the weights up to 100. */
+/** If the weights add up to less than 100, adds the source subject as the destination of the remainder. */
 function whole(source: string, chosen: readonly DestinationOptions[]): readonly DestinationOptions[] {
   const sum = chosen.reduce((total, { weight }) => total + weight, 0);
   if (sum === PERCENT) return chosen;
@@ -161,7 +162,7 @@ function strict(source: string, destination: string): SubjectTransform | null {
   return made instanceof SubjectTransform ? made : null;
 }
 
-/** Returns the subjects that both patterns match. They must overlap. */
+/** Returns the pattern for the subjects that both patterns match. The two patterns must overlap. */
 function intersection(a: Uint8Array, b: Uint8Array): Uint8Array {
   const left = new TextDecoder().decode(a).split(".");
   const right = new TextDecoder().decode(b).split(".");

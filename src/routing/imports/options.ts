@@ -10,7 +10,8 @@ export interface StreamImportOptions {
   /** The exporting account. */
   readonly account: string;
   readonly subject: string;
-  /** The local form, including any prefix. Wildcards are in order, or given as `$n` and `{{wildcard(n)}}`. */
+  /** The subject in the importing account, including any prefix. Its wildcards correspond to those of
+   *  `subject` in order, unless it refers to them as `$n` or `{{wildcard(n)}}`. */
   readonly to: string;
 }
 
@@ -20,7 +21,7 @@ export type ResponseType = "single" | "stream" | "chunked";
 export interface ServiceImportOptions {
   readonly account: string;
   readonly subject: string;
-  /** The local form, as for a stream. */
+  /** The subject in the importing account, written as in StreamImportOptions. */
   readonly to: string;
   readonly response: ResponseType;
   /** Maximum time from the request, or from the last of several responses, to the next response. */
@@ -33,7 +34,8 @@ export interface DestinationOptions {
   readonly destination: string;
   /** In percent. */
   readonly weight: number;
-  /** The only cluster in which this destination is used; null for all clusters without one of their own. */
+  /** The only cluster that uses this destination. With null, it is used in every cluster that no destination
+   *  names. */
   readonly cluster: string | null;
 }
 
@@ -50,10 +52,9 @@ export interface ImportOptions {
   readonly mappings: readonly MappingOptions[];
 }
 
-/** Lets an account use JetStream of other servers. A server without JetStream imports its API from the
- *  system account, where all JetStream servers subscribe to it. Source: nats-server 2.15,
- *  enableAllJetStreamServiceImportsAndMappings. Adds the JetStream API to an account's service imports,
- *  unless it has it or is the system account. */
+/** Adds the JetStream API to an account's service imports, unless the account already imports it or is the
+ *  system account. This lets the account use the JetStream of other servers, which all subscribe to the API
+ *  in the system account. Source: nats-server 2.15, enableAllJetStreamServiceImportsAndMappings. */
 export function withJetStream(
   account: string,
   systemAccount: string,

@@ -14,23 +14,23 @@ const NANOS = 1_000_000;
 /** The session that sent a request. */
 export type Asker = ClientSession | LeafSession;
 
-/** The location of this server: JetStream places new streams in the first of these clusters that has servers
- *  for them. */
+/** This server's cluster and the alternatives to it. JetStream places a new stream in the first of these
+ *  clusters that has suitable servers. */
 export interface ServerLocation {
   readonly cluster: string;
   /** Other clusters, nearest first. */
   readonly alternates: readonly string[];
 }
 
-/** Returns the header block of an imported request. With `share`, it contains details of the requester and
- *  its location; with null, only the account and RTT. */
+/** Returns the header block of an imported request. It names the account and RTT, and unless `share` is null,
+ *  also details of the requester and its location. */
 export function withRequestInfo(
   frame: Frame,
   account: string,
   asker: Asker,
   share: ServerLocation | null,
 ): Uint8Array {
-  // A Go server parses whole nanoseconds only, and rejects the whole request otherwise.
+  // nats-server parses whole nanoseconds only, and rejects the whole request otherwise.
   const rtt = Math.round(asker.keepalive.rttMillis * NANOS);
   const info = { ...(share === null ? {} : detailsOf(asker, share)), acc: account, rtt };
   const { buf, payloadFrom, headerBytes } = frame;

@@ -1,4 +1,4 @@
-// Pending requests to other accounts (service imports), by the reply subject that each uses there. The
+// Pending requests to other accounts (service imports), by their reply subject in the exporting account. The
 // subject is `_R_.<6>.<6>`; each exporting account has one subscription for its `_R_.<6>.` prefix. Source:
 // client-and-auth.md §2, gateway.md §7.5.
 
@@ -32,8 +32,8 @@ export interface ResponseCounts {
 }
 
 const TOKEN_CHARACTERS = 6;
-/** Interval between removals of expired requests, in milliseconds. An expired request gets no responses
- *  meanwhile. */
+/** Interval between removals of expired requests, in milliseconds. An expired request gets no responses even
+ *  before it is removed. */
 const SWEEP_MILLIS = 5_000;
 
 export class ServiceResponses {
@@ -92,7 +92,7 @@ export class ServiceResponses {
     const awaited = this.#pending.get(key);
     if (awaited === undefined) return;
     awaited.until = now + awaited.thresholdMillis;
-    // Moves it to the end of the order in which requests are dropped.
+    // Makes the request the newest entry, so that it is evicted last.
     this.#pendingOf(awaited.importer).set(key, awaited);
   }
 
@@ -122,7 +122,8 @@ export class ServiceResponses {
     for (const [importer, { size }] of this.#asked) if (size === 0) this.#asked.delete(importer);
   }
 
-  /** The first request to an account adds the subscription for its responses. */
+  /** Returns the reply prefix of an exporting account. The first call for an account also subscribes to the
+   *  responses under that prefix. */
   #prefixOf(exporter: number): string {
     let prefix = this.#prefixes.get(exporter);
     if (prefix === undefined) {

@@ -6,11 +6,12 @@ import type { Interest, SharedInterest } from "../../sessions/common/core.ts";
 import { InterestKind } from "../../sessions/common/kind.ts";
 import type { StreamImport } from "./imports.ts";
 
-/** The holders whose interest a stream import repeats in the exporting account, as bits. */
+/** Bit mask of the holders (kinds of subscribers) whose interest a stream import copies to the exporting
+ *  account. */
 export const SHADOWED: number =
   (1 << InterestKind.Client) | (1 << InterestKind.Spoke) | (1 << InterestKind.Hub);
 
-/** The holders of shadow rows, as bits. */
+/** Bit mask of the holders that shadow rows have. */
 export const IMPORTERS: number = (1 << InterestKind.Import) | (1 << InterestKind.HubImport);
 
 /** The subscription behind a shadow row. */
@@ -39,7 +40,7 @@ export class Shadows {
     return this.#all.length - 1 - this.#free.length;
   }
 
-  /** A client's or leaf node's row was added in the importing account. */
+  /** Adds the shadow rows for a row that a client or leaf node has added in the importing account. */
   added(row: number, imports: readonly StreamImport[], interest: Interest): void {
     const { buf, from, to, holder, owner } = interest;
     if (isLoopSubject(buf, from, to) || isPrefixedSpace(buf, from, to)) return;

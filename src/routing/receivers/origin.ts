@@ -1,25 +1,27 @@
-// Which leaf nodes a message of a leaf node skips. It never returns to its origin: the leaf node that sent
-// it, and the other servers of that leaf node's cluster, which have it already. And it reaches no isolated
-// leaf node, except from a hub to a spoke: the hub is the cluster beside this server.
-// Source: leafnode.md §12, §18.
+// Decides which leaf nodes must not get a message that came from a leaf node. The message never returns to
+// its origin: the sending leaf node and the other servers of its cluster, which already have it. The message
+// also never reaches an isolated leaf node, with one exception: a message from our hub does reach our spokes,
+// because the hub is the cluster that this server belongs to. Source: leafnode.md §12, §18.
 
 import type { ClientSession } from "../../sessions/client/session.ts";
 import { Kind } from "../../sessions/common/kind.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { LeafTarget, RouteTarget, ServerMember } from "./targets.ts";
 
-/** The sender of a message; each session is one. */
+/** The sender of a message; every session implements this interface. */
 export interface Origin {
   readonly kind: Kind;
-  /** The cluster of the leaf node that sent it, also behind a route; "" for others. */
+  /** The cluster of the leaf node that sent the message, directly or through a route; "" for other
+   *  senders. */
   readonly originKey: string;
-  /** A service import has brought the request into this account. Isolation does not apply to it. */
+  /** True for a request that a service import brought into this account. Leaf node isolation does not apply
+   *  to it. */
   readonly isServiceRequest?: boolean;
 }
 
-/** @hot Whether the leaf node must not get a message of this sender. A stream import may bring a message
- *  back to its origin, which has not seen it in the other account. Only a hub does not get a hub's message
- *  back: it would import it again. */
+/** @hot Whether the leaf node must not get a message of this sender. A stream import may bring a message back
+ *  to the cluster that sent it, because that cluster has not seen the message in the importing account. But a
+ *  hub never gets its own message back, because the hub would apply the import again. */
 export function isSkipped({ session, isImported }: LeafTarget, from: Origin | null): boolean {
   if (from === null || from.originKey === "") return false;
   const isFromHub = from.kind === Kind.Leaf && !(from as LeafSession).isHub;
@@ -28,21 +30,21 @@ export function isSkipped({ session, isImported }: LeafTarget, from: Origin | nu
   return !isImported || (!session.isHub && isFromHub);
 }
 
-/** @hot The same for a member of a queue group, which may be behind a route. */
+/** @hot Like isSkipped(), for a queue group member, which may be behind a leaf node or a route. */
 export function isMemberSkipped({ target, origin }: ServerMember, from: Origin | null): boolean {
   if ("plain" in target) return isSkipped(target, from);
   return target.session === from || (origin !== "" && origin === from?.originKey);
 }
 
-/** @hot Whether clients of the other server want the message, or leaf nodes of another cluster than the one
- *  it comes from. */
+/** @hot Reports whether the route has plain interest from clients, or from leaf nodes of a cluster other than
+ *  `from`, the message's origin. */
 export function isWanted({ origins }: RouteTarget, from: string): boolean {
   for (let i = 0; i < origins.length; i++) if (origins[i] === "" || origins[i] !== from) return true;
   return false;
 }
 
-/** The origin of a request in the account that exports the service. A spoke may get its own request back, but
- *  a hub would import it again. */
+/** Returns the origin to skip when a request is delivered in the exporting account; null for none. A spoke
+ *  may get its own request back, but a hub must not, because it would apply the import again. */
 export function originBehindService(from: ClientSession | LeafSession): Origin | null {
   const { kind, originKey } = from;
   return kind === Kind.Leaf && !from.isHub ? { kind, originKey, isServiceRequest: true } : null;

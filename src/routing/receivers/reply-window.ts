@@ -1,6 +1,7 @@
 // Decides which replies need a routing prefix on gateways. These are replies that match a subscription of the
 // last two seconds, because its interest may not have reached the remote cluster yet. Source: gateway.md
-// §4.3. An unneeded prefix does no harm, so a pattern counts only up to its first wildcard, and only by hash.
+// §4.3. Only a hash of each pattern up to its first wildcard is stored. That can give a false match, but an
+// unneeded prefix does no harm.
 
 import { AgedMap } from "../../lib/aged-map.ts";
 import { DOT, GREATER, STAR } from "../../lib/ascii.ts";
@@ -16,7 +17,8 @@ export class ReplyWindow {
 
   constructor(private readonly seed: number) {}
 
-  /** Records a subscription to the pattern buf[from, to). If there are too many, it counts as `>`. */
+  /** Records a subscription to the pattern buf[from, to). If the table is full, the pattern is recorded as
+   *  `>`, so that every reply of the account gets a prefix. */
   subscribed(account: number, buf: Uint8Array, from: number, to: number, now: Millis): void {
     this.#recent.dropWhile((until) => until <= now);
     const end = this.#recent.hasRoom(0) ? to : from;

@@ -1,6 +1,7 @@
-// Finds the receivers of a subject in an account: the matching interest, limited by the sender's row in
-// src/sessions/common/receivers.ts and by the receivers' permissions. The result is cached for all senders of
-// a kind, so delivery.ts skips the sender itself.
+// Finds the receivers of a subject in an account: the matching interest, limited by the receivers'
+// permissions and by the table in src/sessions/common/receivers.ts, which says who may get the messages of
+// each kind of sender. The result is cached for all senders of a kind, so it may include the sender, which
+// delivery.ts then skips.
 
 import { MatchList } from "../../interest/store.ts";
 import { MATCH_UNIT_BYTES } from "../../interest/wasm/interest-layout.ts";
@@ -33,7 +34,8 @@ import {
 
 const DOLLAR = 0x24;
 const ALL_HOLDERS: Holders = -1;
-/** A set with up to this many patterns and queue groups has no weight in the caches. */
+/** Number of patterns and queue groups that a target set may have before it counts towards
+ *  CACHED_GROUPS_MAX. */
 const USUAL_WEIGHT = 8;
 const NO_NAMES = new Uint8Array(0);
 
@@ -43,14 +45,14 @@ interface Work extends SubjectMatch {
   readonly routes: Map<RouteSession, RouteTarget>;
   /** The holders that may get the message. */
   readonly receivers: Holders;
-  /** Queue groups leave out this session and all others of its origin. */
+  /** This session, and all others of the same origin, are excluded from queue groups. */
   readonly except: Session | null;
 }
 
 export class Resolver {
   readonly #matched = new MatchList();
   readonly #shared: SharedSets;
-  /** Parts of each Work, which would take longer to make than to clear. */
+  /** The tables of a Work. They are reused, because clearing them is faster than allocating new ones. */
   readonly #tables: Pick<Work, "groups" | "leafs" | "routes" | "plainRegions" | "regionGroups"> = {
     groups: new Map(),
     leafs: new Map(),
@@ -58,14 +60,16 @@ export class Resolver {
     plainRegions: new Set(),
     regionGroups: new Map(),
   };
-  /** An import has given the subject another name, to which the checks of the set cannot be applied. */
+  /** True if a stream import renamed the subject being resolved. The set then cannot be shared: its checks
+   *  were made on the renamed subject, but sharing would repeat them on other subjects without renaming. */
   #isRenamed = false;
 
   constructor(private readonly host: RoutingHost) {
     this.#shared = new SharedSets(host.store, host.generations);
   }
 
-  /** `except` and connections of its origin are excluded from all queue groups. */
+  /** Returns the receivers of the subject buf[from, to). Queue groups leave out `except`, and all connections
+   *  to the leaf node cluster that it belongs to. */
   resolve(
     account: number,
     source: Source,
@@ -75,7 +79,8 @@ export class Resolver {
     except: Session | null = null,
   ): TargetSet {
     this.host.store.match(account, buf, from, to, this.#matched);
-    // Reserved subjects begin with $, also behind prefixes, and have rules that depend on the subject itself.
+    // Reserved subjects ($…, possibly after routing prefixes) share no set, because their rules depend on the
+    // exact subject.
     const mayShare = except === null && buf[behindPrefixes(buf, from, to)] !== DOLLAR;
     const known = mayShare ? this.#shared.find(account, source, this.#matched, buf, from, to) : undefined;
     if (known !== undefined) return known;
@@ -98,9 +103,10 @@ export class Resolver {
     for (const table of Object.values(this.#tables)) table.clear();
   }
 
-  /** Returns the regions that get the frame's message. These are those of the set, with one exception: if
-   *  the sender or its cluster has all members of a queue group on this side, a region serves that group.
-   *  With `listed`, the message is only for the groups that its line names. */
+  /** Returns the regions that get the frame's message. Normally these are the set's gateways. But if all
+   *  local members of a queue group must be skipped, because they belong to the sender or its cluster, a
+   *  region serves that group instead. With `listed`, the message is only for the groups that its line
+   *  names. */
   gatewaysFor(
     frame: Frame,
     set: TargetSet,
@@ -126,7 +132,8 @@ export class Resolver {
   }
 
   /** Narrows the subject's `set` for a request or response that a service import has brought into the
-   *  account. Stream imports do not forward these, so a queue group must not count on importers. */
+   *  account. Stream imports do not forward such messages, so subscribers and queue group members in
+   *  importing accounts are removed. */
   withoutStreamImports(
     set: TargetSet,
     account: number,
@@ -143,7 +150,7 @@ export class Resolver {
     return imports.withoutStreams;
   }
 
-  /** Builds the set from the matched interest, without that of the `omitted` holders. */
+  /** Builds the set from the matched interest, ignoring the rows of the `omitted` holders. */
   #compile(
     account: number,
     source: Source,
@@ -187,7 +194,7 @@ export class Resolver {
   }
 
   /** Adds internal handlers for requests of local clients and leaf nodes. Other servers do not receive
-   *  interest in these. */
+   *  interest in these subjects. */
   #addSystemServices({ account, set, buf, from, to }: Work): void {
     const { system } = this.host;
     for (const handler of system.localOnly(account, buf, from, to)) importsOf(set).handlers.push(handler);
@@ -249,9 +256,10 @@ export class Resolver {
       this.#groupOf(work, queue).leafs.push({ target, weight, origin });
   }
 
-  /** The second argument has the subject as the leaf node gets it, which an import may have changed. */
+  /** Adds the leaf node to a queue group. `there` has the subject as the leaf node gets it, which differs
+   *  from the subject in `work` if an import renames it. */
   #addLeafToGroup(work: Work, there: Work, target: LeafTarget, queue: number, weight: number): void {
-    // The weight is 0 while the connection of the leaf node is disconnected.
+    // The weight is 0 while the leaf node is disconnected.
     if (weight === 0 || isSkipped(target, work.except)) return;
     const { groups } = target.session;
     const name = this.host.queues.bytes(queue);
@@ -259,8 +267,9 @@ export class Resolver {
     this.#groupOf(work, queue).leafs.push({ target, weight, origin: target.session.originKey });
   }
 
-  /** A client may subscribe to a wildcard that includes subjects it may not receive. A client that is closing
-   *  gets nothing, although its rows are removed later. */
+  /** Reports whether the client may get the subject. This is checked here because a permitted wildcard
+   *  subscription can match denied subjects. A client that is closing gets nothing, even while its rows are
+   *  still in the store. */
   #mayReceive({ out, closing }: ClientSession, queue: number, work: Work): boolean {
     if (closing !== null) return false;
     if (out.isOpen) return true;
@@ -359,7 +368,7 @@ function upsert<K, V>(map: Map<K, V>, key: K, make: () => V): V {
   return value;
 }
 
-/** These kinds have the highest numbers, apart from Route. */
+/** Relies on the order of InterestKind: apart from Route, every kind above Hub is an import or internal. */
 function isImportOrInternal(holder: number): boolean {
   return holder > InterestKind.Hub && holder !== InterestKind.Route;
 }

@@ -1,8 +1,8 @@
-// Shares one target set among all subjects with the same receivers. With a subscription to `orders.>`, a
-// million subjects need one set, and so do a million for which a region has sent interest one by one. The
-// same holds for inboxes with a token for each request: a request costs only a match. Rules and permissions
-// may treat such subjects differently, so a set has the checks that led to it, and is for the subjects with
-// the same results.
+// Shares one target set among all subjects with the same receivers. A million subjects need only one set if
+// they match the same subscription to `orders.>`, or if the same region has sent literal interest in each.
+// The same holds for inboxes with a new token for each request, so a response costs one match and no new set.
+// Rules and permissions may still treat such subjects differently. So each set records the checks that were
+// made to build it, and is shared only by subjects for which the checks give the same results.
 
 import { type Generations, inboxEnd } from "../../interest/generation.ts";
 import type { InterestStore, MatchList } from "../../interest/store.ts";
@@ -16,14 +16,15 @@ interface SharedSet {
   /** See #sign(). */
   readonly signature: readonly number[];
   readonly version: number;
-  /** They differ in the results of their checks. */
+  /** The sets with this signature. They differ in the results of their checks. */
   readonly sets: TargetSet[];
 }
 
 const SIGNATURES_MAX = 16_384;
 /** With more sets for one signature, trying them takes longer than resolving the subject. */
 const VARIANTS_MAX = 8;
-/** Holders whose rows name only their owner. The ids of these owners are never used again. */
+/** The holders that are servers. Their rows are identified by the owner's id alone, and these ids are never
+ *  reused. */
 const SERVERS =
   (1 << InterestKind.Gateway) |
   (1 << InterestKind.Spoke) |
@@ -31,9 +32,10 @@ const SERVERS =
   (1 << InterestKind.Route);
 
 export class SharedSets {
-  /** By the hash of the signature. Of two signatures with one hash, the later one is kept. */
+  /** The sets by the hash of their signature. If two signatures have the same hash, the later one replaces
+   *  the earlier. */
   readonly #sets = new Map<number, SharedSet>();
-  /** The last signature, which is valid up to #length, and its hash. */
+  /** The signature that #sign() computed last, valid up to #length, and its hash. */
   readonly #signature: number[] = [];
   #length = 0;
   #hash = 0;
@@ -60,7 +62,8 @@ export class SharedSets {
     return undefined;
   }
 
-  /** Stores the set of the subject for which find() has just returned nothing, if others can share it. */
+  /** Stores a new set, if other subjects can share it. Call it right after find() has returned nothing for
+   *  the subject, because it uses the signature that find() computed. */
   put(account: number, set: TargetSet): void {
     if (this.#length === 0) return;
     if (this.#sets.size >= SIGNATURES_MAX || this.#weight > CACHED_GROUPS_MAX) {
@@ -84,7 +87,8 @@ export class SharedSets {
       if (version !== this.generations.ofAccount(signature[0]!)) this.#sets.delete(hash);
   }
 
-  /** @hot Returns the current sets with the last signature. */
+  /** @hot Returns the sets for the signature that #sign() computed last; undefined if there are none, or they
+   *  are outdated. */
   #signed(account: number): TargetSet[] | undefined {
     const known = this.#sets.get(this.#hash);
     if (known === undefined || known.version !== this.generations.ofAccount(account)) return undefined;
@@ -94,9 +98,11 @@ export class SharedSets {
     return known.sets;
   }
 
-  /** @hot Describes the receivers without the subject: a wildcard by its group if each change of it changes
-   *  the version of the account, else by the servers that want it. So no other change outdates a set. Returns
-   *  false, and leaves no signature, if the subject has literal interest of a client or a queue group. */
+  /** @hot Computes the signature: a list of numbers that identifies the matched receivers, independent of the
+   *  subject. A wildcard is represented by its group id, because any change of that group changes the
+   *  account's version. Plain interest of servers in a literal subject or an inbox is represented by the
+   *  servers' ids, so changes of such interest never make a set outdated. Returns false, and leaves no
+   *  signature, if a client or a queue group has literal interest in the subject. */
   #sign(account: number, source: number, { ids, length }: MatchList, isInbox: boolean): boolean {
     const { store } = this;
     this.#length = 0;
@@ -125,8 +131,9 @@ export class SharedSets {
 }
 
 /** Reports whether a change of the group, whose pattern is buf[from, to), must invalidate its whole account.
- *  That is so for all wildcards, except a server's interest in one inbox. It is also so for the source of a
- *  mapping, because its cached result has the counter of the new subject. */
+ *  This is true for all wildcards, except a server's interest in one inbox. It is also true for the source
+ *  subject of a mapping. The cache entry of a source subject checks only the generation counter of the mapped
+ *  subject, so bumping the source subject's own counter would not invalidate that entry. */
 export function affectsAccount(
   store: InterestStore,
   group: number,

@@ -31,8 +31,8 @@ export class HeaderCopy {
     this.#namePrefix = bytesOf(`${name}:`);
   }
 
-  /** Returns the message with this value as the only one under the name. It is valid until the next call. Use
-   *  `moved` for the offsets in its control line. */
+  /** Returns a copy of the message in which the header has only this value. The copy is valid until the next
+   *  call. Use moved() to convert a view's offsets to the copy. */
   with(frame: Frame, value: string): Frame {
     const text = bytesOf(` ${value}\r\n`);
     const length = this.#namePrefix.length + text.length;
@@ -65,7 +65,7 @@ export class HeaderCopy {
     copy.end = copyBytes(buf, headerTo, end, copy.buf, this.#bodyFrom);
   }
 
-  /** Copies the lines with other names. Returns where they end. */
+  /** Copies all header lines except those with the replaced name. Returns their end in `target`. */
   #copyOthers(buf: Uint8Array, from: number, to: number, target: Uint8Array, start: number): number {
     let at = start;
     let kept = from;

@@ -15,7 +15,8 @@ export const DESTINATION = "Nats-Trace-Dest";
 const ONLY = "Nats-Trace-Only";
 /** The hop number under which the next server reports its part of a trace. */
 export const HOP = "Nats-Trace-Hop";
-/** A trace reports the lines in this many bytes of the header. Parsing costs far more than sending. */
+/** A trace reports only the header lines within this many bytes, because parsing headers costs far more than
+ *  forwarding them. */
 const REPORTED_HEADER_BYTES_MAX = 4_096;
 /** Maximum length of a hop number that is taken from a peer, in characters. Each event repeats it. */
 const HOP_LENGTH_MAX = 128;
@@ -29,7 +30,8 @@ const KINDS = {
   [Kind.Route]: 1,
 } as const;
 
-/** Minimum protocol version of peers that support traces. They do not deliver trace-only messages. */
+/** Minimum protocol version of peers that support traces. Only such peers may get a trace-only message,
+ *  because older ones would deliver it. */
 export const TRACE_PROTO = 3;
 
 export const NOT_SENT = "Not delivered because remote does not support message tracing";
@@ -45,11 +47,11 @@ export function isTraced(frame: Frame): boolean {
 export interface TracedEgress {
   readonly session: Session;
   readonly name: string;
-  /** "" except for servers that report their own part. */
+  /** The hop number of a server that reports its own part of the trace; "" for other targets. */
   readonly hop: string;
   /** The target's account; "" if it is the one in which the message came in. */
   readonly account: string;
-  /** Of a client's subscription. */
+  /** Subject and queue group of a client's subscription; "" for other targets. */
   readonly subject: string;
   readonly queue: string;
   /** Why it was not delivered; "" if it was. */
@@ -63,7 +65,7 @@ export class Trace {
   readonly account: number;
   readonly #headers: Readonly<Record<string, string[]>>;
   readonly #hop: string;
-  /** Without timestamps, which are the same for all events. */
+  /** The events so far. document() adds the timestamp, which is the same for all of them. */
   readonly #events: object[] = [];
   readonly #bytes: number;
   #hops = 0;
@@ -111,13 +113,13 @@ export class Trace {
     return this.destination === TRACE_DISABLED;
   }
 
-  /** Returns the hop number for the next server, which reports under it. */
+  /** Returns a new hop number. The next server that gets the message labels its part of the trace with it. */
   nextHop(): string {
     this.#hops++;
     return this.#hop === "" ? `${this.#hops}` : `${this.#hop}.${this.#hops}`;
   }
 
-  /** A mapping changed the message's subject. */
+  /** Records that a mapping changed the message's subject. */
   mapped(subject: string): void {
     this.#events.push({ type: "sm", to: subject });
   }

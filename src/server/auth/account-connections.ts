@@ -16,7 +16,7 @@ export type AccountMember = ClientSession | LeafAccepted;
 export interface Admission {
   readonly said: Credentials;
   readonly login: Pick<Login, "account" | "publish" | "subscribe" | "responses" | "signedBy">;
-  /** The configured password or hash that it matched; "": none. */
+  /** The configured password or hash that the login matched; "": none. */
   readonly proof: string;
 }
 
@@ -63,8 +63,9 @@ export class AccountConnections {
     this.admissions.delete(member);
   }
 
-  /** Applies new limits to an account. If it has too many connections, the newest are closed. `stays` checks
-   *  each connection and closes it if it must not stay; `kept` is called for each that stays. */
+  /** Applies new limits to an account. If it has too many connections, the newest are closed. `stays` is
+   *  called for each connection; it must close a connection that is no longer allowed, and return false for
+   *  it. `kept` is called for each remaining connection. */
   review(
     account: string,
     { connections, leafs: leafsMax }: AccountBounds,
@@ -112,7 +113,9 @@ export function connectionTypeOf({
   return webSocket ? "WEBSOCKET" : "STANDARD";
 }
 
-/** Leaf nodes have their own limit; they also count towards the limit of all connections. */
+/** Whether the account has no room for another connection of this kind. A leaf node is checked only against
+ *  the limit for leaf nodes. A client is checked against the limit for all connections, which counts leaf
+ *  nodes too. */
 function isFull({ clients, leafs }: Group, kind: Kind, bounds: AccountBounds): boolean {
   if (kind === Kind.Leaf) return bounds.leafs >= 0 && leafs.size >= bounds.leafs;
   return bounds.connections >= 0 && clients.size + leafs.size >= bounds.connections;

@@ -43,7 +43,7 @@ export class ConfiguredUsers {
     this.#unknownUsers = new UnknownUsers(options.users, names.seed);
   }
 
-  /** Whether a client must present credentials, which it need not with no_auth_user. */
+  /** Whether a client must present credentials. With no_auth_user it need not. */
   authRequired(webSocket: boolean): boolean {
     return !this.isOpen && this.#noAuthUser(webSocket) === null;
   }
@@ -89,7 +89,7 @@ export class ConfiguredUsers {
     if (this.isOpen) return this.#global();
     if (asked.nkey !== "" && this.#keys.size > 0) {
       const user = this.#keys.get(asked.nkey);
-      // The user of connections without credentials needs none, so it needs no signature either.
+      // The no_auth_user can log in without any credentials, so its nkey needs no signature either.
       if (user !== undefined && asked.nkey === noAuthUser) return this.#loginOf(user, from);
       return user !== undefined && isSigned(asked, from) ? this.#loginOf(user, from, asked.nkey) : null;
     }
@@ -131,7 +131,7 @@ export class ConfiguredUsers {
       : this.login(asked, from, matches, mapsCertificates);
   }
 
-  /** The first user that the certificate names. If the user has a password, it must match too. */
+  /** Logs in as the first user that the certificate names. If the user has a password, it must match too. */
   #mapped(from: ConnectingPeer, password: string, matches: AskPassword): LoginAnswer {
     const user = ofCertificate(from.certificate, this.#names);
     if (user === undefined) return null;
@@ -171,9 +171,9 @@ function allowed(isRight: boolean | "waits", login: () => Login | null): LoginAn
   return isRight ? login() : null;
 }
 
-/** Checks the password of an unknown user against that of a configured user, always the same one for a name,
- *  and then refuses it. This takes as long as for a known user, so that response times do not reveal user
- *  names. */
+/** Keeps response times from revealing which user names exist. The password of an unknown user is checked
+ *  against the password of some configured user before the login is refused. So the refusal takes as long as
+ *  for a known user. A given name is always checked against the same configured user. */
 class UnknownUsers {
   readonly #passwords: readonly string[];
 
@@ -215,8 +215,8 @@ class Names<U extends { readonly user: string | null }> {
   }
 }
 
-/** Tries the e-mail, DNS and URI names in this order, then the subject, then the part of the subject that
- *  nats-server knows. */
+/** Tries the e-mail, DNS and URI names in this order, then the subject, then the subject reduced to the
+ *  attributes that nats-server knows. */
 function ofCertificate<U extends { readonly user: string | null }>(
   certificate: CertificateNames | null,
   { plain, subjects }: Names<U>,

@@ -12,11 +12,11 @@ export interface CredentialsStatus {
   readonly account: string | null;
   /** A sentence that names the file and says why its content is not used; null if it is used. */
   readonly fault: string | null;
-  /** When the credentials for the next login expire, since 1970; Infinity: never, or there are none. */
+  /** When the credentials for the next login expire, in ms since 1970; Infinity: never, or there are none. */
   readonly expiresAt: Millis;
 }
 
-/** `date`: the present, since 1970. */
+/** `date`: the current time, in milliseconds since 1970. */
 export function* credentialsProblems(statuses: readonly CredentialsStatus[], date: Millis) {
   for (const { file, account, fault, expiresAt } of statuses) {
     const where = account === null ? { about: file } : { account, about: file };

@@ -43,7 +43,8 @@ export class Logins {
     return { ...login, limits, isFull: !this.members.admit(from, account, limits, { said, login, proof }) };
   }
 
-  /** The login of a configured user, and the configured password that matched; "": none was needed. */
+  /** Logs in as a configured user. Also returns `proof`, the configured password that matched; "" if none was
+   *  needed. */
   #configured(said: Credentials, from: ConnectingPeer, check: AskPassword) {
     const { users, leafs } = this.core;
     const { authorization = null, verifyAndMap = false } = leafs?.options.listen ?? {};
@@ -68,8 +69,8 @@ export class Logins {
       for (const [member, admission] of this.members.admissions) this.#checkAgain(member, admission);
       return this.#reviewBounds(before, options.accounts);
     }
-    // In operator mode the accounts' JWTs decide about users. Only connections without a JWT of their own
-    // depend on the configuration: they use the sentinel.
+    // In operator mode, the accounts' JWTs decide who may log in. Only connections without a JWT of their own
+    // depend on the configuration, because they log in with the JWT in `default_sentinel`.
     const sentinel = options.accounts.operator?.sentinel ?? null;
     for (const [member, { said }] of this.members.admissions) {
       if (said.jwt === "" && member.identity?.jwt !== sentinel)
@@ -77,8 +78,8 @@ export class Logins {
     }
   }
 
-  /** A password that already matched is not hashed again. For another one, the connection stays open until
-   *  the check is done. */
+  /** Checks a connection's login against the new options. A password that matched before is not hashed again.
+   *  If the configured password has changed, the connection stays open until the check is done. */
   #checkAgain(member: AccountMember, admission: Admission): void {
     const { nonce, webSocket, kind, certificate } = member;
     const from = { nonce, webSocket, kind, certificate, signedBy: admission.login.signedBy };
@@ -97,7 +98,7 @@ export class Logins {
     member.user = again.user;
     const rights = rightsOf(again);
     if (isDeepStrictEqual(rightsOf(login), rights)) return;
-    // Wider permissions cannot be sent to a connected leaf node, so it must reconnect.
+    // A leaf node must reconnect, because wider permissions cannot be applied to its open connection.
     if (member.kind === Kind.Leaf) return member.close("Configuration Changed", null);
     member.changePermissions(boundsOf(this.core.options.accounts, account), rights);
     this.core.stale(again.account);

@@ -34,16 +34,17 @@ export interface AccountsOptions {
   readonly bounds?: ReadonlyMap<string, AccountBounds>;
   /** The token that logs in to the global account; null without one. */
   readonly token: string | null;
-  /** The user of clients without credentials; null: they are refused, or no login is required. */
+  /** The user as which clients without credentials log in. null: they are refused, unless no login is
+   *  required or `admitsGuests` is set. */
   readonly noAuthUser: string | null;
-  /** The same for WebSocket clients; if absent, noAuthUser applies to them too. */
+  /** Like `noAuthUser`, for WebSocket clients; if absent, `noAuthUser` applies to them too. */
   readonly webSocketNoAuthUser?: string | null;
   /** Clients and leaf nodes without credentials log in to the global account although users are
    *  configured. */
   readonly admitsGuests?: boolean;
-  /** Client certificates name their users. Absent: they do not. */
+  /** Whether a client's certificate names the user as which it logs in. Absent: false. */
   readonly mapsCertificates?: boolean;
-  /** The same for WebSocket clients. */
+  /** Like `mapsCertificates`, for WebSocket clients. */
   readonly webSocketMapsCertificates?: boolean;
   /** Operator mode: JWTs decide about logins, and there are no configured users. */
   readonly operator?: OperatorOptions | null;

@@ -1,5 +1,5 @@
-// Checks passwords on other threads, a few at a time and by source address in turn. One bcrypt check takes
-// about 0.1 s.
+// Checks passwords on other threads, a few at a time, with round robin between source addresses. One bcrypt
+// check takes about 0.1 s.
 
 import type { Clock, Millis } from "../../lib/clock.ts";
 import { WAITING_LOGINS_MAX } from "../../lib/limits.ts";
@@ -12,7 +12,8 @@ import { FairQueue } from "./source-limits.ts";
  *  thread. */
 export type PasswordMatches = (given: string, wanted: string) => boolean | (() => Promise<boolean>);
 
-/** The same for a login. "waits": the login is repeated when the check is done. */
+/** Checks a password for a login. "waits": the check is running, and the login is repeated when it is
+ *  done. */
 export type AskPassword = (given: string, wanted: string) => boolean | "waits";
 
 /** A connection that waits for a login decision. */
@@ -70,9 +71,9 @@ export class PasswordChecks {
     };
   }
 
-  /** Repeats the login of an open connection after a reload. `decide` is called again when a check that it
-   *  waits for is done, unless the connection is closed. `known`: the configured password that the login
-   *  has matched, which is not checked again. */
+  /** Repeats the login of an open connection after a reload. Calls `decide` now, and again whenever a
+   *  password check that it waits for is done, unless the connection has closed. `known`: the configured
+   *  password that the login matched before, which is not checked again. */
   repeat(of: Omit<Waiter, "resume">, known: string | null, decide: (check: AskPassword) => void): void {
     const { name, remote } = of;
     const resume = (): void => {
@@ -90,8 +91,9 @@ export class PasswordChecks {
     resume();
   }
 
-  /** The queue is full. `asking` gets its refusal as the return value; any other login is repeated and
-   *  refused. */
+  /** Refuses a check because the queue is full. `asking` is the connection whose login is running right now:
+   *  it learns of its own refusal from a return value. Any other connection is resumed, so that its login
+   *  fails. */
   #refuse(check: Check, asking: Waiter): void {
     this.world.log.warn(`${check.from.name} - too many pending password checks`);
     if (check.from !== asking) this.#decide(check, false);

@@ -1,5 +1,5 @@
-// Shares limited resources between source addresses, so that one busy address delays only itself: a bounded
-// queue, and a number of slots.
+// Shares limited resources between source addresses, so that one busy address delays only itself. FairQueue
+// shares a bounded queue, and FairShare a number of slots.
 
 export class FairQueue<T> {
   readonly #waiting = new Map<string, T[]>();
@@ -22,7 +22,7 @@ export class FairQueue<T> {
     return longest.pop()!;
   }
 
-  /** Removes the oldest item of the next address. */
+  /** Removes and returns the oldest item of the next address. The addresses take turns. */
   shift(): T | undefined {
     for (const [source, items] of this.#waiting) {
       this.#waiting.delete(source);
@@ -54,7 +54,8 @@ export class FairShare {
     this.#free = max;
   }
 
-  /** Takes a slot, which the caller must give back. false: this address has its share already. */
+  /** Takes a slot, which the caller must give back. Returns false if this address already holds at least as
+   *  many slots as are still free. */
   take(ip: string): boolean {
     const source = networkOf(ip);
     const taken = this.#taken.get(source) ?? 0;

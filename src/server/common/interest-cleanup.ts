@@ -1,5 +1,6 @@
 // Removes the interest of closed connections in slices. Removing a million rows at once would block all
-// messages. These rows receive nothing meanwhile, because only open connections become targets.
+// messages. Rows that wait for their removal attract no messages, because only open connections become
+// targets.
 
 import type { Cursor, InterestStore } from "../../interest/store.ts";
 import type { Log } from "../../lib/log.ts";
@@ -7,22 +8,24 @@ import type { Subscription } from "../../sessions/client/subscriptions.ts";
 import type { SharedInterest } from "../../sessions/common/core.ts";
 import { InterestKind } from "../../sessions/common/kind.ts";
 
-/** Work units a turn, one unit for each place looked at: one or two milliseconds. */
+/** Work units for each turn of the event loop; together they take one or two milliseconds. Visiting one entry
+ *  costs one unit. */
 const TURN_WORK = 6_000;
-/** A row takes much longer if hundreds of leaf nodes must hear of it, so time limits a turn too. */
+/** A turn also has a time limit: a removal takes much longer if it is sent to hundreds of leaf nodes. */
 const TURN_MILLIS = 2;
-/** Removing a row costs as much as looking at this many places. */
+/** The work units for removing one row, and for visiting one entry. */
 const ROW_WORK = 20;
 const VISIT_WORK = 1;
 
-/** Removes one row, or looks at one place that may have one. Returns the work units it took; 0 when it is
+/** Removes one row, or visits one entry that may have a row. Returns the work units it took; 0 when it is
  *  done. */
 type PendingRemoval = () => number;
 
 export class InterestCleanup {
   readonly #pending: PendingRemoval[] = [];
-  /** Those of regions come last. They can have millions of rows, and until the interest of a closed client is
-   *  removed, regions send us messages for its queue groups. */
+  /** Removals for gateway connections, which run after all others because they can have millions of rows.
+   *  They must not delay the removals for closed clients: until those are done, other regions keep sending us
+   *  messages for the clients' queue groups. */
   readonly #ofRegions: PendingRemoval[] = [];
   /** Work units left in this turn. */
   #left = TURN_WORK;
@@ -74,15 +77,17 @@ export class InterestCleanup {
     });
   }
 
-  /** Calls `change`, which changes one row, until it returns false. Begins at once. */
+  /** Calls `change` repeatedly, in slices, until it returns false. Each call must change at most one row. The
+   *  first slice runs at once. */
   inSlices(change: () => boolean): void {
     this.#pending.push(() => (change() ? ROW_WORK : 0));
     this.continueTurn();
   }
 
   /** Schedules the removal of all subscriptions that the iterator yields; it yields undefined for empty
-   *  places. Removes at once as many as this turn has time for. One member of each queue group is removed
-   *  last and the others silently, so that peers get one line for the group. */
+   *  slots. As many as this turn has time for are removed at once. The members of a queue group are removed
+   *  without notifying peers, except for the member that is removed last. So peers get only one line for each
+   *  group. */
   removeSubscriptions(
     subscriptions: Iterator<Subscription | undefined>,
     remove: (subscription: Subscription, isSilent: boolean) => void,
@@ -160,7 +165,7 @@ export class InterestCleanup {
       }
       group = next;
     }
-    // The removal of a node moves the cursor.
+    // Advance the cursor, unless the removal of its node has already done so.
     if (cursor.upcoming === node) cursor.next();
     return work;
   }

@@ -1,5 +1,5 @@
-// Recognizes a leaf node or gateway that connects again. A peer chooses its name and its server id, so what
-// the server keeps for it belongs to its login too.
+// Recognizes a leaf node or gateway that connects again. A peer can claim any name and server id, so these
+// alone do not prove that it is the same peer. The state kept for a peer is therefore also tied to its login.
 
 import { NEVER } from "../../lib/clock.ts";
 import type { Log } from "../../lib/log.ts";
@@ -10,9 +10,9 @@ import type { LeafSession } from "../../sessions/leaf/session.ts";
 
 const DUPLICATE = "Duplicate Remote LeafNode Connection";
 
-/** Closes the older connections of a leaf node, among the `others` with its name and account. As in
- *  nats-server, the name is enough for a plain connection. A resumable link keeps messages, so only the same
- *  login ends it. Source: leafnode.md §7. */
+/** Closes the older connections of a leaf node that has connected again. `others`: the connections with the
+ *  same name and account. As in nats-server, the same name is enough to close a plain connection. A resumable
+ *  link holds messages, so it is closed only if the login is the same too. Source: leafnode.md §7. */
 export function closeOlderLeafs(session: LeafAccepted, others: readonly LeafSession[], log: Log): void {
   const { remoteName, cluster, remoteAccount } = session;
   if (remoteAccount === "") return;
@@ -30,7 +30,8 @@ export function closeOlderLeafs(session: LeafAccepted, others: readonly LeafSess
   }
 }
 
-/** A gateway that begins a new session has restarted: ends the resumable links that wait for it. */
+/** Ends the disconnected resumable links of the gateway that has opened `session`. A gateway that begins a
+ *  new session has restarted, so it will never resume them. */
 export function closeOlderInbounds(session: GatewayInbound, others: Iterable<GatewayInbound>): void {
   const keyOf = ({ gateway, serverName, login }: GatewayInbound): string =>
     JSON.stringify([gateway, serverName, login && loginOf(login.asked.user, login.certificate)]);
@@ -40,14 +41,14 @@ export function closeOlderInbounds(session: GatewayInbound, others: Iterable<Gat
   }
 }
 
-/** Returns the same text for each leaf node connection of one process, login and account. The hubs of one
- *  cluster count as one process: they have the same accounts. */
+/** Returns a key that is equal for all leaf node connections of one process, login and account. The hubs of
+ *  one cluster count as one process: they have the same accounts. */
 export function peerOf(session: LeafSession): string {
   const { account, solicited, cluster, remoteServerId } = session;
   return `${account} ${leafLoginOf(session)} ${solicited && cluster !== "" ? cluster : remoteServerId}`;
 }
 
-/** "" for a hub that we dialed: it does not log in. */
+/** Returns a key for the leaf node's login; "" for a hub that we dialed, which does not log in. */
 function leafLoginOf(session: LeafSession): string {
   return session instanceof LeafAccepted ? loginOf(session.user, session.certificate) : "";
 }

@@ -1,5 +1,5 @@
 // This server's own subscriptions and messages in the system account, and its events about connections. The
-// monitoring code above it sets `events` and handlers; without them nothing is subscribed.
+// monitoring layer sets `events` and handlers; without them nothing is subscribed.
 
 import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
@@ -20,8 +20,8 @@ import type { Session } from "../../sessions/common/session.ts";
 export interface SystemEvents {
   /** A client or leaf node logged in. */
   joined(session: Session, now: Millis): void;
-  /** A connection closed, logged in or not. `asked` is the user name that it gave if its login was not
-   *  reported yet. */
+  /** A connection has closed, whether or not it had logged in. `asked` is the user name that it gave; it is
+   *  set only if joined() had not been called for the connection yet. */
   ended(session: Session, reason: CloseReason, asked: string, now: Millis): void;
   tick(now: Millis): void;
   /** Returns the text of a message trace. */
@@ -59,10 +59,11 @@ interface SystemContext extends Pick<SessionCore, "accounts" | "generations" | "
 
 export class System implements SystemSubscriptions {
   events: SystemEvents | null = null;
-  /** By the tag of their interest rows. Tag 0 is for service responses, and tag 1 for `show`. */
+  /** The handlers, indexed by the tag of their interest rows. Tag 0 is reserved for service responses, and
+   *  tag 1 for advertise(). */
   readonly #handlers: (Handler | undefined)[] = [undefined, undefined];
   readonly #localHandlers: LocalHandler[] = [];
-  /** By requesting account. */
+  /** The service imports for SERVICES, by requesting account. */
   readonly #services = new Map<number, readonly ServiceImport[]>();
   /** Connections that are logging in, with the user names that they gave, until their CONNECT is
    *  processed. */
@@ -70,13 +71,13 @@ export class System implements SystemSubscriptions {
 
   constructor(
     private readonly core: SystemContext,
-    /** Never changes while the server runs. */
+    /** The id of the system account, which never changes while the server runs. */
     readonly account: number,
   ) {}
 
   // ---- called by monitoring ----
 
-  /** Delivers messages to this pattern to the handler, from any server. */
+  /** Subscribes the handler to this pattern in the system account. Messages from any server reach it. */
   subscribe(pattern: string, handler: Handler): void {
     this.#add(pattern, this.#handlers.push(handler) - 1);
   }
@@ -107,7 +108,8 @@ export class System implements SystemSubscriptions {
 
   // ---- called by the core ----
 
-  /** Adds interest that only informs other servers; messages to it are ignored. Returns its row. */
+  /** Adds interest whose only purpose is to be seen by other servers; messages that match it are ignored.
+   *  Returns its row. */
   advertise(subject: string): number {
     return this.#add(subject, INTEREST_ONLY_TAG);
   }
@@ -131,7 +133,7 @@ export class System implements SystemSubscriptions {
 
   #reportLogins(now: Millis): void {
     for (const session of this.#loggingIn.keys()) {
-      // Without an account, it still waits for one or is being closed.
+      // A session without an account is still logging in, or is being closed.
       if ((session as LoggingIn).account === 0) continue;
       this.#loggingIn.delete(session);
       this.events?.joined(session, now);

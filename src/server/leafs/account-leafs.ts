@@ -1,5 +1,5 @@
-// The leaf node connections of one account whose handshake is done. There may be thousands, so what happens
-// to one of them must not look at all others.
+// The leaf node connections of one account whose handshake is done. There may be thousands, so an operation
+// on one connection must not iterate over all of them.
 
 import { type Holders, hasHolder, RECEIVERS } from "../../sessions/common/receivers.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
@@ -8,10 +8,11 @@ const PASS_ISOLATION: Holders = RECEIVERS.isolatedSpoke.interest | RECEIVERS.iso
 
 export class AccountLeafs {
   readonly all = new Set<LeafSession>();
-  /** Those whose resumable link has no connection. */
+  /** The leaf nodes whose resumable link is waiting for a new connection. */
   readonly disconnected = new Set<LeafSession>();
   readonly #unisolated = new Set<LeafSession>();
-  /** Only the accepted ones. The lists are replaced, because one may be iterated when its member closes. */
+  /** The accepted connections, by server name. The lists are replaced rather than changed, because a member
+   *  may close while its list is being iterated. */
   readonly #byName = new Map<string, readonly LeafSession[]>();
 
   add(session: LeafSession): void {
@@ -33,7 +34,7 @@ export class AccountLeafs {
     return this.#byName.get(name) ?? [];
   }
 
-  /** The connections that may get the interest of this holder. */
+  /** The connections to which interest may be advertised if it comes from this kind of peer (`holder`). */
   interestedIn(holder: number): ReadonlySet<LeafSession> {
     return hasHolder(PASS_ISOLATION, holder) ? this.all : this.#unisolated;
   }

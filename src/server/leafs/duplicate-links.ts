@@ -1,5 +1,5 @@
-// Notices clusters with two leaf node connections where one is enough: their messages arrive twice. Both may
-// be connections of this server, or one belongs to an Isthmus server of another region.
+// Detects a cluster that has two leaf node connections where one is enough, so that its messages arrive
+// twice. Either both connections end at this server, or one ends at an Isthmus server of another region.
 
 import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
@@ -23,9 +23,10 @@ interface Advertisement {
   readonly row: number;
 }
 
-/** The subject in which a server has interest while a leaf node of the cluster is connected to it. It is in
- *  the system account, where clients and leaf nodes of other accounts have no interest. Because of the server
- *  id, interest that comes back through a third server does not count. */
+/** Returns the subject by which a server advertises that a cluster has a leaf node connection to it. The
+ *  subject is in the system account, so clients and leaf nodes of other accounts cannot subscribe to it. It
+ *  contains the server id, so that our own interest is not mistaken for another region's if it comes back
+ *  through a third server. */
 function subjectOf(serverId: string, name: string): string {
   return `$SYS.ISTHMUS.LEAFNODE.${serverId}.${name}`;
 }
@@ -41,7 +42,7 @@ export class DuplicateLinks {
   readonly regions = new Map<LeafSession, string>();
   /** All connected leaf nodes that other regions can see. */
   readonly #advertised = new Map<LeafSession, Advertisement>();
-  /** The next connections to look at. */
+  /** The position of the incremental scan over `#advertised`. */
   #round = this.#advertised.entries();
   #lookAt: Millis = 0;
 
@@ -55,8 +56,9 @@ export class DuplicateLinks {
     this.#warnOfDuplicate(session);
     const { core } = this;
     const { account, cluster, isHub } = session;
-    // Two hubs with one name are usually two clusters. If they are one, the presence subscriptions in the
-    // cluster reveal it (src/sidecar/failover/conflicts.ts).
+    // Skip connections to hubs: two hubs with the same cluster name usually belong to two different clusters.
+    // If they do belong to one cluster, the presence subscriptions there reveal it
+    // (src/sidecar/failover/conflicts.ts).
     if (cluster === "" || !isHub || core.gateways === null || core.system.events === null) return;
     const name = digest(core.accounts.text(account), cluster);
     const row = core.system.advertise(subjectOf(this.serverId, name));
@@ -71,7 +73,7 @@ export class DuplicateLinks {
     this.regions.delete(session);
   }
 
-  /** Looks for some of the connections whether other regions have one to the same cluster. */
+  /** Checks the next batch of connections: does another region have a connection to the same cluster? */
   tick(now: Millis): void {
     if (now < this.#lookAt) return;
     this.#lookAt = now + CHECK_MILLIS;
@@ -124,7 +126,7 @@ export class DuplicateLinks {
     return undefined;
   }
 
-  /** The result of find() for all connections to hubs, without comparing each with each. */
+  /** The result of find() for all connections to hubs, without comparing every pair. */
   findAll(): Map<LeafSession, LeafSession> {
     const ready = this.remotes.all.filter(({ session }) => session?.ready === true);
     const byAccount = Map.groupBy(ready, ({ session }) => session!.account);

@@ -66,7 +66,7 @@ export function trafficOf(
 
 interface Grant {
   readonly exported: ExportClaim;
-  /** As in AccountTraffic. */
+  /** When the import expires, in seconds since 1970; 0: never. */
   readonly until: number;
 }
 

@@ -26,7 +26,8 @@ export interface KnownAccount {
 
 interface AccountFetch {
   readonly until: Millis;
-  /** The address whose login caused the fetch; "" for accounts that known accounts import from. */
+  /** The IP address whose login caused the fetch; "" if no login did, as when a known account imports from
+   *  this one. */
   readonly ip: string;
   readonly logins: AccountMember[];
 }
@@ -57,7 +58,8 @@ export class Operator {
   readonly #known = new Set<string>();
   /** When accounts expire, for those that do. */
   readonly #ends = new Map<string, Millis>();
-  /** The account that could not be fetched, set while the logins that waited for it are resumed. */
+  /** The account that could not be fetched. It is set only while the logins that waited for it are
+   *  resumed. */
   #missing = "";
 
   constructor(
@@ -83,14 +85,15 @@ export class Operator {
     if (directory !== null) this.resolver.peers = new SystemPeers(core.system, core.world.random);
   }
 
-  /** Applies a new directory of accounts and new preloaded JWTs. */
+  /** Call it after a reload. Adds the known accounts to the new set of local accounts, and stores the
+   *  preloaded JWTs. */
   reconfigure(preload: readonly string[]): void {
     for (const key of this.#known) this.core.users.own.add(this.core.accounts.idOf(key));
     this.#storeAll([], preload);
   }
 
-  /** Takes over the accounts that were read from the directory; nothing can fail here. Returns the public
-   *  keys of accounts whose claims are new. */
+  /** Stores the accounts that were read from the directory. It does not throw: unusable files are only
+   *  logged. Returns the public keys of accounts whose claims are new. */
   restore(files: readonly AccountFile[]): string[] {
     return this.#storeAll(files, []);
   }
@@ -149,8 +152,8 @@ export class Operator {
     return { ...login, user: user.userKey, limits, isFull, identity: { user, jwt } };
   }
 
-  /** Another server of this cluster has interest in the account. Regions send messages for it to any server,
-   *  so this one must know it too. */
+  /** Fetches the account if it is unknown. Called when another server of this cluster has interest in it:
+   *  regions may send its messages to any of our servers, so this one must know it too. */
   needed(key: string): void {
     const isAbsent = (this.#absent.get(key) ?? 0) > this.core.world.clock.now();
     if (!isAbsent && this.#claims(key) === null) this.#startFetch(key);
@@ -223,15 +226,16 @@ export class Operator {
     return null;
   }
 
-  /** The known claims of an account; null if they are unknown, or expired and can be fetched again. */
+  /** Returns the known claims of an account. Returns null if there are none, or if they have expired and a
+   *  newer JWT can be fetched. */
   #claims(key: string): AccountClaims | null {
     const claims = this.resolver.store.claims(key);
     const isOver = claims !== null && claims.expires > 0 && claims.expires <= this.#nowSeconds();
     return isOver && key !== this.#missing && this.#canFetch(key) ? null : claims;
   }
 
-  /** Any client can name any account, so waiting logins and the fetches that they cause are limited by source
-   *  address. */
+  /** Makes the login wait while its account is fetched. Any client can name any account, so waiting logins
+   *  and the fetches that they cause are limited by source address. */
   #ask(key: string, { jwt, sig }: { jwt: string; sig: string }, from: AccountMember): LoginAnswer {
     const isAbsent = (this.#absent.get(key) ?? 0) > this.core.world.clock.now();
     if (!this.#canFetch(key) || key === this.#missing || isAbsent) {
@@ -285,7 +289,8 @@ export class Operator {
     if (this.#absent.size > MISSING_MAX) this.#absent.delete(oldest!);
   }
 
-  /** Verifies and stores a JWT. `wanted`: the account that it must belong to. */
+  /** Verifies and stores a JWT, which must belong to the account `wanted`. Returns why the JWT is refused, or
+   *  null. */
   #take(jwt: string, wanted: string): string | null {
     const claims = this.#trust.account(jwt, this.#nowSeconds(), wanted);
     if (isRefusal(claims)) return claims.text;

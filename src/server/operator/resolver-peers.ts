@@ -46,14 +46,15 @@ export class SystemPeers implements ResolverPeers {
   }
 }
 
-/** The connections to hubs in the system account. Updates of their resolvers do not arrive before such a
- *  connection forwards, so a standby gets none. In a switchover, each reaches only one of the servers. */
+/** The connections to hubs in the system account. Account updates from the hubs' resolvers arrive only while
+ *  such a connection forwards messages. So a standby gets no updates, and during a switchover each update
+ *  reaches only one of the two servers. */
 export class SystemHubs {
   readonly #known = new WeakSet<LeafSession>();
 
   constructor(private readonly core: Pick<OperatorContext, "system" | "switchoverGroups" | "leafsOf">) {}
 
-  /** Whether one has begun to get all updates since the last call, and can forward requests. */
+  /** Whether, since the last call, a connection has begun to receive all updates and to forward requests. */
   hasNew(): boolean {
     const { core } = this;
     const account = core.system.account;
@@ -66,7 +67,7 @@ export class SystemHubs {
   }
 }
 
-/** Subscribes the resolver to these requests. */
+/** Subscribes the resolver to the requests of other resolvers and of tools such as nsc. */
 export function answerClaims(system: System, resolver: AccountResolver, log: Log): void {
   const asked = ({ subject, reply, payload }: InternalMessage): void => {
     const answered = resolver.answerRequest(subject, payload);
@@ -75,8 +76,9 @@ export function answerClaims(system: System, resolver: AccountResolver, log: Log
     if (reply.length > 0) for (const text of answered.replies) system.publish(reply, text);
   };
   for (const subject of RESOLVER_SUBJECTS) system.subscribe(subject, asked);
-  // One resolver is expected to answer this request, but the requester accepts several answers. A memory
-  // resolver answers only clients and leaf nodes of this server.
+  // A pack request asks for all account JWTs of a resolver. Only a `full` resolver answers such requests from
+  // other servers; any other resolver answers only this server's clients and leaf nodes. The requester needs
+  // the answer of only one resolver, but accepts several.
   if (resolver.isFull) system.subscribe(RESOLVER_PACK, asked);
   else system.subscribeHere(RESOLVER_PACK, asked);
 }

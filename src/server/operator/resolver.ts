@@ -107,7 +107,7 @@ export class AccountResolver {
     return answered;
   }
 
-  /** Whether it holds every account. */
+  /** Whether this resolver holds every account. */
   get isFull(): boolean {
     return this.options?.type === "full";
   }
@@ -145,18 +145,20 @@ export class AccountResolver {
     this.peers.request(RESOLVER_PACK, this.store.digest, (payload) => this.#merge(textOf(payload)));
   }
 
-  /** Asks the other resolvers for the updates that this one may have missed. They do not tell deletions. */
+  /** Asks the other resolvers for the updates that this one may have missed. Deletions are not reported this
+   *  way. */
   catchUp(now: Millis): void {
     if (this.isFull) this.#packAt = now;
     else for (const key of this.store.keys()) this.lookUp(key, (jwt) => this.#merge(`${key}|${jwt}`));
   }
 
-  /** An empty message ends a pack. */
+  /** Stores the `key|jwt` lines of another resolver. An empty message only marks the end of its response. */
   #merge(lines: string): void {
     if (lines !== "") this.#report(merge(lines, { trust: this.trust, store: this.store }), []);
   }
 
-  /** Called when an account from another source was stored. */
+  /** Call it when an account was stored. If accounts expire from the cache, this restarts the account's
+   *  TTL. */
   cached(key: string): void {
     this.#cachedAt.delete(key);
     if (this.options?.ttlMillis != null) this.#cachedAt.set(key, this.clock.now());
@@ -183,7 +185,8 @@ function lookupSubject(key: string): string {
   return `$SYS.REQ.ACCOUNT.${key}.CLAIMS.LOOKUP`;
 }
 
-/** JWTs are ASCII, so other bytes fail verification. A line of a pack also has the account's key. */
+/** Decodes a response as Latin-1: JWTs are ASCII, so other bytes fail verification anyway. The limit is twice
+ *  that of a JWT, because a line of a pack also has the account's key. */
 function textOf(payload: Uint8Array): string {
   return Buffer.from(payload.subarray(0, 2 * JWT_CHARACTERS_MAX)).toString("latin1");
 }

@@ -1,5 +1,5 @@
-// Spreads the addresses of this cluster's servers: among them, so that each has a route to every other, and
-// to clients, leaf nodes and regions, so that they can fail over. Source: route.md §5.
+// Advertises the addresses of this cluster's servers. The other servers of the cluster need them to form a
+// full mesh of routes. Clients, leaf nodes and regions need them to fail over. Source: route.md §5.
 
 import { currentOf } from "../../accounts/passwords.ts";
 import type { Millis } from "../../lib/clock.ts";
@@ -72,7 +72,7 @@ export class ClusterGossip {
 
   /** Another server is about to stop: clients no longer get its address. */
   lameDuckReceived(session: RouteSession, now: Millis): void {
-    // Its leaf nodes and gateways may still connect. A second such INFO changes nothing.
+    // Only client URLs are removed: leaf nodes and gateways may still connect. A repeated INFO is harmless.
     const { clients, webSocket } = session.addresses;
     for (const each of this.routes.ready) {
       if (each.serverId === session.serverId)

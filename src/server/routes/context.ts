@@ -1,4 +1,4 @@
-// What routes use of the server: they pass on addresses and regions to the owners of the other connections.
+// What routes use of the server: they pass on addresses and regions to Clients, Leafs and Gateways.
 
 import type { Millis } from "../../lib/clock.ts";
 import type { Forwarder } from "../../routing/forward.ts";
@@ -18,8 +18,8 @@ export interface RoutesContext extends PeerContext {
     routeJoined(route: RouteSession): void;
     advertisedByRoute(route: RouteSession, region: string, urls: readonly string[], now: Millis): void;
   } | null;
-  /** A number that no connection and no owner of interest had before. */
+  /** Returns a new id, unique among connections and owners of interest. */
   nextId(): number;
-  /** Counts and keeps a new connection. */
+  /** Registers and counts a new connection. */
   opened(session: RouteSession): void;
 }

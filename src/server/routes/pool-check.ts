@@ -1,6 +1,7 @@
-// Warns if a nats-server has other `cluster.accounts` than this server. Only the server that dials opens the
-// routes of single accounts, so the handshake cannot show that the dialed one expects more. That one then
-// sends no interest in those accounts. Source: route.md §2.
+// Warns if a nats-server has different `cluster.accounts` from this server. Only the server that dials opens
+// the dedicated routes of accounts, and the handshake does not show whether the dialed server expects more
+// dedicated routes. If it does, it sends no interest for the accounts whose route is missing. Source:
+// route.md §2.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { dedicatedAccounts } from "../../protocol/route-documents.ts";
@@ -13,7 +14,7 @@ const SETTLE_MILLIS: Millis = 5_000;
 export class PoolCheck {
   /** The first connections of new pools, and when to check each; the earliest comes first. */
   readonly #due = new Map<RouteSession, Millis>();
-  /** The first connections to servers whose answer is outstanding. */
+  /** The first pool connection to each server whose ROUTEZ response is still outstanding. */
   readonly #asked = new WeakSet<RouteSession>();
   /** null until the first request. */
   #inbox: string | null = null;
@@ -42,7 +43,7 @@ export class PoolCheck {
     }
   }
 
-  /** The routes of a server to the rest of the cluster show its accounts. */
+  /** Asks the server for its ROUTEZ: its routes to the rest of the cluster show its dedicated accounts. */
   #ask(route: RouteSession): void {
     this.#inbox ??= this.#subscribe();
     this.#asked.add(route);

@@ -22,15 +22,16 @@ import type { RoutesContext } from "./context.ts";
 import { PoolCheck } from "./pool-check.ts";
 
 export class Routes implements RouteHost, RouteTable {
-  /** Until they have ended. */
+  /** All route sessions, including closing ones, until they have ended. */
   readonly all = new Set<RouteSession>();
-  /** One for each other server; several for a nats-server with a pool. */
+  /** The established routes: one to each other server, or several to a nats-server with a pool. */
   ready: readonly RouteSession[] = [];
   readonly remotes: RouteRemotes;
   readonly prefixed = new RoutedReplies();
   readonly gossip: ClusterGossip;
   readonly #poolCheck: PoolCheck;
-  /** Second connections to servers that have a route, while the other end decides which one stays. */
+  /** Duplicate connections to servers that already have a route. They wait here until the other end has
+   *  decided which of the two connections stays. */
   readonly #waiting = new Set<RouteSession>();
   /** Owners of interest rows, until their last row is removed. */
   readonly #sources = new Map<number, InterestSource>();
@@ -68,13 +69,15 @@ export class Routes implements RouteHost, RouteTable {
     this.remotes.dialFailed(remote, why, now);
   }
 
-  /** Closes routes to servers that are no longer configured; with null all of them. */
+  /** Applies new options. Closes the routes to servers that are no longer configured, or all routes if
+   *  `options` is null. */
   reconfigure(options: RouteOptions | null, now: Millis): void {
     const rules = (of: RouteOptions | null) => [
       ...[of?.import, of?.export, of?.compression],
       ...[of?.poolSize, of?.dedicated],
     ];
-    // Compression and pool are negotiated, and interest sent in full, only when a route begins.
+    // A change of these options needs a new route. Compression and the pool are negotiated only in the
+    // handshake, and the interest that `import` and `export` filter is sent in full only when a route begins.
     const isOther = !isDeepStrictEqual(rules(this.options), rules(options));
     const known = this.options?.password ?? null;
     this.options = options;
@@ -88,7 +91,7 @@ export class Routes implements RouteHost, RouteTable {
     }
   }
 
-  /** Uses a waiting connection when the other one is closed. */
+  /** Resumes each waiting duplicate connection once the route that it duplicates has closed. */
   tick(now: Millis): void {
     for (const session of this.#waiting) {
       if (this.#inPlaceOf(session) === undefined) session.resume(now);
@@ -100,7 +103,7 @@ export class Routes implements RouteHost, RouteTable {
     return Math.min(this.remotes.deadline, this.#poolCheck.deadline);
   }
 
-  /** One connection to each other server, for what is not about an account. */
+  /** One connection to each other server, for protocol lines that concern no particular account. */
   get servers(): readonly RouteSession[] {
     return [...new Map(this.ready.map((session) => [session.serverId, session])).values()];
   }
@@ -142,8 +145,8 @@ export class Routes implements RouteHost, RouteTable {
     return isRight === true ? user === wanted : isRight;
   }
 
-  /** Closes the connection if the new options would refuse its login. `known`: the password that it
-   *  matched. */
+  /** Closes the connection if the new options would refuse its login. `known`: the configured password that
+   *  the login matched before. */
   #askAgain(session: RouteSession, known: string | null): void {
     const { login } = session;
     if (login === null) return;
@@ -164,7 +167,7 @@ export class Routes implements RouteHost, RouteTable {
     const stays = other === undefined ? session : this.#staying(other, session);
     if (stays === other) return "duplicate";
     if (stays === null) {
-      // Each may keep megabytes of input until the decision.
+      // Let only one duplicate wait: each may hold megabytes of input until the decision.
       for (const each of this.#waiting) if (each !== session && isSame(each, session)) return "duplicate";
       this.#waiting.add(session);
       return "waits";
@@ -197,9 +200,9 @@ export class Routes implements RouteHost, RouteTable {
     return this.ready.find((other) => isSame(other, session));
   }
 
-  /** Returns which of two connections to the same server stays; null if the other end decides. Two servers
-   *  that dial each other must not both close what the other one keeps. nats-server keeps the connection
-   *  whose INFO it reads first, so it decides. */
+  /** Returns which of two connections to the same server stays; null if the other end decides. If two servers
+   *  dial each other, both must keep the same connection. A nats-server keeps the one whose INFO it reads
+   *  first, which we cannot know, so we leave the decision to it. */
   #staying(one: RouteSession, other: RouteSession): RouteSession | null {
     if (!other.isIsthmus) return null;
     const isOurs = one.solicited !== null;
@@ -218,8 +221,8 @@ export class Routes implements RouteHost, RouteTable {
     else if (info.lameDuck) this.gossip.lameDuckReceived(session, now);
   }
 
-  /** Another server has moved an account to a connection of its own. It does not withdraw the account's
-   *  interest on this one, so we reconnect and get all interest again. */
+  /** Another server has moved an account to a dedicated route. It does not withdraw the account's interest on
+   *  the old route, so we reconnect and get all interest again. */
   #accountMoves({ serverId, egress }: RouteSession, { moveId }: RouteInfo): void {
     egress.text(routeMovedLine(moveId));
     for (const each of this.ready) if (each.serverId === serverId) each.close("Configuration Changed");
@@ -261,7 +264,7 @@ export class Routes implements RouteHost, RouteTable {
     this.remotes.tick(now);
     const said = serverName === "" ? "" : ` - Remote: "${serverName}"`;
     const line = `${name} - Route connection closed: ${reason}${said}`;
-    // Servers that dial each other, or themselves, close what they do not need.
+    // A duplicate is normal: it is closed when two servers dial each other, or a server dials itself.
     const isUsual = reason === "Duplicate Route" || !ready;
     log[isUsual ? "debug" : "info"](line, { ...fields, reason });
     this.all.delete(session);

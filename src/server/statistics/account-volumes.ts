@@ -17,7 +17,8 @@ type AccountEntry = Record<CountedKind, Volumes> & { slowConsumers: number };
 export class AccountVolumes {
   readonly #accounts = new Map<number, AccountEntry>();
 
-  /** The entry of an account stays the same object, so routes count their messages directly in it. */
+  /** Returns the account's entry. It is always the same object, so a route can keep it and add its counts
+   *  directly. */
   of(account: number): AccountEntry {
     let entry = this.#accounts.get(account);
     if (entry === undefined) {

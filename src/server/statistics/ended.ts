@@ -35,17 +35,17 @@ export class EndedSession {
   readonly keepalive: { readonly rttMillis: Millis };
   readonly egress = NOTHING_WAITS;
   readonly lastError: string;
-  /** 0: it never logged in, or was a gateway. */
+  /** The account's id; 0 if the connection never logged in, or was a gateway. */
   readonly account: number = 0;
   readonly webSocket: boolean = false;
-  /** A client, or a leaf node whose handshake was done. */
+  /** Whether monitoring lists the connection: true for a client, and for a leaf node after its handshake. */
   readonly isListed: boolean = false;
   readonly user: string = "";
   /** For a leaf node or route: the name of its server. For a gateway: its gateway name. */
   readonly clientName: string = "";
   readonly lang: string = "";
   readonly version: string = "";
-  /** Without the JWT. */
+  /** The identity of a JWT user, without the JWT itself. */
   readonly identity: ShownIdentity | null = null;
 
   constructor(session: Session) {

@@ -1,5 +1,5 @@
-// A gateway connection with another region, in the one shape in which it is counted and shown: whether this
-// server is its end, or a tunnel that passes it.
+// A gateway connection with another region, as statistics and monitoring see it. The shape is the same
+// whether the connection ends at this server or passes through it as a tunnel.
 
 import type { Session } from "../../sessions/common/session.ts";
 import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
@@ -22,7 +22,7 @@ export interface RegionConnection {
   readonly session: Session;
   /** By account id. */
   readonly accounts: { get(account: number): GatewayAccount | undefined; keys(): Iterable<number> };
-  /** Those that may have sent messages; none for an inbound connection. */
+  /** The accounts that may have sent messages; empty for an inbound connection. */
   readonly senders: ReadonlyMap<number, OutboundAccount | TunnelAccount>;
   readonly modes: ModeHistory;
   /** null: this server is the end of the connection. */

@@ -1,4 +1,4 @@
-// What client sessions use of the server besides its core, and what they report to it.
+// What client sessions need from the server in addition to SessionCore, and the events they report to it.
 
 import type { LoginAnswer } from "../../accounts/login.ts";
 import type { Millis } from "../../lib/clock.ts";
@@ -11,7 +11,8 @@ export interface ClientHost {
   /** The subscriptions of all clients. */
   readonly subscriptions: SubscriptionTable;
   login(asked: Connect, from: ClientSession): LoginAnswer;
-  /** Adds a subscription to buf[from, to), which is not kept. Returns false if its match cost is refused. */
+  /** Adds a subscription to the subject buf[from, to). The buffer is not kept. Returns false if the
+   *  subscription is refused because the account's interest would become too costly to match. */
   subscribed(subscription: Subscription, buf: Uint8Array, from: number, to: number, now: Millis): boolean;
   unsubscribed(subscription: Subscription): void;
   /** Removes all subscriptions of the client. None of them gets messages from now on. */

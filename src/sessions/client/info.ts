@@ -53,21 +53,24 @@ export class AsyncInfo {
     this.#isDue = true;
   }
 
-  /** A PING was answered; `client` returns the fields about the client itself. */
+  /** Call after answering the client's PING. The first call after CONNECT sends an INFO, if the client's
+   *  protocol supports that. `client` returns the INFO fields that describe this client. */
   pinged(client: () => object): void {
     if (!this.#isDue) return;
     this.#isDue = false;
     if (this.#isKnown) this.send({ ...client(), ...this.#more });
   }
 
-  /** Sends changed server fields to the client now, or with its first INFO after CONNECT. */
+  /** Sends an INFO because the server's fields have changed, if the client's protocol supports that. Before
+   *  the client's first PING is answered, `more` is only stored for the INFO that pinged() sends. */
   changed(more: object): void {
     this.#more = more;
     if (this.#isKnown && !this.#isDue) this.send(more);
   }
 }
 
-/** The log message for such a handshake; otherwise the log would show ciphertext. */
+/** The log message for a TLS handshake on a plaintext port. It replaces a parse error that would quote the
+ *  handshake's binary data. */
 export const UNEXPECTED_TLS = "TLS handshake on a port without TLS";
 
 /** The first byte of a TLS handshake; no verb begins with it. */

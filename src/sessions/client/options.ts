@@ -23,15 +23,15 @@ export interface ClientOptions {
   readonly webSocket: boolean;
   /** host:port of each server of this cluster; empty if clients are not told. */
   readonly connectUrls: readonly string[];
-  /** null or absent: no TLS. */
+  /** The TLS options; null or absent without TLS. */
   readonly tls?: ClientTlsOptions | null;
   /** Clients may log in by signing a nonce. */
   readonly asksSignatures: boolean;
-  /** In bytes. */
+  /** Maximum payload of a message, in bytes. */
   readonly maxPayload: number;
   /** Maximum length of a control line, in bytes. */
   readonly maxControlLine: number;
-  /** For one connection; 0: no limit. */
+  /** Maximum number of subscriptions of one connection; 0: no limit. */
   readonly maxSubscriptions: number;
   /** Maximum number of tokens in a subscription's subject; 0: no limit. */
   readonly maxSubjectTokens: number;
@@ -42,8 +42,8 @@ export interface ClientOptions {
   readonly pendingMax: number;
 }
 
-/** Returns the smaller of the server's and the account's limits for one client; null: the account has
- *  none. */
+/** Returns the smaller of the server's and the account's limits for one client; `limits` is null if the
+ *  account has none. */
 export function limitsOf(
   { maxPayload, maxSubscriptions }: ClientOptions,
   limits: ConnectionLimits | null,

@@ -6,8 +6,8 @@ import type { Frame } from "../../protocol/frame.ts";
 import { forbiddenReply, forbiddenSubject, isRaftSubject } from "../../protocol/subject/reserved.ts";
 import type { ClientSession } from "./session.ts";
 
-/** @hot Returns what the message in the frame does without permission, in the words of the -ERR, and the
- *  subject; null if it is allowed. */
+/** @hot Checks the message in the frame against the client's permissions. Returns null if it is allowed;
+ *  otherwise the denied action, in the words of the -ERR, and the denied subject. */
 export function violationOf(
   from: ClientSession,
   frame: Frame,
@@ -28,8 +28,8 @@ export function violationOf(
   return from.in.isOpen || frame.headerBytes <= 0 ? null : traceViolationOf(from, frame);
 }
 
-/** A client needs permission for each destination of a trace. As in nats-server, it needs none for the
- *  subjects of a schedule. */
+/** A client needs permission to publish to each trace destination in the headers. As in nats-server, it needs
+ *  no permission for the subjects in the headers of a message schedule. */
 function traceViolationOf(from: ClientSession, frame: Frame): readonly [string, string] | null {
   const { count, bounds, traceBits, isTraced, isOverLimit } = frame.subjectHeaders();
   for (let i = 0; i < count; i++) {

@@ -53,7 +53,7 @@ export class ClientSession extends ProtocolSession {
   /** Permissions to publish and to subscribe. */
   in = SubjectFilter.ALL;
   out = SubscribeFilter.ALL;
-  /** null for a user of the configuration. */
+  /** The user's identity in operator mode; null for a user from the configuration file. */
   identity: Identity | null = null;
   /** Permission to publish responses (allow_responses); null for none. */
   answers: ResponsePermissions | null = null;
@@ -68,7 +68,7 @@ export class ClientSession extends ProtocolSession {
   certificate: CertificateNames | null;
   /** True after the first bytes, which are checked for a TLS handshake. */
   #hasSpoken = false;
-  /** "" if clients do not log in with signatures. */
+  /** The text that the client signs to log in; "" if clients do not log in with signatures. */
   readonly nonce: string;
   /** The account's limits; null for none. */
   #granted: ConnectionLimits | null = null;
@@ -99,7 +99,7 @@ export class ClientSession extends ProtocolSession {
     this.asyncInfo.send(this.nonce === "" ? {} : { nonce: this.nonce });
   }
 
-  /** While TLS is being established, its own timeout applies. */
+  /** There is no deadline during the TLS handshake, which has a timeout of its own. */
   override get deadline(): Millis {
     if (this.closing !== null) return NEVER;
     if (this.#connected) return Math.min(super.deadline, endOf(this.identity, this.log.clock));
@@ -154,7 +154,8 @@ export class ClientSession extends ProtocolSession {
     this.close(reason, null, true);
   }
 
-  /** Removes a subscription that has reached its maximum. */
+  /** Removes a subscription that has reached its maximum number of messages, or has ended for another
+   *  reason. */
   expire(subscription: Subscription): void {
     if (!this.subscriptions.delete(subscription)) return;
     this.host.unsubscribed(subscription);
@@ -184,8 +185,8 @@ export class ClientSession extends ProtocolSession {
     this.refuse("Protocol Violation", why, "message headers not supported");
   }
 
-  /** Checks the permission to publish a message, whose frame has its final subject, and answers the client:
-   *  an -ERR and true if it is denied, otherwise the +OK of verbose mode. */
+  /** Checks the permission to publish the message in the frame, which must have its final subject. If it is
+   *  denied, sends an -ERR and returns true. Otherwise sends the +OK of verbose mode and returns false. */
   refuses(frame: Frame): boolean {
     const wrong = violationOf(this, frame, this.core.isSystem(this.account));
     if (wrong === null) {
@@ -197,7 +198,7 @@ export class ClientSession extends ProtocolSession {
     return true;
   }
 
-  /** Answers and logs a line that the permissions deny. */
+  /** Sends the -ERR for a publish or subscription that the permissions deny, and logs it. */
   denied(what: string, subject: string, detail = ""): void {
     const text = `Permissions Violation for ${what} "${subject}"${detail}`;
     this.egress.text(errorLine(text));
@@ -232,8 +233,9 @@ export class ClientSession extends ProtocolSession {
     this.asyncInfo.pinged(() => ({ connect_info: true, remote_account, ...system }));
   }
 
-  /** Where no login is required, CONNECT is optional, as in nats-server. The line in the frame is then for
-   *  the account of this login. Returns false if the connection was closed instead. */
+  /** Where no login is required, CONNECT is optional, as in nats-server. This logs the client in without
+   *  credentials, and assigns the line in the frame to that login's account. Returns false if the connection
+   *  was closed instead. */
   #loginWithoutConnect(now: Millis): boolean {
     const login = this.options.authRequired ? null : this.host.login(NO_CONNECT, this);
     if (login === null || login === "waits") this.close("Authentication Failure", "Authorization Violation");
@@ -261,8 +263,8 @@ export class ClientSession extends ProtocolSession {
     else this.#authorize(asked, now);
   }
 
-  /** A second CONNECT ends all subscriptions, like nats-server. Another login needs another connection, so
-   *  that no permission of the first one remains. */
+  /** As in nats-server, a second CONNECT ends all subscriptions. It must have the same login as the first. A
+   *  different login needs a new connection, so that it cannot inherit a permission of the first login. */
   #connectAgain(asked: Connect, before: Connect | undefined): void {
     if (!isSameLogin(asked, before ?? NO_CONNECT)) {
       const why = "second CONNECT with a different login; use a new connection";
@@ -329,7 +331,7 @@ export class ClientSession extends ProtocolSession {
   #grant({ publish, subscribe, allowResponses }: EffectivePermissions): void {
     this.in = publish === null ? SubjectFilter.ALL : new SubjectFilter(publish);
     this.out = subscribe === null ? SubscribeFilter.ALL : new SubscribeFilter(subscribe);
-    // Responses to earlier requests stay allowed.
+    // Keep `answers` if allow_responses is unchanged, so that responses to earlier requests stay allowed.
     if (this.answers?.isFor(allowResponses) === true) return;
     this.answers = allowResponses && new ResponsePermissions(allowResponses, () => this.core.now());
   }

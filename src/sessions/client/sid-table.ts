@@ -9,21 +9,21 @@ import { Subscription, type SubscriptionTable } from "./subscriptions.ts";
 /** Longer sids are kept as bytes. */
 const PACKED_BYTES = 8;
 const SLOTS_MIN = 8;
-/** Sorting more ids would delay messages by milliseconds. */
+/** values() sorts at most this many ids. Sorting more would delay messages by milliseconds. */
 const SORTED_MAX = 20_000;
 
-/** A hash table with open addressing: a subscription is in the slot of its hash or behind it, without a
- *  gap. */
+/** A hash table with linear probing: a subscription is in the slot of its hash or in a later one, with no
+ *  empty slot in between. */
 export class SidTable {
   size = 0;
-  /** Of the last sid that find() got: its hash, and its last eight bytes in two words. */
+  /** The hash of the sid that was last passed to find(), and its last eight bytes in two words. */
   #hash = 0;
   #high = 0;
   #low = 0;
   /** Two words for each slot: the hash of a sid, and the id of its subscription or 0. */
   #slots = new Int32Array(SLOTS_MIN * 2);
 
-  /** Without the seed, a client cannot choose sids that collide. */
+  /** `seed` is the key of the hash. Clients do not know it, and so cannot choose sids that collide. */
   constructor(
     private readonly all: SubscriptionTable,
     private readonly seed: number,
@@ -52,27 +52,27 @@ export class SidTable {
     return undefined;
   }
 
-  /** Makes a subscription with the sid for which find() just returned nothing. It does not add it to the
-   *  table. */
+  /** Makes a subscription, without adding it to the table. Call it right after find() has returned nothing
+   *  for the same sid: it reuses the hash and the words that find() computed. */
   make(session: ClientSession, buf: Uint8Array, from: number, to: number, queue: number): Subscription {
     const bytes = to - from > PACKED_BYTES ? buf.slice(from, to) : null;
     return new Subscription(session, this.#hash, to - from, this.#high, this.#low, bytes, queue);
   }
 
-  /** Adds a subscription that has its id. No other one here may have its sid. */
+  /** Adds a subscription whose id is already assigned. Its sid must not be in the table yet. */
   add({ sidHash, id }: Subscription): void {
     if (++this.size * 4 > this.#slots.length) this.#grow();
     put(this.#slots, sidHash, id);
   }
 
-  /** Returns false if it is not in the table. */
+  /** Removes a subscription. Returns false if it is not in the table. */
   delete({ sidHash, id }: Subscription): boolean {
     const slots = this.#slots;
     const mask = slots.length - 1;
     let gap = (sidHash << 1) & mask;
     for (; slots[gap + 1] !== id; gap = (gap + 2) & mask) if (slots[gap + 1] === 0) return false;
     for (let at = (gap + 2) & mask; slots[at + 1] !== 0; at = (at + 2) & mask) {
-      // An entry may move back to the slot of its hash, but no further.
+      // Move later entries into the gap, but never to a slot before the slot of their hash.
       if (((at - (slots[at]! << 1)) & mask) < ((at - gap) & mask)) continue;
       slots[gap] = slots[at]!;
       slots[gap + 1] = slots[at + 1]!;
@@ -83,8 +83,9 @@ export class SidTable {
     return true;
   }
 
-  /** Returns all subscriptions that are in the table at the first step and still exist when their turn comes.
-   *  The oldest come first unless ids were reused; very many are not ordered. */
+  /** Yields the subscriptions that are in the table when the iteration starts, except those removed
+   *  meanwhile. The oldest come first unless ids were reused. With more than SORTED_MAX, the order is
+   *  arbitrary. */
   *values(): Generator<Subscription> {
     const ids = this.#ids();
     if (ids.length <= SORTED_MAX) ids.sort();

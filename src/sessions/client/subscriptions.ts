@@ -12,7 +12,8 @@ export class Subscription {
   /** Number of deliveries after which it is removed; 0 for never. */
   max = 0;
   delivered = 0;
-  /** True if the fast path delivers to it and counts separately. */
+  /** True if the fast path delivers to this subscription. The fast path keeps its own count of those
+   *  deliveries, separately from `delivered`. */
   onFastPath = false;
 
   constructor(
@@ -22,9 +23,9 @@ export class Subscription {
     readonly sidLength: number,
     readonly sidHigh: number,
     readonly sidLow: number,
-    /** null: the two words contain the whole sid. */
+    /** The whole sid if it is longer than eight bytes; otherwise null. */
     readonly longSid: Uint8Array | null,
-    /** 0: no queue group. */
+    /** The id of its queue group; 0 for none. */
     readonly queue: number,
   ) {}
 
@@ -50,7 +51,7 @@ export class Subscription {
   }
 }
 
-/** The end of an -ERR about a denied subscription. */
+/** Returns the words that name the queue group in an -ERR about a denied subscription; "" without a group. */
 export function inQueue(queue: Uint8Array | null): string {
   return queue === null ? "" : ` using queue "${textOf(queue)}"`;
 }
@@ -77,7 +78,7 @@ export class SubscriptionTable {
     return this.#all[id];
   }
 
-  /** Returns the subject, which is stored in the interest row; empty if that is removed. */
+  /** Returns the subject, which is stored in the interest row; empty if the row has been removed. */
   subject({ row }: Subscription): Uint8Array {
     const { store } = this;
     if (row === 0) return new Uint8Array(0);

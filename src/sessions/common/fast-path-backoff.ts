@@ -1,9 +1,9 @@
-// Backoff for the fast path: decides whether trying it is worthwhile. It is not for a few bytes, and it is
-// tried less often while it takes no messages.
+// Backoff for the fast path: decides whether trying it is worthwhile. The fast path is skipped for very short
+// input, and is tried less often while its attempts forward no messages.
 
 /** Less input than this is read as quickly by the slow path. */
 const WORTH_BYTES = 16;
-/** Maximum number of messages between two attempts. These take the slow path, whatever they are. */
+/** Maximum number of messages between two attempts. All messages in between take the slow path. */
 const PAUSE_MAX = 7;
 
 export class FastPathBackoff {

@@ -14,7 +14,7 @@ export const Kind = {
 
 export type Kind = (typeof Kind)[keyof typeof Kind];
 
-/** Their names in the log. */
+/** The name of each kind of connection in the log. */
 export const KIND_WORDS = {
   [Kind.Client]: "client",
   [Kind.GatewayInbound]: "gateway",
@@ -29,8 +29,8 @@ export const Source = {
   Local: 0,
   /** A remote cluster. */
   Gateway: 1,
-  /** A routed reply addressed to this cluster (gateway.md §4.5). Receivers are all local ones, queue groups
-   *  without a list, and gateways with interest. */
+  /** A routed reply addressed to this cluster (gateway.md §4.5). It goes to all local receivers, and to
+   *  gateways with interest. Queue groups get it too, although the message lists no queue group. */
   PrefixedResponse: 2,
   /** Another server of this cluster. */
   Route: 3,
@@ -48,12 +48,12 @@ export const InterestKind = {
   Hub: 3,
   /** Interest of a client or spoke in another account, by a stream import. */
   Import: 4,
-  /** The same for a hub in another account. */
+  /** Interest of a hub in another account, by a stream import. */
   HubImport: 5,
   /** Internal subscriptions of this server: for responses to imported requests, and for requests to the
    *  system account. */
   Internal: 6,
-  /** Subjects that service imports and mappings take. */
+  /** The subjects to which a service import or a mapping applies. */
   Service: 7,
   /** Interest of another server's clients and leaf nodes, in the same cluster. */
   Route: 8,

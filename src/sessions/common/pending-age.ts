@@ -4,14 +4,15 @@
 import type { Millis } from "../../lib/clock.ts";
 import type { LaneQueue } from "../../wan/lanes/lane-queue.ts";
 
-/** Number of recorded positions: an age is exact to about a sixteenth of the oldest one. */
+/** Maximum number of recorded positions. With this many, the error of an age is about a sixteenth of the
+ *  oldest age. */
 const MARKS_MAX = 32;
 
 /** The byte counts of an output buffer: sent, and written. */
 interface Stream {
   readonly sentBytes: number;
   readonly position: number;
-  /** Messages in lanes know their own age. */
+  /** The lanes track the age of their messages themselves. */
   readonly lanes?: Pick<LaneQueue, "bytes" | "ageMillis"> | null;
 }
 
@@ -21,7 +22,8 @@ interface Mark {
 }
 
 export class PendingAge {
-  /** Bytes before `position` were written by the time `at`. Both increase. */
+  /** Each mark says that all bytes before its `position` had been written by the time `at`. The marks are
+   *  sorted by both fields. */
   #marks: Mark[] = [];
 
   /** Records the current position. More frequent calls give more exact ages. */
@@ -30,14 +32,15 @@ export class PendingAge {
       if (this.#marks.length > 0) this.#marks = [];
       return;
     }
-    // Lanes may have dropped bytes.
+    // A mark can lie beyond `position`, because the position goes back when the lanes drop messages.
     const marks = this.#marks.filter((mark) => mark.position > sentBytes && mark.position <= position);
     if (position > (marks.at(-1)?.position ?? sentBytes)) marks.push({ position, at: now });
     if (marks.length > MARKS_MAX) marks.splice(leastUseful(marks), 1);
     this.#marks = marks;
   }
 
-  /** Returns the age in milliseconds; 0 if nothing is pending, or nothing was at the last call of look(). */
+  /** Returns the age in milliseconds; 0 if nothing is pending, or if nothing was pending at the last call of
+   *  record(). */
   millis({ sentBytes, lanes = null }: Omit<Stream, "position">, now: Millis): Millis {
     if (lanes !== null && lanes.bytes > 0) return lanes.ageMillis();
     const oldest = this.#marks.find(({ position }) => position > sentBytes);

@@ -1,7 +1,7 @@
-// The table of who gets messages from which kind of sender. A sender receives the interest of its receivers,
-// so the table decides both ways: src/routing/receivers/resolve.ts reads it for messages, and
-// src/routing/propagate.ts for interest. Sources: gateway.md §7.10, leafnode.md §18, route.md §4, and
-// docs/develop/decisions/0004-interest-between-hubs-and-gateways.md.
+// The table of who gets messages from which kind of sender. A sender must know the interest of its receivers,
+// so the same table also says who gets whose interest: src/routing/receivers/resolve.ts reads it for
+// messages, and src/routing/propagate.ts for interest. Sources: gateway.md §7.10, leafnode.md §18, route.md
+// §4, and docs/develop/decisions/0004-interest-between-hubs-and-gateways.md.
 
 import { InterestKind, Source } from "./kind.ts";
 
@@ -29,20 +29,23 @@ export const COLUMNS = {
 } as const;
 
 /** yes: the receiver gets the sender's messages, and the sender gets the receiver's interest.
- *  hidden: the receiver gets the messages that arrive anyway, but the sender does not get its interest.
- *  no: neither. */
+ *  hidden: the sender does not get the receiver's interest. If the sender sends a matching message for
+ *  another reason, the receiver gets it too.
+ *  no: the receiver gets no messages, and the sender gets no interest. */
 type Cell = "yes" | "hidden" | "no";
 
 /** One row of the table. */
 export interface Receivers {
-  /** These get the sender's messages. */
+  /** The holders that get the sender's messages. */
   readonly messages: Holders;
-  /** The sender gets the interest of these. */
+  /** The holders whose interest the sender gets. */
   readonly interest: Holders;
 }
 
-/** By sender. A message that follows interest crosses at most one gateway, and never two routes in a row. The
- *  server at which a request is published applies the service imports. Clients have no use for interest. */
+/** One row for each kind of sender. A message that follows interest crosses at most one gateway, and never
+ *  two routes in a row. Only the server at which a request is published applies the service imports, so
+ *  routes and regions have "no" in that column. Clients are never sent interest, so their row matters only
+ *  for messages. */
 // biome-ignore format: a table
 export const RECEIVERS = {
   //                 local  spoke     hub       route  routedLeaf region service hubImport
@@ -55,8 +58,8 @@ export const RECEIVERS = {
   region:        row("yes", "yes",    "yes",    "yes", "yes",     "no",  "no",   "hidden"),
 } as const;
 
-/** Returns the row for a source of messages. Leaf nodes share the cached receivers of clients: their rows
- *  differ in interest only. */
+/** Returns the row for a source of messages. Leaf nodes use the row and the cached receivers of clients,
+ *  because the rows of leaf nodes differ from it only in the interest that the sender gets. */
 export function receiversOf(source: Source): Receivers {
   if (source === Source.Route) return RECEIVERS.route;
   if (source === Source.Gateway) return RECEIVERS.region;
@@ -64,7 +67,8 @@ export function receiversOf(source: Source): Receivers {
 }
 
 /** Returns the holders whose interest a leaf node connection gets.
- *  Hubs get each other's loop detection subjects, or they would miss a ring. */
+ *  A hub does not normally get the interest of our other hubs. Loop detection subjects are the exception:
+ *  without them, the hubs could not detect a loop. */
 export function interestForLeaf(isPeerSpoke: boolean, isIsolated: boolean, isLoopSubject: boolean): Holders {
   if (isPeerSpoke) return (isIsolated ? RECEIVERS.isolatedSpoke : RECEIVERS.spoke).interest;
   if (isIsolated) return RECEIVERS.isolatedHub.interest;

@@ -2,7 +2,7 @@
 
 /** The names in a certificate. Source: gateway.md §6. */
 export interface CertificateNames {
-  /** DNS names, which may begin with `*.`, and IP addresses in the form that a URL has. */
+  /** DNS names, which may begin with `*.`, and IP addresses as they are written in a URL. */
   readonly hosts: readonly string[];
   /** E-mail, DNS and URI names, and the whole subject. */
   readonly all: readonly string[];

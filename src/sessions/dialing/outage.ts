@@ -1,5 +1,6 @@
-// How long a gateway or hub that this server dials has been down, how many attempts failed since, and which
-// of them are logged: the first one, each one with a new reason, and then every sixtieth.
+// Tracks the outage of a gateway, hub or route that this server dials: how long it has lasted, and how many
+// attempts have failed. Only some failed attempts are logged: the first one, each one with a new reason, and
+// every sixtieth.
 
 import type { Millis } from "../../lib/clock.ts";
 import type { DownReason } from "../common/close.ts";
@@ -16,7 +17,8 @@ export class Outage {
   since: Millis | null = null;
   /** Failed attempts since then. */
   attempts = 0;
-  /** For each `host:port` with several addresses, the one that was dialed last. It outlasts the outage. */
+  /** For each `host:port` with several addresses, the address that was dialed last. The map is kept when the
+   *  outage ends. */
   readonly lastAddresses = new Map<string, string>();
   #reported: DownReason | null = null;
 
@@ -25,8 +27,8 @@ export class Outage {
     this.since ??= now;
   }
 
-  /** The connection closed. A peer that fell silent was last up when it sent something, long before this was
-   *  noticed. */
+  /** Records that the connection closed. For a stale connection the outage begins at the peer's last
+   *  activity, which is long before the silence was noticed. */
   closed(reason: string, lastActivity: Millis, now: Millis): void {
     this.begin(reason === "Stale Connection" ? lastActivity : now);
   }

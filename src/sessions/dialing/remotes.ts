@@ -13,13 +13,14 @@ import { type CloseReason, type DownReason, reasonOfDial, reasonOfError } from "
 import type { Session } from "../common/session.ts";
 import { Outage, pauseFactor } from "./outage.ts";
 
-/** waiting: until `nextAt`. dialing: one URL. connected: a session exists, ready or not. */
+/** waiting: the next dial is at `nextAt`. dialing: one URL is being dialed. connected: a session exists,
+ *  ready or not. */
 export type RemoteState = "waiting" | "dialing" | "connected";
 
 /** The random part of a pause. It spreads the dials of servers that lost their connections together. */
 const JITTER_MILLIS: Millis = 100;
 
-/** A region, hub or server to dial. `More`: further states of its protocol. */
+/** A region, hub or server to dial. The type parameter `More` lists the states that its protocol adds. */
 export abstract class Remote<S, More extends string = never> {
   abstract readonly name: string;
   state: RemoteState | More = "waiting";
@@ -27,7 +28,7 @@ export abstract class Remote<S, More extends string = never> {
   nextAt: Millis = 0;
   session: S | null = null;
   readonly outage = new Outage();
-  /** Why it is not connected, according to the last attempt or connection. */
+  /** Why the remote is not connected, according to the last attempt or connection. */
   reason: DownReason = "Not Connected Yet";
   lastError = "";
 
@@ -44,7 +45,7 @@ export interface RemotesContext {
 
 export abstract class Remotes<S extends Session, R extends Remote<S, string>> {
   abstract readonly all: { values(): Iterable<R> };
-  /** What the log calls a remote, before its name. */
+  /** The word that log lines put before a remote's name, such as "gateway". */
   protected abstract readonly noun: string;
   protected readonly random: Random;
   protected readonly log: Log;
@@ -55,9 +56,9 @@ export abstract class Remotes<S extends Session, R extends Remote<S, string>> {
     this.log = log;
   }
 
-  /** The pause is over: chooses a URL and calls attempt(). */
+  /** Called when the pause before a dial is over. Chooses a URL and calls attempt(). */
   protected abstract dialNext(remote: R, now: Millis): void;
-  /** Asks the network for a connection to the chosen URL. It answers with opened() or dialFailed(). */
+  /** Asks the network for a connection to the chosen URL. The network then calls opened() or dialFailed(). */
   protected abstract dial(remote: R): void;
   /** A dial failed: tries another URL, waits, or gives the remote up. */
   protected abstract tryNext(remote: R, now: Millis): void;
@@ -91,7 +92,7 @@ export abstract class Remotes<S extends Session, R extends Remote<S, string>> {
     remote.enter("connected");
   }
 
-  /** `why` is a readable reason. */
+  /** Records a failed dial, and decides what to try next. `why` is a human-readable reason. */
   dialFailed(remote: R, why: string, now: Millis): void {
     if (remote.state !== "dialing") return;
     remote.reason = reasonOfError(why) ?? reasonOfDial(why);
@@ -112,7 +113,7 @@ export abstract class Remotes<S extends Session, R extends Remote<S, string>> {
     if (took !== null) this.log.info(`Connected to ${this.noun} "${remote.name}" ${took}`);
   }
 
-  /** Records a failed attempt. Returns true if it got a log line, which begins with `text`. */
+  /** Records a failed attempt. Returns true if the attempt was logged; the log line begins with `text`. */
   protected failed({ outage, reason, lastError }: R, text: string, fields: LogFields, now: Millis): boolean {
     const which = outage.failed(reason, now);
     if (which !== null) this.log.error(`${text} (${which}): ${lastError}`, { ...fields, reason });
@@ -127,13 +128,14 @@ export abstract class Remotes<S extends Session, R extends Remote<S, string>> {
     remote.outage.closed(reason, lastActivity, now);
   }
 
-  /** Plans the next dial for `earliest` plus a random part below `jitterMillis`. */
+  /** Schedules the next dial for `earliest` plus a random delay below `jitterMillis`. */
   protected wait(remote: R, earliest: Millis, jitterMillis = JITTER_MILLIS): void {
     remote.enter("waiting", earliest + below(this.random, jitterMillis));
   }
 
-  /** The pause of gateways and routes after a failed attempt. It grows with `connect_backoff`, and for a
-   *  server that refuses us: that usually lasts until a configuration changes. */
+  /** Returns the pause after a failed attempt to dial a gateway or route. It grows with each attempt under
+   *  `connect_backoff`. It also grows if the server refuses us, because a refusal usually lasts until a
+   *  configuration changes. */
   protected pauseAfter({ outage: { attempts }, reason }: R, hasBackoff: boolean): Millis {
     const slower = reason === "Dial Failed" ? 1 : pauseFactor(attempts);
     return Math.min(REDIAL_MILLIS * (hasBackoff ? 2 ** (attempts - 1) : slower), REDIAL_MILLIS_MAX);

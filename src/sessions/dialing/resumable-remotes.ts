@@ -1,9 +1,10 @@
-// Regions and hubs, whose sessions can outlast a connection: decides whether a new connection continues the
-// resumable link of the session before.
+// Dials regions and hubs, whose sessions can outlive a connection. Decides whether a new connection continues
+// the resumable link of the previous session.
 //
 // When the connection of a link breaks, `remote.session` stays, and the remote is dialed again. The new
-// connection has a session of its own for the handshake, `remote.next`. If it reaches the same process, it
-// hands its connection to the link and ends. If it reaches another one, it takes the place of the session.
+// connection has a session of its own for the handshake, `remote.next`. If that session reaches the same
+// server process, it passes its connection to the link and ends. If it reaches another process, it replaces
+// `remote.session`.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { HISTORY_MAX } from "../../lib/limits.ts";
@@ -20,7 +21,7 @@ export interface RemoteEvent {
   readonly why: string;
 }
 
-/** The server that a session reached, by its INFO. It has a new id after each start. */
+/** The server that a session reached, as named in its INFO. A server has a new id after each start. */
 export interface ReachedServer {
   readonly id: string;
   readonly name: string;
@@ -31,7 +32,7 @@ export abstract class ResumableRemote<S, More extends string = never> extends Re
    *  state is "dialing" meanwhile. */
   next: S | null = null;
   everConnected = false;
-  /** Number of sessions after the first one, and the id of the last. */
+  /** `reconnects`: the number of sessions after the first. `sessionId`: the id of the latest session. */
   reconnects = 0;
   sessionId = 0;
   /** Number of connections that continued a resumable link. */
@@ -51,7 +52,7 @@ export abstract class ResumableRemotes<
   protected abstract serverOf(session: S): ReachedServer;
   /** What the log calls the connection and its peer. */
   protected abstract wordsFor(session: S): { readonly connection: string; readonly peer: string };
-  /** The remote's session has ended, and no dial is under way: plans the next one. */
+  /** Schedules the next dial. Called when the remote's session has ended and no dial is in progress. */
   protected abstract lost(remote: R, session: S, now: Millis): void;
 
   /** Returns undefined for a session that we did not dial, or no longer need. */
@@ -68,9 +69,10 @@ export abstract class ResumableRemotes<
     else remote.enter("dialing");
   }
 
-  /** A dialed server has sent its INFO. Returns the session whose resumable link the connection continues;
-   *  null if it begins anew; "elsewhere" if another server has the link, and `session` is now closed.
-   *  `isResumable`: both ends want a link. */
+  /** A dialed server has sent its INFO. Returns the earlier session if the new connection continues that
+   *  session's resumable link, and null if it does not. If the link cannot continue on the new connection,
+   *  but its old connection still works, closes `session` and returns "elsewhere". `isResumable`: both ends
+   *  want a resumable link. */
   earlierSession(session: S, isResumable: boolean, now: Millis): S | "elsewhere" | null {
     const remote = this.remoteOf(session);
     if (remote?.next !== session) return null;
@@ -81,7 +83,7 @@ export abstract class ResumableRemotes<
     const what = hasRestarted ? "was started again" : `does not answer, but "${reached.name}" does`;
     const why = `"${wanted.name}" ${what}`;
     remote.next = null;
-    // A resumable link that only needs a new login still has its connection, and keeps it.
+    // This dial was only to renew the login. The resumable link still has its connection, and keeps it.
     if (earlier.disconnectedAt === NEVER) {
       session.isReplaced = true;
       session.close("Not Resumed", null, true);
@@ -97,7 +99,8 @@ export abstract class ResumableRemotes<
   /** The session's resumable link lost its connection, or an attempt to continue it failed. */
   paused(session: Session, why: string, now: Millis): void {
     const remote = this.remoteOf(session);
-    // A closed session, such as a refused one, has nothing to continue. Its end plans the next dial.
+    // A session that is closing, for example because it was refused, has no link to continue. ended()
+    // schedules the next dial for it.
     if (remote?.session !== session || session.closing !== null) return;
     if (session.disconnectedAt === now) {
       const { connection, peer } = this.wordsFor(remote.session);
@@ -111,8 +114,8 @@ export abstract class ResumableRemotes<
     this.renew(remote, now);
   }
 
-  /** Dials the resumable link's server at once: after a cut, or to log in again while the connection
-   *  works. */
+  /** Dials the resumable link's server at once: either after the connection was lost, or to log in again
+   *  while the old connection still works. */
   renew(remote: R, now: Millis): void {
     if (remote.state === "dialing") return;
     remote.enter("waiting", now);
@@ -144,7 +147,8 @@ export abstract class ResumableRemotes<
     remote.history.pushOver({ at: now, what: "resumed", why: "" });
   }
 
-  /** A session has ended. Not for one that handed its connection to a resumable link (`isReplaced`). */
+  /** Records that a session has ended. Do not call it for a session that passed its connection to a resumable
+   *  link (`isReplaced`). */
   ended(session: S, reason: CloseReason, now: Millis): void {
     const remote = this.remoteOf(session);
     if (remote === undefined) return;
@@ -156,19 +160,19 @@ export abstract class ResumableRemotes<
     const { stalledSince: since } = session.progress;
     if (since !== NEVER) remote.stall = { serverId: this.serverOf(session).id, since, endedAt: now };
     this.closed(remote, session, reason, now);
-    // A dial or handshake that is under way now leads to a new session. A connection that was already handed
-    // to the resumable link has ended with it.
+    // If a dial or handshake is in progress, it now leads to a new session, so no further dial is needed. The
+    // exception is a connection that was already passed to the resumable link: it ended with the link.
     if (state !== "dialing" || next?.isReplaced === true) this.lost(remote, session, now);
     else if (next !== null) this.opened(remote, next);
   }
 
-  /** `detail` is for the history. */
+  /** Records that the peer accepted the connection. `detail` is shown in the remote's history. */
   protected override connected(remote: R, now: Millis, detail = ""): void {
     super.connected(remote, now);
     const { session, stall } = remote;
     const isAtOnce = session !== null && stall !== null && now - stall.endedAt < RECONNECT_MILLIS;
     if (isAtOnce && stall.serverId === this.serverOf(session).id) session.progress.inherit(stall.since);
-    // A standby that forwards again does so in the same session.
+    // A standby that becomes active again keeps its session, which does not count as a reconnect.
     if (remote.everConnected && session?.id !== remote.sessionId) remote.reconnects++;
     remote.sessionId = session?.id ?? 0;
     remote.everConnected = true;

@@ -8,10 +8,10 @@ export interface ServerUrl {
   readonly password: string | null;
 }
 
-/** Host names have at most 253 characters. */
+/** Longer URLs are refused without parsing. This is ample: a host name has at most 253 characters. */
 const URL_LENGTH_MAX = 1_024;
 
-/** Parses a URL of any scheme; null if it is invalid. `defaultPort` 0: the URL must have a port. */
+/** Parses a URL of any scheme; null if it is invalid. If `defaultPort` is 0, the URL must have a port. */
 export function parseServerUrl(text: string, defaultPort: number): ServerUrl | null {
   const url = text.length > URL_LENGTH_MAX ? null : URL.parse(text);
   if (url === null || url.hostname === "") return null;

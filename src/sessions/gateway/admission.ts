@@ -15,9 +15,9 @@ export interface GatewayLogin {
 
 export interface GatewayRefusal {
   readonly reason: "Authentication Failure" | "Wrong Gateway" | "Maximum Connections Exceeded";
-  /** For the peer. */
+  /** The text of the -ERR that the peer gets. */
   readonly answer: string;
-  /** For our log; "" if it is there already. */
+  /** The reason for our log; "" if it has been logged already. */
   readonly why: string;
 }
 
@@ -40,8 +40,9 @@ export function refusalOf(
   return { reason: "Wrong Gateway", answer, why: `gateway "${gateway}" ${fault}` };
 }
 
-/** A server of our own region can become active in our place, and its report counts as ours. So it needs an
- *  entry even without reject_unknown. */
+/** Returns why a gateway may not use this name; null if it may. A server of our own region needs an entry in
+ *  `gateways` even without reject_unknown, because we trust it: it can become active in our place, and we
+ *  record the incidents that it reports as our region's. */
 function nameFault(options: GatewayOptions, gateway: string): string | null {
   const own = options.identity.gateway;
   const isListed = entryOf(options, gateway) !== undefined;
@@ -53,8 +54,8 @@ function nameFault(options: GatewayOptions, gateway: string): string | null {
   return isListed ? null : "is of this region, which is not in gateways; list it with the URL of each server";
 }
 
-/** Returns the same text for each connection that one gateway opens with the same login. Only it may continue
- *  a resumable link. */
+/** Returns a key that is the same for all connections that one gateway opens with the same login. Only a
+ *  connection with the same key may continue a resumable link. */
 export function ownerOf({ asked, certificate }: GatewayLogin): string {
   return JSON.stringify([asked.gateway, asked.name, asked.user, certificate?.all ?? []]);
 }

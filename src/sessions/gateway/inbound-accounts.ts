@@ -1,5 +1,6 @@
-// The accounts of an inbound gateway connection. Their names stay in use until it is closed: otherwise the id
-// of a removed account could become that of another one, which would get its rules.
+// The accounts of an inbound gateway connection. Their ids stay reserved until the connection is closed.
+// Otherwise the id of a removed account could be reused for another account, which would then get the wrong
+// rules.
 
 import type { NameTable } from "../../lib/intern.ts";
 import type { InboundAccount } from "./inbound-account.ts";
@@ -31,7 +32,8 @@ export class InboundAccounts extends Map<number, InboundAccount> {
     return state;
   }
 
-  /** The connection is closed, and its counts are added to the totals. */
+  /** Removes all accounts. Call it after the connection has closed and its counts were added to the
+   *  totals. */
   override clear(): void {
     for (const account of this.keys()) this.names.release(account);
     super.clear();

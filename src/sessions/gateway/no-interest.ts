@@ -6,16 +6,17 @@ import { bytesOf } from "../../lib/bytes.ts";
 import { NO_INTEREST_BYTES_MAX } from "../../lib/limits.ts";
 import { covers } from "../../protocol/subject/match.ts";
 
-/** Shared by all accounts without such subjects, which are nearly all. */
+/** The empty set, shared by all accounts that have no such subjects, which is nearly all of them. */
 export const NO_SUBJECTS: ReadonlySet<string> = Object.freeze(new Set<string>());
 
-/** Charges a name that is stored in a set. Returns false if it is too long, or the budget has no room. That
- *  loses nothing: the receiver drops the messages that the name would have stopped. */
+/** Charges the budget for a name that is stored in a set. Returns false if the name is too long, or the
+ *  budget has no room. No wanted message is lost if a name is not stored. It only means that unwanted
+ *  messages keep crossing, and the receiver drops them. */
 export function chargeName(tables: Charge, name: string): boolean {
   return name.length <= NO_INTEREST_BYTES_MAX && tables.take(bytesOfName(name));
 }
 
-/** An estimate for the string and its entry. */
+/** Estimates the memory in bytes of the string and its entry in the set. */
 function bytesOfName(name: string): number {
   return 128 + 2 * name.length;
 }

@@ -1,14 +1,14 @@
-// Answers the PINGs of an Isthmus server behind the messages that wait for it, as a nats-server does. Its
-// switchover relies on that: the PONG says that all earlier messages have arrived. Its keepalive does not
-// mind the delay, because the messages are a sign of life.
+// Answers a PING from an Isthmus server only after the messages that were already queued for that server, as
+// a nats-server does. A switchover relies on this order: the PONG confirms that all earlier messages have
+// arrived. The delay does not trip the peer's keepalive, because the messages count as activity.
 
 import type { Millis } from "../../lib/clock.ts";
 import { PONG_LINE } from "../../protocol/gateway-writer.ts";
 import type { Egress } from "../common/egress.ts";
 import { OutputBarrier } from "../inter-server/output-barrier.ts";
 
-/** If more PINGs wait, the oldest is answered at once. An Isthmus server sends one for each `ping_interval`,
- *  and one for each step of a switchover. */
+/** Maximum number of PINGs that wait for their PONG. Beyond it, the oldest is answered at once. An Isthmus
+ *  server sends one for each `ping_interval`, and one for each step of a switchover. */
 const WAITING_MAX = 64;
 
 export class OrderedPongs {

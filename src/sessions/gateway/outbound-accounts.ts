@@ -6,8 +6,9 @@ import { grown } from "../../lib/grown.ts";
 import { changeOfSnapshot } from "./mode-history.ts";
 import type { OutboundAccount } from "./outbound-account.ts";
 
-/** Two numbers for each account, by its id: its row count plus one (0: not stored here), and when its
- *  snapshot was received. */
+/** `#numbers` has two numbers for each account id. The first is the account's row count plus one, and the
+ *  second is the time when its snapshot was received. A first number of 0 means that the account is not
+ *  stored in this form. */
 const NUMBERS = 2;
 
 export class OutboundAccounts {
@@ -21,7 +22,8 @@ export class OutboundAccounts {
     private readonly added: (account: number) => void = () => {},
   ) {}
 
-  /** Includes all accounts with messages that were sent, suppressed or denied. */
+  /** The accounts that have a state object. They include all accounts with messages that were sent,
+   *  suppressed or denied. */
   get kept(): ReadonlyMap<number, OutboundAccount> {
     return this.#kept;
   }
@@ -46,7 +48,7 @@ export class OutboundAccounts {
     return state;
   }
 
-  /** Stores a new account as interest-only: its complete snapshot was received at once, with `rows`
+  /** Stores a new account as interest-only: its complete snapshot was received in one batch, with `rows`
    *  subjects. */
   snapshotReceived(account: number, rows: number, at: Millis): void {
     const place = account * NUMBERS;
@@ -56,7 +58,8 @@ export class OutboundAccounts {
     this.#numbers[place + 1] = at;
   }
 
-  /** Removes all accounts. The connection is closed and its counts are added to the totals. */
+  /** Removes all accounts. Call it after the connection has closed and its counts were added to the
+   *  totals. */
   clear(): void {
     this.#kept.clear();
     this.#numbers = new Float64Array(0);

@@ -1,5 +1,5 @@
-// The budgets of all regions. Messages, tables and interest are charged before they are stored. What a
-// connection holds besides them is measured here at each tick.
+// The budgets of all regions. Memory for messages, tables and interest is charged before they are stored. All
+// other memory that a connection holds is measured here at each tick.
 
 import type { Refusals } from "../../border/budgets/refusals.ts";
 import { MEMORY_KEY, RegionBudget } from "../../border/budgets/region-budget.ts";
@@ -12,15 +12,15 @@ import { limitsKeyOf } from "./region-limits.ts";
 /** An open connection of a region. */
 export interface BudgetUser {
   readonly session: Session;
-  /** "" before its login. */
+  /** The peer's gateway name; "" before its login. */
   readonly gateway: string;
   readonly budget: RegionBudget;
-  /** Bytes that it holds besides its charges. */
+  /** Bytes that the connection holds in addition to those already charged to the budget. */
   readonly heldBytes: number;
 }
 
 export class RegionBudgets {
-  /** By `limitsKeyOf`, so only the configuration adds entries. */
+  /** Keyed by `limitsKeyOf`, so the number of entries depends on the configuration and not on peers. */
   readonly #budgets = new Map<string, RegionBudget>();
 
   constructor(
@@ -33,7 +33,8 @@ export class RegionBudgets {
   of(gateway: string): RegionBudget {
     const key = limitsKeyOf(this.options(), gateway);
     const known = this.#budgets.get(key);
-    // Other owners of names are sessions and accounts, whose ids are positive.
+    // A budget's id is used as an owner id in the name tables. It is negative, because sessions and accounts
+    // use the positive owner ids.
     const budget = known ?? new RegionBudget(key || "*", -1 - this.#budgets.size, this.refusals);
     this.#budgets.set(key, budget);
     if (known === undefined || gateway !== "") this.#configure(key, budget, gateway);
@@ -45,8 +46,9 @@ export class RegionBudgets {
     for (const [key, budget] of this.#budgets) this.#configure(key, budget, "");
   }
 
-  /** Regions that are not listed can pose as each other, so they have one budget. It is the sum of theirs, as
-   *  they were connected at the last login or reload. `joining`: the gateway that logs in now. */
+  /** Sets the limits of a budget. Regions that are not listed can impersonate each other, so they share one
+   *  budget. Its limits are multiplied by the number of such regions that were connected at the last login or
+   *  reload. `joining` is the gateway that is logging in now. */
   #configure(key: string, budget: RegionBudget, joining: string): void {
     const sharing = key === "" ? [...this.users()].filter((user) => user.budget === budget) : [];
     const regions = new Set([joining, ...sharing.map(({ gateway }) => gateway)].map(regionOf));
@@ -63,19 +65,19 @@ export class RegionBudgets {
   }
 }
 
-/** Closes the connections that hold most, until the others are within the budget. Lines that a peer does not
- *  read cannot be left out, and neither can the context of a compression. */
+/** Closes the connections that hold the most memory, until the rest are within the budget. There is no other
+ *  way to free that memory: neither unread protocol lines nor the state of a compressor can be dropped. */
 function closeLargest(budget: RegionBudget, users: BudgetUser[], now: Millis): void {
   let over = users.reduce((sum, { heldBytes }) => sum + heldBytes, -budget.connectionBytesMax);
   if (over <= 0) return;
-  // Of equal ones, the newest is closed first.
+  // Among connections that hold the same amount, the newest is closed first.
   users.sort((one, other) => one.heldBytes - other.heldBytes);
   while (over > 0 && users.length > 0) {
     const { session, heldBytes } = users.pop()!;
     over -= heldBytes;
     if (session.closing === null) budget.refuse("connections", MEMORY_KEY, now);
     session.close("Over Budget");
-    // Frees its output at once, also if it was closing already.
+    // Frees the session's output at once, even if the session was already closing.
     session.closeBlocked();
   }
 }

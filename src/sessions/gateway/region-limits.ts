@@ -1,5 +1,6 @@
-// Limits on the names, connections and URLs of other regions. A peer chooses its name, so each limit is for
-// an entry of `gateway.gateways`. Regions that are not listed have one login, and share one set of limits.
+// Limits on the names, connections and URLs of other regions. A peer chooses its own name, so limits apply
+// per entry of `gateway.gateways`, not per name. Regions that are not listed share one login, and therefore
+// one set of limits.
 
 import type { Millis } from "../../lib/clock.ts";
 import { hash6 } from "../../lib/digest.ts";
@@ -27,7 +28,7 @@ const UNLISTED = {
   urls: IMPLICIT_URL_MAX,
 };
 
-/** What is in use. */
+/** The names, connections and URLs that regions currently use. */
 export interface RegionUsage {
   readonly options: GatewayOptions;
   readonly remotes: { readonly all: ReadonlyMap<string, { readonly urls: RegionUrls }> };
@@ -40,14 +41,14 @@ export function limitsKeyOf(options: GatewayOptions, gateway: string): string {
   return entryOf(options, gateway)?.name ?? "";
 }
 
-/** Returns `Session.region` for a connection of this gateway. The servers of our own region share nothing, so
- *  that no other region can take the time of their heartbeats. */
+/** Returns `Session.region` for a connection of this gateway. It is null for the servers of our own region:
+ *  they share no time budget, so that no other region can delay their heartbeats. */
 export function sharingRegionOf(options: GatewayOptions, gateway: string): string | null {
   return isOwnRegion(options.identity.gateway, gateway) ? null : limitsKeyOf(options, gateway) || "*";
 }
 
 export class RegionLimits {
-  /** By kind of refusal and `limitsKeyOf`. */
+  /** When a refusal was last logged, by kind of refusal and `limitsKeyOf`. */
   readonly #loggedAt = new Map<string, Millis>();
 
   constructor(
@@ -63,8 +64,9 @@ export class RegionLimits {
     return this.refuse("connections", gateway, `${why}; ${this.#remedy(gateway)}`, now);
   }
 
-  /** Whether the name may be used: each one gets its own copy of a message. `leaving`: a name that it
-   *  replaces. Logs a refusal. */
+  /** Whether a gateway may use this name. The number of names is limited because each name counts as a
+   *  gateway, and is sent its own copy of a message. `leaving` is a name that the new one replaces. Logs a
+   *  refusal. */
   admitsName(gateway: string, now: Millis, leaving = ""): boolean {
     const { options, remotes } = this.usage;
     const used = new Set([...remotes.all.keys(), ...this.#inboundNames]);
@@ -79,7 +81,8 @@ export class RegionLimits {
       const why = `${this.#whose(gateway)} ${names} gateway names`;
       return this.refuse("names", gateway, `${why}; ${this.#remedy(gateway)}`, now);
     }
-    // A response finds its region by this hash, and a search for an equal one takes only minutes.
+    // Refuse a name whose hash is already in use. Responses are routed to a region by this hash, and an
+    // attacker who wants another region's responses can find a colliding name within minutes.
     const hash = hash6(gateway);
     const taken = [options.identity.gateway, ...options.remotes.map(({ name }) => name), ...used];
     const other = taken.find((name) => name !== gateway && hash6(name) === hash);

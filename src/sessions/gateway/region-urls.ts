@@ -1,4 +1,4 @@
-// The URLs of one region, by who named them. Source: gateway.md §5.2.
+// The URLs of one region, grouped by who announced them. Source: gateway.md §5.2.
 //
 // Regions pass on to each other all URLs that they know. A URL from a third party must therefore expire, or
 // it would outlive the configuration that listed it.
@@ -7,14 +7,15 @@ import type { ServerUrl } from "../dialing/server-url.ts";
 import { isAddress } from "../dialing/tls-name.ts";
 import { parseGatewayUrl, urlKey } from "./options.ts";
 
-/** region: one of the region's own servers. gossip: any other server; never for a listed region. */
+/** Who announced a URL. region: one of the region's own servers. gossip: any other server; gossip about a
+ *  listed region is ignored. */
 export type UrlSource = "region" | "gossip";
 
 export class RegionUrls {
   configured: readonly ServerUrl[] = [];
   readonly #learned: Record<UrlSource, ServerUrl[]> = { region: [], gossip: [] };
-  /** The first host name among the URLs. It outlasts its URL: regions often announce only IP addresses, and
-   *  have certificates for the name. */
+  /** The first host name among the URLs. It is kept after its URL is gone, because regions often announce
+   *  only IP addresses while their certificates are for the host name. */
   #hostName: string | null = null;
 
   /** Configured URLs first, without duplicates. */
@@ -26,8 +27,8 @@ export class RegionUrls {
     return this.#learned.region.length + this.#learned.gossip.length;
   }
 
-  /** Adds URLs as a peer sent them, up to `max` learned ones. Ignores unreadable ones. Gossip makes room for
-   *  the region's own word. */
+  /** Adds URLs as a peer sent them, up to `max` learned ones. Ignores unreadable ones. At the limit, URLs
+   *  from gossip are dropped in favour of those that the region announced itself. */
   add(source: UrlSource, texts: readonly string[], max: number): void {
     const learned = this.#learned;
     const known = new Set(learned[source].map(urlKey));
@@ -38,8 +39,9 @@ export class RegionUrls {
     learned.gossip = learned.gossip.slice(0, Math.max(0, max - learned.region.length));
   }
 
-  /** The server at `dialed` sent the region's whole list, which replaces all learned URLs. `dialed` stays,
-   *  because a region may not know its public address. */
+  /** The server at `dialed` sent the region's whole list, which replaces all learned URLs. If `dialed` came
+   *  from gossip, that URL is kept too: a region may not know its own public address, and so leave it out of
+   *  the list. */
   replace(texts: readonly string[], dialed: ServerUrl, max: number): void {
     if (texts.length === 0) return;
     this.#learned.region = [];
@@ -54,14 +56,14 @@ export class RegionUrls {
     this.#hostName = null;
   }
 
-  /** Forgets the URL if only gossip has named it. The last URL stays as long as the region is known. */
+  /** Forgets a URL that is known only from gossip, unless it is the region's last URL. */
   forgetGossip(failed: ServerUrl): void {
     if (this.all.length === 1) return;
     this.#learned.gossip = this.#learned.gossip.filter((url) => urlKey(url) !== urlKey(failed));
   }
 
   /** Returns the name for the TLS handshake with this URL, like `tlsNameOf`. `listed`: all URLs of the
-   *  entry, also those of the region's other servers. */
+   *  region's entry in `gateways`, including those of the region's other servers. */
   tlsNameOf({ host }: ServerUrl, listed: readonly ServerUrl[]): string {
     this.#hostName = [...this.all, ...listed].find((url) => !isAddress(url.host))?.host ?? this.#hostName;
     return isAddress(host) ? (this.#hostName ?? host) : host;

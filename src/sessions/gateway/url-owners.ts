@@ -1,6 +1,6 @@
 // Which gateway answers at each configured URL. An entry `west` does not say whether its URLs lead to one
 // cluster `west` or to the servers `west/1` and `west/2`. A URL belongs to the entry's name until a server
-// answers there with its own.
+// answers there with a name of its own.
 
 import { regionOf } from "../../lib/region-name.ts";
 import type { ServerUrl } from "../dialing/server-url.ts";
@@ -21,7 +21,8 @@ export class UrlOwners {
     const groups = new Map<string, ServerUrl[]>();
     for (const { name, urls } of remotes) {
       for (const url of urls) {
-        // Behind NAT, a server may be unable to reach the address that it advertises.
+        // Skip our own URL without dialing it: behind NAT, a server may be unable to reach the address that
+        // it advertises.
         if (name === regionOf(identity.gateway) && urlKey(url) === identity.url) continue;
         const owner = before.get(keyOf(name, url)) ?? name;
         this.#owners.set(keyOf(name, url), owner);

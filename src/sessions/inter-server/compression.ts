@@ -3,7 +3,7 @@
 import type { Millis } from "../../lib/clock.ts";
 import type { S2Level } from "../../protocol/s2/s2-encoder.ts";
 
-/** As configured and announced. */
+/** A compression mode, as it is configured and announced to the peer. */
 export type CompressionMode = "off" | "accept" | "not supported" | "s2_auto" | S2Level;
 
 export interface CompressionOptions {
@@ -12,7 +12,7 @@ export interface CompressionOptions {
   readonly rttThresholdsMillis: readonly [Millis, Millis, Millis];
 }
 
-/** What one end uses after it knows the mode of the other one. */
+/** The mode that one end uses once it knows the mode of the other end. */
 export type AgreedMode = "off" | "s2_auto" | S2Level;
 
 const LEVELS: readonly S2Level[] = ["s2_uncompressed", "s2_fast", "s2_better", "s2_best"];

@@ -1,13 +1,14 @@
 // Runs the handshake of a connection between servers by its table of transitions. Rows are steps, columns are
 // events, and a cell has the next step and the method to call. A method that decides something reports its
-// result as another event, or closes the connection. The session handles lines without a cell, and each -ERR.
+// result as another event, or closes the connection. Lines for which the table has no cell, and all -ERR
+// lines, are left to the session.
 
 import type { Millis } from "../../lib/clock.ts";
 import { Op } from "../../protocol/op.ts";
 import type { ProtocolSession } from "../common/protocol-session.ts";
 
-/** The events of all protocols. Ping: PING, PONG or +OK. Interest: a line that adds or removes some. Broken:
- *  input that cannot be read, or a message that comes too early. Late: the deadline has passed. */
+/** The events of all protocols. Ping: PING, PONG or +OK. Interest: a line that adds or removes interest.
+ *  Broken: input that cannot be read, or a message that comes too early. Late: the deadline has passed. */
 type CommonEvent = "CONNECT" | "INFO" | "Ping" | "Interest" | "Broken" | "Late";
 
 const LINE_EVENTS: Readonly<Partial<Record<Op, CommonEvent>>> = {
@@ -33,7 +34,7 @@ export type HandshakeTable<Step extends string, Result extends string, Action> =
   Record<Step, Partial<Record<CommonEvent | Result, readonly [next: Step | "Closed", action: Action]>>>
 >;
 
-/** The cells of every step in which the peer is not known to be a server. */
+/** The transitions shared by all steps before the peer's login. */
 export const BEFORE_LOGIN = {
   INFO: ["Closed", "refuseLine"],
   Ping: ["Closed", "refuseLine"],
@@ -47,17 +48,17 @@ export abstract class Handshake<S extends ProtocolSession, Step extends string, 
     protected readonly session: S,
     private readonly table: HandshakeTable<Step, Result, string>,
     protected step: Step | "Closed",
-    /** When the session must report Late, unless it is ready. */
+    /** The time at which the session must raise the event Late if the handshake is not done. */
     public deadline: Millis,
   ) {}
 
-  /** Handles the line in the frame. Returns false if it is the session's. */
+  /** Handles the line in the frame. Returns false if the session must handle it instead. */
   takes(op: Op, now: Millis): boolean {
     const event = LINE_EVENTS[op];
     return event !== undefined && this.#perform(event, now);
   }
 
-  /** Does nothing if the step has no cell for the event, or the connection is closing. */
+  /** Raises an event. Does nothing if the step has no cell for the event, or the connection is closing. */
   on(event: "Late" | Result, now: Millis): void {
     if (this.session.closing === null) this.#perform(event, now);
   }
@@ -66,7 +67,7 @@ export abstract class Handshake<S extends ProtocolSession, Step extends string, 
     const cell = this.step === "Closed" ? undefined : this.table[this.step][event];
     if (cell === undefined) return false;
     this.step = cell[0];
-    // ActionOf checks the names where a table is written.
+    // The cast is safe: ActionOf checks the method names where each table is defined.
     (this as unknown as Record<string, HandshakeAction>)[cell[1]]!(now);
     return true;
   }

@@ -2,8 +2,8 @@
 // change. A snapshot goes out in slices, as the socket takes them, so a million lines neither fill memory nor
 // delay messages. Each protocol only says which lines its peer gets.
 //
-// A leaf node or route must not get a plain line that it has already: a nats-server would count the interest
-// twice, and keep it in its cluster for ever. Source: leafnode.md §3.
+// A leaf node or route must not get the same line of plain interest (without a queue group) twice: a
+// nats-server would count the interest twice, and keep it in its cluster for ever. Source: leafnode.md §3.
 
 import type { Cursor } from "../../interest/store.ts";
 import { latin1TextOf } from "../../lib/bytes.ts";
@@ -15,13 +15,14 @@ import type { Egress } from "../common/egress.ts";
 /** `Snapshot` describes one snapshot: its account, and what the protocol does with each subject. */
 export abstract class InterestSender<Snapshot extends { readonly account: number }> {
   readonly #snapshots: Snapshot[] = [];
-  /** Index of the current snapshot; those before it are written. */
+  /** Index of the current snapshot; all earlier snapshots are written. */
   #at = 0;
   #cursor: Cursor | null = null;
   /** Holds the result of copySubject(). */
   protected subject = new Uint8Array(256);
   readonly #queues: number[] = [];
-  /** Plain lines that changes have added while snapshots wait, which may come to the same subjects. */
+  /** Plain lines that were sent as changes while snapshots were pending. A snapshot may reach the same
+   *  subjects later, and must not repeat these lines. */
   readonly #ahead = new Set<string>();
   /** The current line is part of a snapshot. */
   #isInSnapshot = false;
@@ -42,7 +43,7 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
     return true;
   }
 
-  /** The last line of the snapshot is written. */
+  /** Called when the last line of a snapshot is written. */
   protected finished(_list: Snapshot): void {}
 
   /** Whether all snapshots are written. */
@@ -57,11 +58,12 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
     this.continueSlice();
   }
 
-  /** Writes what the current slice has room for: a caller may add the snapshots of many accounts. */
+  /** Like pump(), but continues the current slice instead of starting a new one. This bounds the work of a
+   *  caller that adds the snapshots of many accounts in a row. */
   continueSlice(): void {
     const { egress } = this;
     while (!this.isIdle && egress.bytesBeforeLines < SNAPSHOT_SLICE_BYTES) {
-      // mark() causes the next call even if this one has written nothing.
+      // mark() schedules a flush, which calls pump() again even if this call has written nothing.
       if (this.subjectsLeft-- <= 0 || !this.#step(this.#snapshots[this.#at]!)) return egress.mark();
     }
     if (this.isIdle) this.close();
@@ -90,7 +92,7 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
     this.#ahead.clear();
   }
 
-  /** Adds a snapshot behind the others. pump() writes it. */
+  /** Appends a snapshot to the queue. pump() writes it. */
   protected enqueue(snapshot: Snapshot): void {
     this.#snapshots.push(snapshot);
   }
@@ -106,11 +108,12 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
     this.written(at);
   }
 
-  /** A line was written to the open block of the output, from `at` to its end. */
+  /** Called after each line is written. The line is in the open block of the output, from `at` to the end. */
   protected written(_at: number): void {}
 
   /** Call it before each plain line about subject[from, to). Returns true if the line must be left out,
-   *  because a change was ahead of a snapshot. `scope` tells apart lines with the same subject. */
+   *  because the peer already got it as a change while a snapshot was pending. `scope` distinguishes lines
+   *  with the same subject, such as those of different accounts. */
   protected isRepeated(
     scope: string,
     subject: Uint8Array,
@@ -126,7 +129,7 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
     return false;
   }
 
-  /** Returns null for 0, which stands for plain interest. */
+  /** Returns the name of a queue group; null for the id 0, which stands for plain interest. */
   protected queueName(queue: number): Uint8Array | null {
     return queue === 0 ? null : this.core.queues.bytes(queue);
   }
@@ -140,9 +143,10 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
     return length;
   }
 
-  /** Returns the queue groups in which these kinds of holders (bits) want the subject of a node; 0 stands for
-   *  plain interest. Valid until the next call. A group that several kinds hold may appear twice, and its
-   *  repeated line is harmless; 0 appears once. */
+  /** Returns the ids of the queue groups with interest in a node's subject, counting only the kinds of
+   *  holders in the bit set `holders`. The id 0 stands for plain interest. The array is valid until the next
+   *  call. A queue group may appear twice if several kinds of holders have it. That is harmless: unlike a
+   *  plain line, the line of a queue group may be sent twice. The id 0 appears at most once. */
   protected queuesAt(node: number, holders: number): readonly number[] {
     const { store } = this.core;
     this.#queues.length = 0;
@@ -158,13 +162,14 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
     return this.#queues;
   }
 
-  /** Whether these holders still want the subject of a node when `queue` ends. `node` is 0 if the store no
-   *  longer has the subject. */
+  /** Whether these holders still have interest in a node's subject, apart from the interest under the queue
+   *  id `queue`. Plain interest has the queue id 0. `node` is 0 if the store no longer has the subject. */
   protected outlasts(node: number, queue: number, holders: number): boolean {
     return node !== 0 && this.queuesAt(node, holders).some((each) => each !== queue);
   }
 
-  /** Members behind a leaf node that is disconnected do not count: their rows have weight 0. */
+  /** Whether any row of the group has members. Members behind a disconnected leaf node do not count: their
+   *  rows have weight 0. */
   #hasMembers(group: number): boolean {
     const { store } = this.core;
     let row = store.groupFirstRow(group);

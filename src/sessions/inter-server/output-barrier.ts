@@ -1,12 +1,14 @@
 // A point in the output of a connection. Protocol lines overtake the messages that wait in lanes, so a line
-// that must arrive behind earlier messages is written only when its barrier is passed.
+// that must arrive after earlier messages is written only when its barrier is passed.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { Egress } from "../common/egress.ts";
 
 export class OutputBarrier {
   readonly #position: number;
-  /** The messages before the barrier had all moved to the lanes at this time; NEVER: none has. */
+  /** When isPassed() first found messages in the lanes; NEVER until then. By that time, each message before
+   *  the barrier had either been sent or moved to the lanes. So once the lanes hold only newer messages, the
+   *  barrier is passed. */
   #sortedAt: Millis = NEVER;
 
   constructor(private readonly egress: Egress) {

@@ -14,8 +14,9 @@ export class OwnedRows {
 
   constructor(private readonly core: SessionCore) {}
 
-  /** Adds a row, or changes the weight of a known one. `members` counts only for a queue group. "full": the
-   *  peer has `countMax` rows, or the account has no room for this one. */
+  /** Adds a row, or changes the weight of a known one. `members` is the weight of a queue group, and is
+   *  ignored for plain interest. Returns "full" if the peer already has `countMax` rows, or if the account
+   *  has no room for another row. */
   add(key: RowKey, members: number, countMax: number): "new" | "known" | "full" {
     const { core } = this;
     const { account, queue } = key;
@@ -32,7 +33,7 @@ export class OwnedRows {
     return "new";
   }
 
-  /** Returns false if there is no such row. The last row of the list fills the gap. */
+  /** Removes a row; returns false if there is no such row. The last row of the list fills the gap. */
   remove(key: RowKey): boolean {
     const { store, interest } = this.core;
     const row = store.find(key);

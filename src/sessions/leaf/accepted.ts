@@ -42,7 +42,7 @@ export class LeafAccepted extends LeafSession {
   readonly own: LeafIdentity;
   protected readonly handshake: AcceptedHandshake;
   certificate: CertificateNames | null;
-  /** null: not a user of operator mode. */
+  /** The user's identity in operator mode; null for any other user. */
   identity: Identity | null = null;
   readonly offersResumable = !this.transport.webSocket && this.host.offersResumable;
 
@@ -98,8 +98,8 @@ export class LeafAccepted extends LeafSession {
     return this.transport.webSocket;
   }
 
-  /** Applies new limits and permissions. Wider permissions cannot be sent to a connected leaf node, so it
-   *  must reconnect if they changed. */
+  /** Applies new limits and permissions. If the permissions have changed, the connection is closed so that
+   *  the leaf node logs in again, because wider permissions cannot be sent to a connected leaf node. */
   changePermissions(limits: ConnectionLimits, permissions: EffectivePermissions | null): void {
     this.#limit(limits);
     if (this.rows.count > this.interestMax) {
@@ -123,7 +123,7 @@ export class LeafAccepted extends LeafSession {
     const said = reasonOfError(text);
     if (!this.ready && said === null) return this.close("Authentication Failure", "Authorization Violation");
     this.lastError = text;
-    // Before CONNECT our INFO may have shown the other end that it dialed the wrong address.
+    // An -ERR can come before CONNECT, if our INFO has shown the peer that it dialed the wrong address.
     const ends = said !== null && (!this.ready || ENDINGS.has(said));
     const reason = ends ? said : null;
     const fields = reason === null ? this.fields : { ...this.fields, reason };

@@ -9,7 +9,7 @@ import type { CloseReason } from "../common/close.ts";
 import type { ProtocolSession } from "../common/protocol-session.ts";
 import type { CertificateNames } from "../common/transport.ts";
 
-/** The text goes to the peer. */
+/** A close reason, and the text of the -ERR that the peer gets. */
 type LeafRefusal = readonly [reason: CloseReason, why: string];
 
 /** Checks the CONNECT of a leaf node. `own`: the name of our cluster. */
@@ -37,16 +37,17 @@ export function clusterNameRefusal(cluster: string): LeafRefusal | null {
   return cluster === "_" ? ["Protocol Violation", "cluster name is reserved"] : null;
 }
 
-/** Closes the connection for a fault before the login. The peer learns only of limits that it exceeded. */
+/** Closes the connection for a fault before the login. The -ERR names the fault only if the peer exceeded a
+ *  size limit; otherwise it says "Authorization Violation". */
 export function closeForEarlyFault(session: ProtocolSession, fault: FaultName): void {
   if (fault === "line-too-long" || fault === "payload-too-large") return session.closeForFault(fault);
-  // The first reason stays, and the next call only logs the location.
+  // A session keeps its first close reason, so after this close, closeForFault() only logs the location.
   if (fault === "verb-unknown") session.close("Authentication Failure", "Authorization Violation");
   session.closeForFault(fault, "Authorization Violation");
 }
 
-/** Returns the same text for each connection that one leaf node opens with the same login. Only it may
- *  continue a resumable link. */
+/** Returns a key that is the same for all connections that one leaf node opens with the same login. Only a
+ *  connection with the same key may continue a resumable link. */
 export function ownerOf(
   { name, remoteAccount }: LeafConnect,
   { account, user }: Login,

@@ -1,6 +1,6 @@
 // A connection to a hub, from the end of its handshake on. On a server with gateways it begins as a standby:
-// it sends no interest, keeps that of the hub aside, and reads presence subscriptions. The failover may then
-// call startForwarding(), and later stopForwarding().
+// it sends no interest, keeps the hub's interest outside the store, and reads presence subscriptions.
+// src/sidecar/failover may then call startForwarding(), and later stopForwarding().
 
 import { bytesOf, textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
@@ -26,11 +26,13 @@ import { type LeafInterestLine, removeStored, storedLine, storeInterest } from "
 import type { LeafDialRequest, LeafRemote } from "./remotes.ts";
 import { LeafSession } from "./session.ts";
 
-/** Interest of the regions that a cluster may show as its own, as bits. */
+/** Bits for the kinds of interest that may be an echo: the cluster has learned the interest from the regions,
+ *  and advertises it to us as its own. */
 export const Echo = {
   /** The JetStream API of other domains. */
   Api: 1,
-  /** Consumers and buckets that a region has. They would look like a clash of names. */
+  /** Interest in the subjects of JetStream consumers and buckets that exist in a region. Its echo would look
+   *  like a name clash between the cluster and that region. */
   Names: 2,
   /** Queue groups that a region has. */
   Groups: 4,
@@ -39,25 +41,27 @@ export const Echo = {
 export abstract class HubSession extends LeafSession {
   readonly solicited = true;
   readonly identity: LeafIdentity;
-  /** Its entry in `leafnodes.remotes`. */
+  /** The session's entry in `leafnodes.remotes`. */
   readonly entry: LeafRemote;
   readonly options: LeafRemoteOptions;
   readonly url: LeafUrl;
-  /** It has logged in as a standby. Never without gateways, or if we are the hub. */
+  /** The session has logged in as a standby. Never true without gateways, or if we are the hub. */
   #isJoined = false;
   /** The hub restricts our login. */
   hasPermissions = false;
-  /** When the hub answered the first check, behind its snapshot of interest. */
+  /** When the hub answered the first check(). That PONG follows the hub's whole snapshot of interest. */
   snapshotAt: Millis = NEVER;
-  /** The number of the PING of check(); 0 when it is answered. */
+  /** The sequence number of the PING that check() sent; 0 once it is answered. */
   #check = 0;
   readonly #kept = new KeptInterest();
-  /** What the imports of the cluster keep off this connection. follow() changes it. */
+  /** The subjects that must not cross this connection because of the cluster's imports. follow() changes
+   *  it. */
   rule = ImportRule.NONE;
-  /** Interest that is not stored although the connection forwards. */
+  /** Interest of the hub that is kept out of the store even while the connection forwards. */
   readonly #withheld = new KeptInterest();
   #echoes = 0;
-  /** The subjects for loop detection in the hub's interest: its own, and one for each other leaf node. */
+  /** The number of loop detection subjects in the hub's interest. The hub has one of its own, and passes on
+   *  one for each leaf node other than us. */
   #loopSubjects = 0;
   /** The number of messages that had been written when the output was last empty. */
   #flushedMessages = 0;
@@ -91,7 +95,7 @@ export abstract class HubSession extends LeafSession {
     return !this.ready && this.snapshotAt !== NEVER;
   }
 
-  /** Whether the account has further leaf node connections anywhere in the cluster, standbys apart. */
+  /** Whether the account has other leaf node connections anywhere in the cluster, not counting standbys. */
   get hasOtherLeafs(): boolean {
     return this.#loopSubjects > 1;
   }
@@ -122,14 +126,16 @@ export abstract class HubSession extends LeafSession {
     this.interestSender.write(subject, 0, subject.length, 0, isThere ? 1 : 0);
   }
 
-  /** Sends our interest, and passes that of the hub on. */
+  /** Sends our interest to the hub, and moves the hub's interest into the store, so that other peers get
+   *  it. */
   startForwarding(now: Millis): void {
     this.handshakeDone(now);
     this.#storeKept();
   }
 
-  /** Makes it a standby again: withdraws our interest, and keeps that of the hub aside. Returns false if the
-   *  connection must be closed instead. Only a new one would get the interest that we have refused. */
+  /** Makes the session a standby again: withdraws our interest, and moves the hub's interest out of the
+   *  store. Returns false if the connection must be closed instead. One such case is that we have refused
+   *  some of the hub's interest: the hub sends it again only on a new connection. */
   stopForwarding(): boolean {
     if (!this.isSnapshotSent || this.ignoredInterestCount > 0 || !this.withdraw()) return false;
     this.#echoes = 0;
@@ -137,7 +143,7 @@ export abstract class HubSession extends LeafSession {
     this.host.inSlices(() => {
       if (this.ready || this.closing !== null || this.rows.count === 0) return false;
       const line = storedLine(this, this.rows.at(this.rows.count - 1));
-      // The hub may have sent another weight meanwhile.
+      // If `#kept` already has the line, the hub has sent a newer weight meanwhile. Do not overwrite it.
       if (!this.#kept.has(line)) this.#keeps(line);
       removeStored(this, line);
       return true;
@@ -145,8 +151,9 @@ export abstract class HubSession extends LeafSession {
     return true;
   }
 
-  /** Rule 11: sets the kinds of `Echo` that are withheld. A cluster may have that interest from another
-   *  server, on behalf of the regions, which must not get it back. */
+  /** Sets the kinds of `Echo` interest that are kept out of the store. The cluster may have learned such
+   *  interest from another server that advertised it for the regions, and the regions must not get their own
+   *  interest back (rule 11 of src/sidecar/failover/failover.ts). */
   withhold(echoes: number): void {
     if (echoes === this.#echoes) return;
     this.#echoes = echoes;
@@ -157,10 +164,12 @@ export abstract class HubSession extends LeafSession {
     return this.#echoes !== 0;
   }
 
-  /** Applies another rule. If that is not possible now, `rule` stays, and the caller tries again later. */
+  /** Applies a new import rule. If that is not possible now, `this.rule` stays unchanged, and the caller
+   *  tries again later. */
   abstract follow(rule: ImportRule): void;
 
-  /** The service imports have changed: withholds the stored interest within them, and stores the rest. */
+  /** Call it when the service imports have changed. It withholds stored interest that they now cover, and
+   *  stores withheld interest that they no longer cover. */
   protected reviewInterest(): void {
     this.#storeWithheld();
     let at = this.rows.count;
@@ -204,8 +213,8 @@ export abstract class HubSession extends LeafSession {
     return isThere && this.#keeps(line);
   }
 
-  /** Presence subscriptions are never stored: regions would get them, and could return them to the
-   *  cluster. */
+  /** Returns true if the line is a presence subscription, which only the failover gets. Such a line is never
+   *  stored: stored interest is sent to the regions, which could return it to the cluster. */
   #takesPresence({ buf, subjectFrom, subjectTo, queuesFrom, queuesTo }: LeafInterestLine, isThere: boolean) {
     if (this.isHub || !isLoopSubject(buf, subjectFrom, subjectTo)) return false;
     const subject = textOf(buf, subjectFrom, subjectTo);
@@ -214,8 +223,10 @@ export abstract class HubSession extends LeafSession {
     return true;
   }
 
-  /** Rule 11: the cluster may have such a subject from a peer, for as long as a route is cut. The region
-   *  that got it back would disconnect from its own cluster. Our own subject still finds loops through us. */
+  /** Whether to ignore a loop detection subject from the hub (rule 11 of src/sidecar/failover/failover.ts).
+   *  While a route is down, the cluster may still hold such a subject that it learned from the other server
+   *  of our region. If we passed it on, the region that it came from would see a loop and disconnect from its
+   *  own cluster. Loops through this server are still detected, by our own loop detection subject. */
   #isForeignLoopSubject({ buf, subjectFrom: from, subjectTo: to }: LeafInterestLine): boolean {
     return isLoopSubject(buf, from, to) && namesServer(this.identity.cluster);
   }
@@ -243,7 +254,7 @@ export abstract class HubSession extends LeafSession {
     return isCandidate && store.count(this.account, buf, from, to, queue, COLUMNS.region) > 0;
   }
 
-  /** Sends a PING, whose answer the host learns by checked(). */
+  /** Sends a PING. When the hub answers it, `host.failover.checked()` is called. */
   check(): void {
     this.ping();
     this.#check = this.keepalive.pings;

@@ -9,9 +9,11 @@ import type { LeafRemoteOptions, LeafUrl } from "./options.ts";
 export class HubUrls {
   /** The URLs that the hub announced last. */
   discovered: readonly LeafUrl[] = [];
-  /** The number of URLs that it announced, with configured and ignored ones: at most one for each server. */
+  /** The number of URLs that the hub announced, including configured and ignored ones. The hub announces at
+   *  most one URL for each server of its cluster. */
   announcedCount = 0;
-  /** All URLs. The next one to dial is first, unless that is `current`. */
+  /** All URLs, in dial order. The next attempt dials the first URL, or the second URL if the first is
+   *  `current`. */
   order: readonly LeafUrl[];
   /** The URL of the last attempt. */
   current: LeafUrl | null = null;
@@ -23,7 +25,7 @@ export class HubUrls {
     this.order = this.#shuffled(options.urls);
   }
 
-  /** Makes the next URL current. The one before goes to the end of the order. */
+  /** Makes the next URL current. The previous one goes to the end of the order. */
   advance(): void {
     if (this.current === this.order[0]) this.#sortCurrent("last");
     this.current = this.order[0] ?? null;

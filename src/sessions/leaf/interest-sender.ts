@@ -1,8 +1,8 @@
 // The interest that a leaf node or hub gets: LS+ and LS- in the account of its connection. Source:
 // leafnode.md §3.
 //
-// Normally each subject goes out with its own queue groups. A switchover has other lines, in addition or
-// instead, see src/sidecar/failover/switchover.ts.
+// Normally each subject goes out with its own queue groups. During a switchover, other lines are sent in
+// addition or instead; see `Lines` and src/sidecar/failover/switchover.ts.
 
 import type { Cursor } from "../../interest/store.ts";
 import { bytesOf } from "../../lib/bytes.ts";
@@ -14,33 +14,38 @@ import { InterestSender } from "../inter-server/interest-sender.ts";
 import type { LeafHost } from "./host.ts";
 import type { LeafSession } from "./session.ts";
 
-/** Replies to requests that crossed a gateway; the second one is for versions before 2.1.2. */
+/** The patterns of routed replies, for requests that crossed a gateway. The second pattern is for nats-server
+ *  before 2.1.2. */
 const MAPPED_REPLIES = ["_GR_.>", "$GR.*.>"].map(bytesOf);
 
-/** Whose interest a leaf node gets depends on the leaf node: `weightFor` decides. */
+/** Selects all kinds of holders. `weightFor` then decides whose interest this particular leaf node gets. */
 const ALL_HOLDERS = -1;
 
-/** Skipping this many subjects takes about as long as writing one. */
+/** Maximum number of hidden subjects that one step of a snapshot skips. Skipping this many takes about as
+ *  long as writing one subject. */
 const SKIPPED_MAX = 32;
 
-/** A snapshot changes the peer's lines from one set of `Lines` to another. */
+/** A snapshot changes the forms in which the peer has our interest, from `before` to `after`. Both are bit
+ *  sets of `Lines`. */
 interface LeafSnapshot {
   readonly account: number;
   readonly before: number;
   readonly after: number;
-  /** Whether the peer has the plain line of a subject already, although `before` is 0. */
+  /** Tells whether the peer already has the plain line of a subject, which must not be sent twice. Only a
+   *  repeated snapshot has this test (see again()); its `before` is 0, as if the peer had nothing yet. */
   readonly wasSent: SubjectTest | null;
 }
 
 type SubjectTest = (subject: Uint8Array, from: number, to: number) => boolean;
 
 export class LeafInterestSender extends InterestSender<LeafSnapshot> {
-  /** The peer may have interest from before its permissions changed. */
+  /** Whether snapshots also withdraw denied subjects, which the peer may have got before the permissions
+   *  changed. */
   #removesDenied = false;
   #lines: number = Lines.Normal;
   /** The queue group of a switchover; 0: none. */
   #group = 0;
-  /** The number of members that we count for in this group. */
+  /** The weight that we advertise in the switchover's group. */
   #groupWeight = 1;
 
   constructor(
@@ -61,21 +66,23 @@ export class LeafInterestSender extends InterestSender<LeafSnapshot> {
     this.#snapshot(0);
   }
 
-  /** Sends all interest once more, and removes what permissions no longer allow. `wasSent`: whether a subject
-   *  was in the earlier snapshots, if these are complete. */
+  /** Sends all interest once more, and removes what permissions no longer allow. `wasSent` tells whether a
+   *  subject was in the earlier snapshots. It is ignored if those snapshots are not finished, or during a
+   *  switchover. */
   again(wasSent: SubjectTest): void {
     this.#removesDenied = true;
     this.#snapshot(0, this.isIdle && this.#group === 0 ? wasSent : null);
   }
 
-  /** Removes what permissions no longer allow, behind the snapshots that are under way. */
+  /** Removes what permissions no longer allow, after the snapshots that are in progress. */
   removeDenied(): void {
     this.#removesDenied = true;
     this.enqueue({ account: this.session.account, before: this.#lines, after: this.#lines, wasSent: null });
     this.pump();
   }
 
-  /** Begins a switchover. Before start(), `lines` may be 0: the peer then gets none until advertiseAs(). */
+  /** Begins a switchover. If it is called before start(), `lines` may be 0: the peer then gets no interest in
+   *  subscriptions until advertiseAs(). */
   share(group: number, weight: number, lines: number): void {
     this.#group = group;
     this.#groupWeight = weight;
@@ -92,11 +99,12 @@ export class LeafInterestSender extends InterestSender<LeafSnapshot> {
     if (has(before ^ after, ~Lines.Replies)) this.#snapshot(before);
   }
 
-  /** The reverse of start(). Returns false if it cannot be written in one slice, or in the middle of a
-   *  switchover; only closing the connection then removes the interest. */
+  /** The reverse of start(). Returns false if the withdrawal does not fit into one slice, or if a snapshot or
+   *  switchover is under way. The interest can then only be removed by closing the connection. */
   withdraw(): boolean {
     if (!this.isIdle || (this.#lines !== Lines.Normal && this.#lines !== 0)) return false;
-    // At the end of a switchover, the peer may still have a reply in the group.
+    // At the end of a switchover, the peer may still have our interest in a reply subject under the
+    // switchover's group, so withdraw that group too.
     if (this.#group !== 0) this.#lines |= Lines.Group;
     this.advertiseAs(0);
     const loop = this.host.loopSubject(this.session.account);
@@ -106,14 +114,16 @@ export class LeafInterestSender extends InterestSender<LeafSnapshot> {
     return this.isIdle;
   }
 
-  /** In a switchover, a snapshot is the difference from the one before it, which must therefore go on. */
+  /** Starts a snapshot, and normally drops all pending snapshots. In a switchover the pending snapshots are
+   *  kept, because each snapshot is only the difference from the one before it. */
   #snapshot(before: number, wasSent: SubjectTest | null = null): void {
     if (this.#group === 0) this.close();
     this.enqueue({ account: this.session.account, before, after: this.#lines, wasSent });
     this.pump();
   }
 
-  /** Skips subjects whose holders are all hidden from the peer: for an isolated leaf node, nearly all. */
+  /** Skips subjects whose holders are all hidden from the peer. For an isolated leaf node, that is nearly
+   *  every subject. */
   protected override writeNext(snapshot: LeafSnapshot, cursor: Cursor): boolean {
     const holders = interestForLeaf(this.session.isHub, this.session.isolated, true);
     const node = cursor.nextOf(holders, SKIPPED_MAX);
@@ -128,7 +138,8 @@ export class LeafInterestSender extends InterestSender<LeafSnapshot> {
     if (!isAllowed && !this.#removesDenied) return;
     const now = isAllowed ? after : 0;
     const was = isAllowed ? before : before | after;
-    // The peer may have a loop subject that no longer counts, because its region is disconnected.
+    // Withdraw a loop detection subject whatever its weight: the peer may still have one whose weight is now
+    // 0 because its region is disconnected.
     if (was !== 0 && now === 0 && isLoopSubject(subject, 0, length)) this.write(subject, 0, length, 0, 0);
     let isWanted = false;
     let isPlain = false;
@@ -146,7 +157,8 @@ export class LeafInterestSender extends InterestSender<LeafSnapshot> {
     this.#changeShared(subject, length, was, now, isPlain);
   }
 
-  /** Changes the two lines that all interest in a subject shares: the plain one, and that of the group. */
+  /** Updates the two lines that stand for all interest in a subject: the plain line, and the line for the
+   *  switchover's group. */
   #changeShared(subject: Uint8Array, length: number, before: number, after: number, isPlain: boolean): void {
     const plain = isPlain ? Lines.Normal | Lines.Cover : Lines.Cover;
     if (has(before, plain) !== has(after, plain))
@@ -154,8 +166,10 @@ export class LeafInterestSender extends InterestSender<LeafSnapshot> {
     if (has(before ^ after, Lines.Group)) this.#writeGroup(subject, 0, length, has(after, Lines.Group));
   }
 
-  /** nats-server up to 2.15.1 ignores the weight of a new member for the subjects in its cache, but not a
-   *  change of it (sublist.go: addSubToResult, UpdateRemoteQSub). */
+  /** Adds or removes a subject in the switchover's group. It is added with weight 1 first, and then with the
+   *  real weight. The second line works around nats-server up to 2.15.1. For subjects in its cache, it
+   *  ignores the weight of a new member, but it does apply a later change of that weight (sublist.go:
+   *  addSubToResult, UpdateRemoteQSub). */
   #writeGroup(subject: Uint8Array, from: number, to: number, isThere: boolean): void {
     if (isLoopSubject(subject, from, to)) return;
     this.write(subject, from, to, this.#group, Number(isThere));
@@ -166,8 +180,8 @@ export class LeafInterestSender extends InterestSender<LeafSnapshot> {
     if (after === Lines.Normal && this.isIdle) this.#group = 0;
   }
 
-  /** Sends a change of our interest. In a switchover, a removal covers lines that a snapshot has yet to
-   *  remove. */
+  /** Sends a change of our interest. In a switchover, a removal also withdraws the lines that a pending
+   *  snapshot has not removed yet. */
   advertise(
     subject: Uint8Array,
     from: number,
@@ -190,8 +204,8 @@ export class LeafInterestSender extends InterestSender<LeafSnapshot> {
     if (isLast || (queue === 0 && !has(lines, Lines.Cover))) this.write(subject, from, to, 0, 0);
   }
 
-  /** The same for the reply of a request that we have given to the hub. `isSubscribed`: it has the lines of
-   *  a subscription to that subject. */
+  /** Like advertise(), for the reply subject of a request that we have forwarded to the hub. `isSubscribed`:
+   *  the hub already has the lines of a subscription to that subject, so they are left alone. */
   advertiseReply(reply: Uint8Array, weight: number, isSubscribed: boolean): void {
     const lines = forReplies(this.#lines) & (isSubscribed ? ~this.#lines : ~0);
     if (lines !== 0) this.advertise(reply, 0, reply.length, 0, weight, lines);

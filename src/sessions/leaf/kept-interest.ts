@@ -1,15 +1,16 @@
-// Interest of a hub that is kept outside the interest store, where it draws no messages and reaches no peer.
-// A hub advertises its interest only once, so a standby keeps it here until it takes over.
+// Interest of a hub that is kept outside the interest store, so that it attracts no messages and is not
+// advertised to any peer. A hub advertises its interest only once, so a standby keeps it here until it takes
+// over.
 
 import { latin1TextOf } from "../../lib/bytes.ts";
 import { KEPT_INTEREST_BYTES_MAX } from "../../lib/limits.ts";
 import type { LeafInterestLine } from "./remote-interest.ts";
 
-/** About what an entry takes beside its text. */
+/** Estimated memory of an entry in bytes, excluding its text. */
 const ENTRY_BYTES = 64;
 
 export class KeptInterest {
-  /** By `subject queue`. */
+  /** The weight of each line, keyed by `subject queue`. */
   readonly #weights = new Map<string, number>();
   #bytes = 0;
 
@@ -36,7 +37,7 @@ export class KeptInterest {
     if (!this.isEmpty) this.#delete(keyOf(line));
   }
 
-  /** Takes the lines out one by one. Lines may be removed in between. */
+  /** Removes and yields the lines one by one. Other lines may be removed between two steps. */
   *take(): Generator<LeafInterestLine, void> {
     for (const [key, weight] of this.#weights) {
       this.#delete(key);

@@ -3,25 +3,27 @@
 import { decoded } from "../dialing/server-url.ts";
 import type { LeafRemoteOptions, LeafUrl } from "./options.ts";
 
-/** The same text for every spelling of a host and port. */
+/** Returns a key that is the same for every spelling of a host and port. */
 export function leafUrlKey({ host, port }: LeafUrl): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host.toLowerCase()}:${port}`;
 }
 
-/** For every scheme: nats-server uses it for ws:// and wss:// too. */
+/** The default port of every scheme: nats-server uses it for ws:// and wss:// too. */
 const DEFAULT_PORT = 7422;
 const PORT_MAX = 65_535;
 
-/** Any other scheme, such as nats-leaf, means nats, as in nats-server. */
+/** Returns the scheme of a URL. As in nats-server, any scheme other than tls, ws and wss, such as nats-leaf,
+ *  is treated as nats. */
 export function leafSchemeOf(written: string): LeafUrl["scheme"] {
   const scheme = written.toLowerCase();
   return scheme === "tls" || scheme === "ws" || scheme === "wss" ? scheme : "nats";
 }
 
-/** In characters. Longer URLs are refused unread, because hubs can announce anything. */
+/** Maximum length in characters. Longer URLs are refused without parsing, because hubs can announce
+ *  anything. */
 const URL_LENGTH_MAX = 4_096;
 
-/** scheme, user and password up to the last @, host, port, path. */
+/** Captures the scheme, the user and password (up to the last @), the host, the port and the path. */
 const URL_PARTS =
   /^([a-z][a-z\d+.-]*):\/\/(?:([^/?#]*)@)?(\[[0-9a-f:.]+\]|[a-z0-9_-][\w.-]*)(?::(\d{0,5}))?((?:\/[^?#@]*)?)$/i;
 
@@ -41,14 +43,14 @@ export function parseLeafUrl(text: string): LeafUrl | null {
   return { scheme, host, port, path: webPath, ...loginOf(login) };
 }
 
-/** Without brackets. */
+/** Returns the host, without the brackets of an IPv6 address; null if that address is invalid. */
 function hostOf(place: string): string | null {
   if (!place.startsWith("[")) return place;
   const url = URL.parse(`http://${place}`);
   return url === null ? null : url.hostname.slice(1, -1);
 }
 
-/** Without trailing slashes and without `/leafnode`, which is added again later. */
+/** Returns the path without trailing slashes and without `/leafnode`, which is added again later. */
 function webPathOf(path: string): string {
   let end = path.length;
   while (path[end - 1] === "/") end--;
@@ -63,7 +65,8 @@ function loginOf(login: string | undefined): Pick<LeafUrl, "user" | "password"> 
   return { user: decoded(login.slice(0, colon)), password: decoded(login.slice(colon + 1)) };
 }
 
-/** The scheme of announced URLs: TLS and WebSocket as configured, so that a hub cannot turn off TLS. */
+/** Returns the scheme for the URLs that a hub announces. Our configuration decides whether they use TLS and
+ *  WebSocket, so that a hub cannot turn off TLS. */
 export function schemeOf({ urls, tlsRequired }: LeafRemoteOptions): LeafUrl["scheme"] {
   const secure = tlsRequired || urls.some(({ scheme }) => scheme === "tls" || scheme === "wss");
   if (urls[0]!.scheme.startsWith("ws")) return secure ? "wss" : "ws";

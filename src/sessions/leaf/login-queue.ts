@@ -1,11 +1,12 @@
-// Limits the logins that are under way at each hub. A server of a region logs in once for each account, and
-// again for each fence. A thousand handshakes at once would all miss their deadlines, in each attempt.
+// Limits the logins that are under way at each hub. A sidecar logs in once for each account, and again each
+// time it fences another server in an account (fence.ts). A thousand handshakes at once would all miss their
+// deadlines, and so would their retries.
 
 import type { Millis } from "../../lib/clock.ts";
 import { leafUrlKey } from "./leaf-url.ts";
 import type { LeafDialRequest } from "./remotes.ts";
 
-/** Enough to keep a near hub busy. */
+/** Maximum number of concurrent logins at one hub. It is enough to keep a nearby hub busy. */
 export const LOGINS_MAX = 16;
 
 interface HubLogins {
@@ -14,7 +15,7 @@ interface HubLogins {
 }
 
 export class LoginQueue {
-  /** By `host:port`, so that a silent hub does not hold up the logins at the others. */
+  /** One queue for each `host:port`, so that a silent hub does not hold up the logins at the others. */
   readonly #hubs = new Map<string, HubLogins>();
 
   /** When a login last succeeded while others waited for the same hub. */
@@ -35,8 +36,8 @@ export class LoginQueue {
     this.end(request);
   }
 
-  /** The login has succeeded or failed; further calls do nothing. If the hub could not be dialed, all that
-   *  wait try at once, and then go on to their next URL. */
+  /** The login has succeeded or failed; further calls do nothing. If the hub could not be dialed, all waiting
+   *  logins are started at once, so that they fail quickly and move on to their next URL. */
   end(request: LeafDialRequest, isUnreachable = false): void {
     const key = leafUrlKey(request.url);
     const hub = this.#hubs.get(key);

@@ -1,7 +1,7 @@
-// The maximum message size that the peer of a leaf node connection accepts. Servers close the connection over
-// a larger message, and some do not announce their max_payload: leaf nodes without a leaf node listener, and
-// hubs for accounts and users with a smaller limit. Unless our own files have it, it is learned from refused
-// messages.
+// The maximum message size that the peer of a leaf node connection accepts. A server closes the connection
+// when it gets a larger message. Two kinds of peers do not announce their limit: a leaf node without a leaf
+// node listener, and a hub whose limit for our account or user is below its max_payload. Unless our own
+// configuration or credentials state the limit, it is learned from refused messages.
 
 import { AgedMap } from "../../lib/aged-map.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
@@ -28,7 +28,7 @@ export class PayloadBound {
   /** The largest size for which `accepts` returned true. */
   #largest = 0;
 
-  /** Messages up to this size need no check. */
+  /** Messages up to this size may be sent without calling accepts(), as the fast path does. */
   get unchecked(): number {
     return Math.min(
       this.max,
@@ -36,18 +36,20 @@ export class PayloadBound {
     );
   }
 
-  /** The size that the peer refuses for certain, once it has refused a message. */
+  /** The size to record when the peer refuses a message. We do not know which message it refused, so this is
+   *  an upper bound on the size of all messages sent so far. The peer would refuse this size too. */
   get refused(): number {
     return Math.max(this.#largest, this.unchecked);
   }
 
-  /** Takes `max_payload` of an INFO; 0: it has none. Returns true if `max` has changed. */
+  /** Applies the `max_payload` of an INFO; 0 if the INFO has none. Returns true if `max` has changed. */
   announce(bytes: number): boolean {
     if (bytes > 0) this.#announced = bytes;
     return this.#update();
   }
 
-  /** The same for limits that no INFO has; 0 and less: none. */
+  /** Like announce(), for limits that the peer does not announce in INFO. A value of 0 or less means no
+   *  limit. */
   configure(...limits: readonly number[]): boolean {
     this.#configured = Math.min(ANY_SIZE, ...limits.filter((bytes) => bytes > 0));
     return this.#update();
@@ -58,7 +60,8 @@ export class PayloadBound {
     this.#update();
   }
 
-  /** Forgets an old refusal. The caller's PINGs make it run often enough. */
+  /** Forgets an old refusal. It needs no deadline of its own: the session calls it at least at each keepalive
+   *  PING. */
   expire(now: Millis): void {
     if (now >= this.#refusal.until) this.assume(NO_REFUSAL);
   }

@@ -5,10 +5,11 @@ import { textOf } from "../../lib/bytes.ts";
 import { behindPrefixes, isJetStreamOwn, isServiceReply } from "../../protocol/subject/reserved.ts";
 import type { LeafSession } from "./session.ts";
 
-/** @hot `_R_.` passes unchecked, as in nats-server 2.15.4 (leafnode.md §8). A routed reply is checked
- *  by the subject behind its prefixes. A hub that we connected to forwards what was allowed at its origin, so
- *  only our own deny_imports applies to its routed replies. A peer that connected to us and claims to be a
- *  hub has the permissions of its login. */
+/** @hot Whether the peer may send us a message with this subject. `_R_.` passes unchecked, as in nats-server
+ *  2.15.4 (leafnode.md §8). A routed reply is checked by the subject behind its prefixes. For a routed reply
+ *  from a hub that we dialed, only our own deny_imports applies, because the message was already checked at
+ *  its origin. That exception does not apply to a peer that connected to us and only claims to be a hub: it
+ *  is held to the permissions of its login. */
 export function mayReceive(link: LeafSession, buf: Uint8Array, start: number, to: number): boolean {
   const from = behindPrefixes(buf, start, to);
   if (from > start && link.solicited && !link.isHub && link.imports.allows(buf, from, to)) return true;
@@ -17,8 +18,8 @@ export function mayReceive(link: LeafSession, buf: Uint8Array, start: number, to
   return link.answers?.use(textOf(buf, start, to)) ?? false;
 }
 
-/** Whether a message with this literal subject may be sent to the peer. The peer may close the connection for
- *  a routed reply too. */
+/** Whether a message with this literal subject may be sent to the peer. Routed replies are checked too,
+ *  because the peer may close the connection for a denied one. */
 export function maySend(link: LeafSession, buf: Uint8Array, start: number, to: number): boolean {
   const from = behindPrefixes(buf, start, to);
   if (isJetStreamOwn(buf, from, to)) return false;

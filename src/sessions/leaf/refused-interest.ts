@@ -1,8 +1,9 @@
 // Finds out which interest a hub has refused for its max_subscriptions, and sends it again when there may be
 // room. Source: leafnode.md §3; docs/develop/decisions/0030-limits-of-peers.md has the reasons.
 //
-// The error names no subject. So lines are kept until the PONG behind them, in batches. A full hub refuses
-// each LS+ until it reads an LS-: n errors in a batch without an LS- in between mean its last n lines.
+// The hub's error does not name the subject. So we keep the sent lines in batches, each until the PONG that
+// follows it. A full hub refuses every LS+ until it reads an LS-. So if the hub answers a batch with n
+// errors, and the batch has no LS- between its LS+ lines, the hub has refused the last n lines of the batch.
 
 import { LF } from "../../lib/ascii.ts";
 import { latin1TextOf } from "../../lib/bytes.ts";
@@ -11,18 +12,19 @@ import { grown } from "../../lib/grown.ts";
 import { REFUSED_INTEREST_BYTES_MAX } from "../../lib/limits.ts";
 import type { LeafSession } from "./session.ts";
 
-/** A PING follows this many bytes of lines. It bounds the doubt about a batch that has an LS- in between. */
+/** A PING ends a batch after this many bytes of lines. If a batch has an LS- between its LS+ lines, we cannot
+ *  tell which of them were refused, so small batches limit how many lines must be sent again. */
 const BATCH_BYTES = 4_096;
 /** Maximum number of lines that are sent again at a time. */
 const RETRIED_MAX = 1_024;
-/** One line is tried at this interval: the hub's limit may have been raised. */
+/** One refused line is sent again at this interval, because the hub's limit may have been raised. */
 const RETRY_MILLIS: Millis = 1_000;
-/** About what a refused line takes beside its text. */
+/** Estimated memory of a refused line in bytes, excluding its text. */
 const ENTRY_BYTES = 128;
 
 interface Batch {
   readonly lines: Uint8Array;
-  /** The number of the PING behind it. */
+  /** The sequence number of the PING that follows the batch. */
   readonly ping: number;
 }
 
@@ -35,7 +37,8 @@ export class RefusedInterest {
   #unconfirmedBytes = 0;
   /** Errors since the last PONG. */
   #errors = 0;
-  /** Refused lines by subject and queue group. Those below `$LDS.` go first: the election needs them. */
+  /** Refused lines by subject and queue group. Lines for subjects below `$LDS.` are sent again first, because
+   *  the election needs them. */
   readonly #urgent = new Map<string, string>();
   readonly #others = new Map<string, string>();
   #refusedBytes = 0;
@@ -75,7 +78,8 @@ export class RefusedInterest {
     if (this.#unconfirmed.length === 0) this.#confirm();
   }
 
-  /** The transport took bytes. While lines wait for room, the hub confirms each change at once. */
+  /** The transport took bytes. While refused lines wait, each change is followed by a PING at once, to learn
+   *  early whether the hub has room. */
   flushed(): void {
     if (this.count > 0 && this.#unconfirmed.length === 0) this.#confirm();
   }
@@ -158,10 +162,11 @@ export class RefusedInterest {
       count,
     );
     this.#room = lines.length === 0 ? 0 : this.#room - lines.length;
-    // Only a new connection gets all interest.
+    // Some refused lines were not kept, so reconnect: only a new connection sends all interest again.
     if (lines.length === 0 && this.#hasForgotten) session.close("Maximum Subscriptions Exceeded");
     if (lines.length === 0) return;
-    // The hub may have a doubtful plain line, and would count it twice. It ignores an LS- for the others.
+    // Send LS- before each plain LS+: the hub may have accepted the original LS+ after all, and would then
+    // count the interest twice. The hub ignores an LS- for a line that it refused.
     const removals = lines.filter(isPlain).map((line) => `LS- ${keyOf(line)}\r\n`);
     const additions = Buffer.from(lines.map((line) => `${line}\r\n`).join(""), "latin1");
     session.egress.bytes(Buffer.concat([Buffer.from(removals.join(""), "latin1"), additions]));
@@ -191,7 +196,8 @@ export class RefusedInterest {
   }
 }
 
-/** Returns the lines without their CRLF. Each is a copy, so a kept one does not hold its batch. */
+/** Returns the lines without their CRLF. Each is a copy, so keeping a line does not keep its whole batch in
+ *  memory. */
 function linesOf(bytes: Uint8Array): string[] {
   const lines: string[] = [];
   for (let at = 0; at < bytes.length; ) {

@@ -35,7 +35,8 @@ export function storeInterest(session: LeafSession, frame: LeafInterestLine): vo
   const { buf, subjectFrom: from, subjectTo: to } = frame;
   if (!mayWant(session, buf, from, to)) return;
   const hasQueue = frame.queuesTo > frame.queuesFrom;
-  // The servers of a switchover are in these groups, which imports also bring into other accounts.
+  // Ignore the queue groups of the current switchover, whose members are the two servers themselves. Only the
+  // prefix is compared, because imports also bring the groups of other accounts into this one.
   const prefix = core.switchoverGroups.get(session.account)?.phase.prefix ?? NOTHING;
   const prefixTo = Math.min(frame.queuesTo, frame.queuesFrom + prefix.length);
   if (prefix.length > 0 && rangeEquals(buf, frame.queuesFrom, prefixTo, prefix)) return;
@@ -45,7 +46,8 @@ export function storeInterest(session: LeafSession, frame: LeafInterestLine): vo
     ? "full"
     : session.rows.add(interestOf(session, frame, queue), frame.weight, session.interestMax);
   if (row === "full") session.refuseInterest();
-  // A changed weight is no recent interest: its replies would get a prefix for ever.
+  // Only a new row counts as recent interest. A reply subject gets a routing prefix while it matches recent
+  // interest, so if changes of weight counted too, it could keep getting the prefix for ever.
   if (row === "new" && core.hasGateways)
     core.recentInterest(session.account, buf, from, to, session.lastActivity);
 }
@@ -65,7 +67,7 @@ export function removeStored(session: LeafSession, frame: LeafInterestLine): voi
   session.rows.remove(interestOf(session, frame, queue));
 }
 
-/** The line that has added this row of the store. */
+/** Reconstructs the LS+ line that added this row to the store. */
 export function storedLine({ core: { store, queues } }: LeafSession, row: number): LeafInterestLine {
   const group = store.rowGroup(row);
   const node = store.groupNode(group);
@@ -78,11 +80,12 @@ export function storedLine({ core: { store, queues } }: LeafSession, row: number
   return { buf, subjectFrom: 0, subjectTo, queuesFrom: subjectTo, queuesTo: buf.length, weight };
 }
 
-/** Whether to keep the peer's interest. A forbidden literal subject closes a spoke's connection. */
+/** Whether to keep the peer's interest. If a spoke that connected to us subscribes to a denied literal
+ *  subject, its connection is closed. */
 function mayWant(session: LeafSession, buf: Uint8Array, from: number, to: number): boolean {
   if (isLoopSubject(buf, from, to) || isPrefixedSpace(buf, from, to)) return true;
   if (isJetStreamOwn(buf, from, to)) return false;
-  // Every server answers these requests for itself.
+  // Ignore system subjects outside the system account: every server answers such requests itself.
   if (isSystemSubject(buf, from, to) && !session.core.isSystem(session.account)) return false;
   if (session.out.isOpen || session.out.allowsInterest(buf, from, to)) return true;
   if (!session.solicited && session.isHub && isLiteral(buf, from, to)) {

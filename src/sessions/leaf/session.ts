@@ -49,15 +49,16 @@ export abstract class LeafSession extends CompressibleSession {
   remoteVersion = "";
   /** The server that we dialed is an Isthmus server. */
   isIsthmus = false;
-  /** The origin of messages from the peer: its cluster. */
+  /** The name of the peer's cluster. It is the origin of the peer's messages. */
   cluster = "";
   remoteAccount = "";
   /** The peer accepts HMSG. */
   headers = false;
-  /** What requests to the JetStream domain of the peer begin with; empty if it has none. */
+  /** The subject prefix of the JetStream API in the peer's domain; empty if the peer has no domain. */
   ownApi: Uint8Array = NOTHING;
   readonly payload = new PayloadBound();
-  /** It sends and receives messages; and it has at some time. They differ for a standby. */
+  /** `ready`: the connection sends and receives messages now. `wasReady`: it has done so at some time. They
+   *  differ after it has become a standby again. */
   ready = false;
   wasReady = false;
   /** Subjects that we may send to the peer, and that it may send to us. */
@@ -65,7 +66,7 @@ export abstract class LeafSession extends CompressibleSession {
   in = SubjectFilter.ALL;
   /** The part of `in` that our own deny_imports sets. */
   imports = SubjectFilter.ALL;
-  /** Permissions that name queue groups: what must not be sent to those. */
+  /** The subscribe permissions that name queue groups: they limit what may be sent to those groups. */
   groups = SubscribeFilter.ALL;
   /** Replies that the peer may publish in addition to its permissions; null: none. */
   answers: ResponsePermissions | null = null;
@@ -73,7 +74,7 @@ export abstract class LeafSession extends CompressibleSession {
   interestMax = LEAF_INTEREST_MAX;
   /** The number of the peer's subscriptions that we have refused. It does not send them again. */
   ignoredInterestCount = 0;
-  /** What the peer has refused of our interest; null if it has connected to us. */
+  /** The part of our interest that the peer has refused; null if the peer has connected to us. */
   readonly refusedInterest: RefusedInterest | null = null;
   readonly limits: LeafLimits;
   readonly host: LeafHost;
@@ -104,11 +105,12 @@ export abstract class LeafSession extends CompressibleSession {
   /** Each end has its own table of transitions, and handles -ERR in its own way. */
   protected abstract readonly handshake: { takes(op: Op, now: Millis): boolean };
   protected abstract onError(text: string): void;
-  /** When the next step of the handshake must be done; else onHandshakeDue is called. */
+  /** The deadline for the next step of the handshake. If it passes, onHandshakeDue() is called. */
   protected abstract get handshakeDeadline(): Millis;
   protected abstract onHandshakeDue(now: Millis): void;
 
-  /** `in` and `out` without the rule for imports, which only concerns the subject of a message itself. */
+  /** `in` and `out` without the ImportRule. That rule applies only to a message's own subject, and not to the
+   *  subjects in its reply or headers. */
   get permitted(): { readonly in: SubjectFilter; readonly out: SubjectFilter } {
     return this;
   }
@@ -124,10 +126,11 @@ export abstract class LeafSession extends CompressibleSession {
     const { buf, subjectFrom, subjectTo, size } = this.core.frame;
     counters[Count.InMessages]!++;
     counters[Count.InBytes]! += size;
-    // A standby has asked for no messages.
+    // A standby advertises no interest, so it drops any message that arrives.
     if (!this.ready) return;
     if (!this.in.isOpen && !this.mayReceive(buf, subjectFrom, subjectTo)) return;
-    // A nats-server does not check the other subjects before it sends, so the connection stays open.
+    // Drop the message but keep the connection: a nats-server does not check the subjects in the reply and
+    // headers before it sends a message.
     const isOwn = isJetStreamOwn(buf, behindPrefixes(buf, subjectFrom, subjectTo), subjectTo);
     if (isOwn || !allowsNamedSubjects(this.permitted.in, this.core.frame)) {
       this.counters[Count.Refused]!++;
@@ -139,7 +142,8 @@ export abstract class LeafSession extends CompressibleSession {
   protected mayReceive(buf: Uint8Array, from: number, to: number): boolean {
     if (mayReceive(this, buf, from, to)) return true;
     this.counters[Count.Refused]!++;
-    // Only a spoke that connected to us is closed for it, since we have sent it its permissions.
+    // Close the connection only if the peer is a spoke that connected to us. Only such a peer has been sent
+    // its permissions, and so must obey them.
     if (this.solicited || !this.isHub) return false;
     this.closeForViolation("Publish", textOf(buf, from, to));
     return false;
@@ -187,7 +191,8 @@ export abstract class LeafSession extends CompressibleSession {
     return this.isHub ? InterestKind.Spoke : InterestKind.Hub;
   }
 
-  /** Closes the connection because our own `$LDS` interest came back, or would. Source: leafnode.md §6. */
+  /** Closes the connection because our own `$LDS` interest came back, or would come back. Source: leafnode.md
+   *  §6. */
   closeForLoop(): void {
     const account = this.core.accounts.text(this.account);
     const text = `Loop detected for leafnode account="${account}". Delaying attempt to reconnect for 30s`;
@@ -204,7 +209,8 @@ export abstract class LeafSession extends CompressibleSession {
     return maySend(this, buf, from, to);
   }
 
-  /** The number of members for a subject changed, as this peer may see it; 0: the last one left. */
+  /** Called when the interest that this peer may see in a subject and queue group has changed. `weight` is
+   *  the new number of members; 0 if the last member has left. */
   interestChanged(subject: Uint8Array, from: number, to: number, queue: number, weight: number): void {
     if (!this.ready || this.closing !== null || !this.maySendInterest(subject, from, to)) return;
     if (queue === 0 && !this.#replyInterest.isNews(this.account, subject, from, to, weight > 0)) return;
@@ -220,15 +226,17 @@ export abstract class LeafSession extends CompressibleSession {
   /** Whether our interest in this subject may be sent to the peer. */
   maySendInterest(subject: Uint8Array, from: number, to: number, filter = this.in): boolean {
     if (isServersOwn(subject, from, to, !this.isHub)) return true;
-    // It sends us none of these, and closes the connection. Source: leafnode.md §14.
+    // The peer never sends us requests for its own JetStream domain, and closes the connection if we
+    // advertise interest in them. Source: leafnode.md §14.
     const { ownApi } = this;
     if (ownApi.length > 0 && rangeEquals(subject, from, Math.min(to, from + ownApi.length), ownApi))
       return false;
     return !isJetStreamOwn(subject, from, to) && (filter.isOpen || filter.allowsInterest(subject, from, to));
   }
 
-  /** The hub is about to get a request that crossed a gateway, without the prefix of its reply. Remembers the
-   *  prefix and sends interest in the reply, so that responses come here. */
+  /** Call it before sending the hub a request that crossed a gateway. The hub gets the reply subject without
+   *  its routing prefix. This method remembers the prefix, and advertises interest in the reply subject so
+   *  that responses come here. */
   expectResponse(wayBack: WayBack): void {
     const { buf, from, to, prefixBytes } = wayBack;
     this.prefixed.remember(wayBack);

@@ -1,5 +1,5 @@
-// Why another server may not join the cluster by this route, or not with this connection. Source: nats-server
-// 2.15, processRouteConnect, processRouteInfo, addRoute.
+// Checks whether a route must be refused: because the other server may not join the cluster, or because this
+// particular connection is wrong. Source: nats-server 2.15, processRouteConnect, processRouteInfo, addRoute.
 
 import type { Connect } from "../../protocol/connect.ts";
 import type { RouteInfo } from "../../protocol/route-documents.ts";
@@ -8,10 +8,11 @@ import type { ServerUrl } from "../dialing/server-url.ts";
 import type { RouteOptions } from "./options.ts";
 import { UNNAMED } from "./remote-interest.ts";
 
-/** The answer is what the other end is told; null: nothing, because the protocol has no answer for it. */
+/** `why` is for our log. `answer` is the -ERR for the other end; null if the protocol has none for this
+ *  case. */
 export type RouteRefusal = readonly [reason: CloseReason, why: string, answer: string | null];
 
-/** The other end is a client or a gateway. */
+/** Refuses a CONNECT that comes from a client or a gateway. */
 export function connectRefusal({ lang, gateway }: Connect): RouteRefusal | null {
   if (lang !== "") return answered("Incorrect Port", "attempted to connect to route port");
   if (gateway === "") return null;
@@ -25,8 +26,8 @@ export function clusterRefusal(name: string, own: string): RouteRefusal | null {
   return answered("Cluster Name Conflict", `${what} ${why}`);
 }
 
-/** `url` is what this server dialed; null if the other one did. This server itself may be among the
- *  configured URLs. */
+/** Checks the other server's INFO. `url` is the URL that this server dialed; null if the other server dialed.
+ *  An INFO from this server itself is not refused here, because the configured URLs may include our own. */
 export function serverRefusal(
   info: RouteInfo,
   isClientPort: boolean,
@@ -47,7 +48,8 @@ export function serverRefusal(
   return silent("Duplicate Server Name", `${text}: write another server_name in one of them`);
 }
 
-/** The other server opened a connection that does not exist between the two. */
+/** Refuses a connection for a pool index or a dedicated account that the two servers do not have in
+ *  common. */
 export function slotRefusal(info: RouteInfo, { poolSize, dedicated }: RouteOptions): RouteRefusal | null {
   const { slot, serverName } = info;
   if (typeof slot === "number") {

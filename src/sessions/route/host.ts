@@ -1,4 +1,4 @@
-// What routes use of the server besides its core, and what they report to it.
+// What routes need from the server in addition to SessionCore, and the events they report to it.
 
 import type { Millis } from "../../lib/clock.ts";
 import type { Connect } from "../../protocol/connect.ts";
@@ -13,11 +13,13 @@ import type { RouteSession } from "./session.ts";
 export type RouteLogin = Pick<Connect, "user" | "pass">;
 
 export interface RouteHost {
-  /** The replies that the other servers got without their prefix. Any of them may send the response. */
+  /** The routing prefixes that we removed from the reply subjects of requests to other servers of the
+   *  cluster. All routes share this table, because any of those servers may send the response. */
   readonly prefixed: RoutedReplies;
   /** The other server has interest in an account that does not exist here. */
   accountMissing(account: number): void;
-  /** Returns a source with a new id, which is the owner of its rows until `sourceGone`. */
+  /** Returns a source with a new id. The id is the owner of the source's rows in the interest store, and is
+   *  valid until sourceGone(). */
   newSource(session: RouteSession, origin: string): InterestSource;
   sourceGone(source: InterestSource): void;
   /** Whether another server may connect with these credentials. After "waits", `from` is resumed when the
@@ -25,11 +27,12 @@ export interface RouteHost {
   admits(login: RouteLogin, from: RouteSession): boolean | "waits";
   /** Whether there is a route to this server that both ends use. */
   hasRoute(serverId: string): boolean;
-  /** The other server has identified itself. There is one route to each: returns "duplicate" if the server
-   *  has another one, and "waits" if the other end decides which of them stays. Then the session is resumed
-   *  if it is this one. */
+  /** The other server has identified itself. Only one route to each server is kept, or one for each slot of a
+   *  pool. Returns "duplicate" if another route to that server stays, and "waits" if the other end must
+   *  decide which route stays. After "waits", the session is resumed if its route is the one that stays. */
   routeReady(session: RouteSession, info: RouteInfo, now: Millis): "ready" | "duplicate" | "waits";
-  /** A later INFO: about the server itself, about another one, or about a gateway. */
+  /** Handles an INFO after the handshake: about the sending server, about a third server, or about a
+   *  gateway. */
   infoReceived(session: RouteSession, info: RouteInfo, now: Millis): void;
   /** Forwards the message in the frame. */
   routeMessage(session: RouteSession, now: Millis): void;

@@ -20,7 +20,7 @@ export class RouteInterestSender extends InterestSender<RouteSnapshot> {
     super(core, session.egress);
   }
 
-  /** Sends all interest in those of the accounts that this connection carries. */
+  /** Sends all interest of the given accounts, skipping accounts that this connection does not carry. */
   snapshot(accounts: Iterable<number>): void {
     for (const account of accounts) if (this.session.share.has(account)) this.enqueue({ account });
     this.pump();

@@ -8,17 +8,18 @@ import type { CompressionOptions } from "../inter-server/compression.ts";
 
 export interface RouteOptions {
   readonly identity: RouteIdentity;
-  /** Configured servers. Others are learned from them. */
+  /** The configured servers. The other servers of the cluster are learned from them. */
   readonly urls: readonly ServerUrl[];
-  /** Connections to each nats-server that has several too, and accounts with a connection of their own there,
-   *  the system account included. 0: one connection carries all accounts. */
+  /** `poolSize`: the number of connections to each nats-server that also uses a pool; 0: one connection
+   *  carries all accounts. `dedicated`: the accounts that get a connection of their own to such a server,
+   *  including the system account. */
   readonly poolSize: number;
   readonly dedicated: ReadonlySet<string>;
-  /** Credentials that other servers must present, and that are sent to servers learned from others. The
+  /** Credentials that other servers must present. We also send them when we dial a discovered server. The
    *  password is plain text or a bcrypt hash. */
   readonly user: string | null;
   readonly password: string | null;
-  /** Subjects that this server takes from the others and gives to them, in all accounts. */
+  /** The subjects that this server accepts from other servers, and that it sends to them, in all accounts. */
   readonly import: Permission;
   readonly export: Permission;
   readonly compression: CompressionOptions;

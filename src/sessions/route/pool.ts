@@ -1,6 +1,6 @@
-// The connections between two servers that both have a pool: each carries some of the accounts. A nats-server
-// with a pool finds the server to which a response of a region belongs only by such a connection. Source:
-// route.md §2.
+// The connections between two servers that both have a pool: each carries some of the accounts. We must
+// support pools because of responses from regions. A nats-server with a pool passes such a response to the
+// addressed server only over a pooled connection. Source: route.md §2.
 
 import { bytesOf, textOf } from "../../lib/bytes.ts";
 import type { NameTable } from "../../lib/intern.ts";
@@ -16,7 +16,8 @@ export class PoolShare {
     private readonly accounts: NameTable,
     /** Accounts with a connection of their own. */
     private readonly dedicated: ReadonlySet<string>,
-    /** Number of connections among which the other server spreads the others; 0: this one carries all. */
+    /** The size of the other server's pool: the accounts that are not dedicated are spread over this many
+     *  connections. 0: there is no pool, and this connection carries all accounts. */
     public size: number,
     public slot: PoolSlot,
   ) {}
@@ -29,12 +30,13 @@ export class PoolShare {
     return slot === (this.dedicated.has(name) ? name : poolIndex(accounts.bytes(account), size));
   }
 
-  /** Returns the account as lines of this connection name it: not at all if it has only one. */
+  /** Returns the account's name for protocol lines on this connection. It is empty on a dedicated route,
+   *  whose lines omit the account. */
   nameOf(account: number): Uint8Array {
     return typeof this.slot === "string" ? NOTHING : this.accounts.bytes(account);
   }
 
-  /** The same with a space. */
+  /** Like nameOf(), with a trailing space unless the name is empty. */
   fieldOf(account: number): Uint8Array {
     const name = this.nameOf(account);
     return name.length === 0 ? name : bytesOf(`${textOf(name)} `);

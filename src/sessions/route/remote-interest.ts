@@ -1,5 +1,6 @@
 // The interest of another server of the cluster, as rows of the interest store. Interest of its leaf nodes is
-// kept by their clusters, because messages do not go back to the cluster that they came from.
+// stored separately for each of their clusters, because a message from a leaf node must not go back to that
+// leaf node's cluster.
 
 import { bytesOf, textOf } from "../../lib/bytes.ts";
 import { ROUTE_INTEREST_MAX } from "../../lib/limits.ts";
@@ -23,13 +24,13 @@ export const UNNAMED = "_";
 
 /** Maximum number of leaf node clusters behind one server. Interest of further ones is ignored. */
 const SOURCES_MAX = 65_536;
-/** Maximum length of their names. Interest of those with longer ones is ignored. */
+/** Maximum length of the name of a leaf node cluster. Interest of clusters with longer names is ignored. */
 const ORIGIN_LENGTH_MAX = 1_024;
 
 export class RouteInterest {
   readonly #rows: OwnedRows;
   readonly #sources = new Map<string, InterestSource>();
-  /** The accounts of all rows so far. */
+  /** Every account in which the other server has had interest on this connection. */
   readonly accounts = new Set<number>();
 
   constructor(
@@ -45,8 +46,8 @@ export class RouteInterest {
     return this.#rows.count;
   }
 
-  /** Adds the interest of the line in the frame, or changes its weight. Returns what there is too much of;
-   *  null if it was added. */
+  /** Adds the interest of the line in the frame, or changes its weight. Returns null on success; otherwise
+   *  the kind of item whose limit is reached. */
   add(): "accounts" | "queue groups" | "leaf node clusters" | "subjects" | null {
     const { frame, accounts, queues } = this.core;
     const { buf, queuesFrom, queuesTo } = frame;
@@ -66,8 +67,8 @@ export class RouteInterest {
     return null;
   }
 
-  /** Returns the id of the only account of a connection, valid until `release`; 0 if there are too many
-   *  accounts. */
+  /** Returns the id of the one account that a dedicated route carries, valid until `release`; 0 if there are
+   *  too many accounts. */
   bind(name: string): number {
     const bytes = bytesOf(name);
     const account = this.core.accounts.internBytes(bytes, 0, bytes.length, this.session.id);
@@ -101,7 +102,7 @@ export class RouteInterest {
     return this.#rows.pop();
   }
 
-  /** All rows are removed. */
+  /** Releases the sources and the account ids. Call it after all rows are removed. */
   release(): void {
     for (const source of this.#sources.values()) this.host.sourceGone(source);
     for (const account of this.accounts) this.core.accounts.release(account);
@@ -109,7 +110,8 @@ export class RouteInterest {
     this.accounts.clear();
   }
 
-  /** Servers without `lnocu` do not name the cluster when interest ends, and do not tell it from that of
+  /** Returns the leaf node cluster of the line in the frame. It is always "" for servers without `lnocu`:
+   *  they do not name the cluster when interest ends, so their leaf nodes' interest is stored as that of
    *  clients. */
   #origin(): string {
     const { buf, originFrom, originTo } = this.core.frame;

@@ -1,5 +1,5 @@
 // The other servers of this cluster, configured or learned, and when to dial each of them. There is one route
-// to each server, whichever end opened it. Source: route.md §5, §7.
+// to each server, or one pool of routes, whichever end opened it. Source: route.md §5, §7.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { IMPLICIT_ROUTE_MAX, REDIAL_MILLIS, REDIAL_MILLIS_MAX } from "../../lib/limits.ts";
@@ -12,8 +12,8 @@ import { isAddress, tlsNameOf } from "../dialing/tls-name.ts";
 import type { RouteOptions } from "./options.ts";
 import type { RouteSession, Solicited } from "./session.ts";
 
-/** A connection to dial; with a pool there are several to one server. In state "joined", the server has a
- *  route that was opened otherwise. In state "itself", the URL leads to this server. */
+/** A connection to dial; with a pool there are several to one server. In state "joined", another route to
+ *  that server already exists. In state "itself", the URL leads to this server. */
 export class RouteRemote extends Remote<RouteSession, "joined" | "itself"> implements Solicited {
   url: ServerUrl;
   isExplicit: boolean;
@@ -21,13 +21,14 @@ export class RouteRemote extends Remote<RouteSession, "joined" | "itself"> imple
   readonly slot: PoolSlot;
   /** `host:port`. */
   readonly server: string;
-  /** The same, with `/slot` for the further connections of a pool. */
+  /** Like `server`, with `/slot` appended for the additional connections of a pool. */
   readonly name: string;
   /** The host name for verifying the server's certificate. */
   tlsName = "";
   /** The id of the server that answered last; "" before. */
   serverId = "";
-  /** Addresses of its host name that lead to this server. The others may lead to the rest of the cluster. */
+  /** The IP addresses of the URL's host name that lead to our own server. Its other addresses may lead to the
+   *  rest of the cluster. */
   readonly ownAddresses = new Set<string>();
 
   constructor({ url, isExplicit, gossipMode, slot }: Solicited) {
@@ -75,7 +76,7 @@ export class RouteRemotes extends Remotes<RouteSession, RouteRemote> {
     return gone;
   }
 
-  /** Dials a server that another one announced. */
+  /** Dials a server that a member of the cluster has announced. */
   learn(url: ServerUrl, gossipMode: GossipMode, now: Millis): void {
     const learned = [...this.all.values()].filter(({ isExplicit, slot }) => !isExplicit && slot === 0);
     if (learned.length < IMPLICIT_ROUTE_MAX) this.#add({ url, isExplicit: false, gossipMode, slot: 0 });
@@ -91,7 +92,7 @@ export class RouteRemotes extends Remotes<RouteSession, RouteRemote> {
     this.#addPool(remote, session.share.size);
   }
 
-  /** A route has ended, whichever end opened it. `isServed`: there is another one in its place. */
+  /** A route has ended, whichever end opened it. `isServed`: another route to the same server replaces it. */
   ended(session: RouteSession, reason: CloseReason, isServed: boolean, now: Millis): void {
     const { serverId, share, ready, lastError } = session;
     const remote = this.#remoteOf(session);
@@ -136,13 +137,13 @@ export class RouteRemotes extends Remotes<RouteSession, RouteRemote> {
     }
   }
 
-  /** The random part of the pause keeps two servers that dial each other from closing both connections as
-   *  duplicates again and again. */
+  /** Schedules the next dial after a route is lost. wait() adds a random delay. Without it, two servers could
+   *  keep dialing each other at the same moment, and close both connections as duplicates each time. */
   #waitAfterLoss(remote: RouteRemote, now: Millis): void {
     this.wait(remote, now + (remote.isExplicit ? REDIAL_MILLIS : 0));
   }
 
-  /** The route that made these remotes unnecessary is gone. */
+  /** Schedules a dial for the remotes in state "joined" whose server has just lost its route. */
   #dialJoined(serverId: string, slot: PoolSlot, now: Millis): void {
     for (const remote of this.all.values()) {
       const isSame = remote.serverId === serverId && remote.slot === slot;
@@ -150,7 +151,8 @@ export class RouteRemotes extends Remotes<RouteSession, RouteRemote> {
     }
   }
 
-  /** A host name is dialed again: it can have the addresses of all servers, also of later ones. */
+  /** Handles a URL that led to our own server. A host name is dialed again, because it may also resolve to
+   *  other servers of the cluster, including ones that start later. */
   #foundItself(remote: RouteRemote, address: string, now: Millis): void {
     const { url, ownAddresses } = remote;
     const nextAt = ownAddresses.has(address) ? now + REDIAL_MILLIS_MAX : now;
@@ -158,7 +160,8 @@ export class RouteRemotes extends Remotes<RouteSession, RouteRemote> {
     remote.enter("itself", isAddress(url.host) ? NEVER : nextAt);
   }
 
-  /** Adds the rest of the pool to a first connection. The server closes those that it has already. */
+  /** Adds remotes for the rest of the pool once its first connection is up. If one of these connections
+   *  already exists, the other server closes ours as a duplicate. */
   #addPool(first: Solicited, poolSize: number): void {
     if (poolSize === 0 || first.slot !== 0) return;
     const indexes = Array.from({ length: poolSize - 1 }, (_, index) => index + 1);

@@ -1,5 +1,6 @@
 // A route: the connection to another server of this cluster, opened by either end. It carries interest and
-// messages of all accounts in both directions. Source: route.md.
+// messages in both directions: for all accounts, or for some of them if it is part of a pool (pool.ts).
+// Source: route.md.
 
 import { allowsNamedSubjects } from "../../accounts/permissions/named-subjects.ts";
 import { SubjectFilter } from "../../accounts/permissions/permission.ts";
@@ -37,7 +38,7 @@ import type { RouteOptions } from "./options.ts";
 import { PoolShare } from "./pool.ts";
 import { RouteInterest, UNNAMED } from "./remote-interest.ts";
 
-/** How this server came to open a route. */
+/** Describes a route that this server dials. */
 export interface Solicited {
   readonly url: ServerUrl;
   /** The URL is configured, and not learned from another server. */
@@ -63,15 +64,15 @@ export class RouteSession extends CompressibleSession {
   addresses: ServerAddresses = NO_ADDRESSES;
   /** The servers of regions that are connected to the other server, with the names of their clusters. */
   regionServers: readonly string[] = [];
-  /** Names the other server in routed replies. */
+  /** The hash of the other server's id, which identifies it in routed replies. */
   hash: Uint8Array = NOTHING;
   origins = NO_ORIGINS;
   readonly share: PoolShare;
-  /** null: this server opened the connection. */
+  /** The login that the other server presented; null if this server opened the connection. */
   login: RouteLogin | null = null;
   /** The other server is known, and no other connection to it carries the same accounts. */
   ready = false;
-  /** The other server has sent something since then, so it uses this connection too. */
+  /** The other server has sent a line since the route became ready, so it uses this connection too. */
   isMutual = false;
   /** Subjects that the other server may send, and that it may get. */
   readonly in: SubjectFilter;
@@ -82,7 +83,8 @@ export class RouteSession extends CompressibleSession {
   /** Kinds of names that exceeded a limit and are already in the log. */
   readonly #warned = new Set<string>();
   readonly #handshake: RouteHandshake;
-  /** The cluster of the last message from a leaf node, which is probably that of the next one. */
+  /** The origin cluster of the last message from a leaf node. It is cached because the next message probably
+   *  has the same origin. */
   #origin = NOTHING;
   #originText = "";
 
@@ -91,7 +93,7 @@ export class RouteSession extends CompressibleSession {
     readonly options: RouteOptions,
     core: SessionCore,
     readonly host: RouteHost,
-    /** null: the other server opened the connection. */
+    /** How this server dialed the route; null if the other server opened the connection. */
     readonly solicited: Solicited | null,
   ) {
     super(connection, options, core, ROUTE);
@@ -146,7 +148,7 @@ export class RouteSession extends CompressibleSession {
       if (known.length !== originTo - originFrom || !rangeEquals(buf, originFrom, originTo, known)) {
         // Allocates only when the origin changes.
         this.#origin = buf.slice(originFrom, originTo);
-        // Allocates only then, too.
+        // Allocates only when the origin changes.
         this.#originText = textOf(buf, originFrom, originTo);
       }
       this.originKey = this.#originText;
@@ -174,12 +176,15 @@ export class RouteSession extends CompressibleSession {
 
   // ---- called by the server ----
 
-  /** A nats-server would take the line for new permissions. */
+  /** Sends the names of the gateways that are connected to this server. Only an Isthmus server gets them: a
+   *  nats-server would misread this INFO as a change of permissions. */
   advertiseRegionServers(gateways: readonly string[]): void {
     if (this.isIsthmus) this.egress.text(routeRegionsLine(this.options.identity.serverId, gateways));
   }
 
-  /** The other server is about to get a request of one of our leaf nodes, without the prefix of its reply. */
+  /** Call it before sending the other server a request from one of our leaf nodes. That server gets the reply
+   *  subject without its routing prefix. This method remembers the prefix, and advertises interest in the
+   *  reply subject so that responses come here. */
   expectResponse(wayBack: WayBack): void {
     this.prefixed.remember(wayBack);
     this.#replyInterest.add(wayBack);
@@ -193,16 +198,17 @@ export class RouteSession extends CompressibleSession {
     return sum;
   }
 
-  /** Returns the cluster under which the other server gets a leaf node's interest; null if it does not tell
-   *  leaf nodes from clients. `originKey` is that of the leaf node. */
+  /** Returns the origin cluster to write in the LS+ and LS- lines for a leaf node's interest. Returns null if
+   *  the other server cannot distinguish that interest from the interest of clients. `originKey` identifies
+   *  the leaf node's origin. */
   originFor(originKey: string): string | null {
     if (!this.origins.names) return null;
     if (!originKey.startsWith("#")) return originKey;
     return this.origins.unnamed ? UNNAMED : null;
   }
 
-  /** Returns the cluster that lines name as the sender of a message; null for clients, and if the other
-   *  server gets the message like one of a client. */
+  /** Returns the origin cluster to write in a message line. It is null for a message from a client, and if
+   *  the other server cannot distinguish this leaf node from a client. */
   senderFor(originKey: string): string | null {
     return originKey === "" ? null : this.originFor(originKey);
   }
@@ -232,7 +238,7 @@ export class RouteSession extends CompressibleSession {
       case Op.Broken:
         return this.closeForFault(this.reader.fault);
       case Op.Connect:
-        // A later one only has to be readable.
+        // A CONNECT after the handshake is ignored, but must be valid JSON.
         return void this.readDocument(readConnect);
       case Op.Err:
         return this.#refusedByPeer();
@@ -267,7 +273,8 @@ export class RouteSession extends CompressibleSession {
 
   #refusedByPeer(): void {
     this.lastError = this.errorText;
-    // A server with dedicated routes tries one first, and goes on without.
+    // Do not log a refused dedicated route as an error. A server that is configured with dedicated routes
+    // tries to open them, and does without them if the other end has none.
     if (/dedicated route/.test(this.lastError)) return this.close("Protocol Violation");
     this.refuse(reasonOfError(this.lastError) ?? "Client Closed", refusalText(this.lastError), null);
   }

@@ -1,9 +1,10 @@
 // The cluster as the witness of the election, over all our connections to it. PINGs check that it responds,
 // and probes ask it which server is active.
 //
-// Rule 13: a PONG can wait behind any amount of messages, so input is a sign of life too. But input does not
-// show that the hub reads what we send. So a late PING is followed by probes, which reach the peer beside
-// that backlog, and the peer's heartbeats confirm them.
+// Rule 13: a PONG can wait behind any number of messages, so all input from a hub is a sign of life too. But
+// input does not show that the hub reads what we send. So while a PONG is late, we send probes. If the hub
+// reads them, it passes them to the peer, whose connection does not have our backlog of input. The peer then
+// confirms the probes in its heartbeats.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { CLAIMS_MAX } from "../../lib/limits.ts";
@@ -13,16 +14,16 @@ import type { Election } from "./election.ts";
 import { type Hub, isCredible, type PresenceEvent } from "./hub.ts";
 import { DOUBT_MILLIS, HEARTBEAT_MILLIS, SCAN_MILLIS_PER_HUB } from "./times.ts";
 
-/** Probes go out in this many accounts. */
+/** Number of accounts in which each round of probes is sent. */
 const WITNESSES = 4;
-/** A hub that sends, but has read nothing for this time, does not respond. */
+/** A hub that sends data, but has read none of ours for this time, counts as unresponsive. */
 const UNREAD_MILLIS: Millis = 3_000;
-/** After this time of that, a standby tries another server of the cluster. */
+/** If a hub has read nothing for this time, a standby closes the connection and tries another server. */
 const ABANDON_MILLIS: Millis = 5_000;
 /** A heartbeat confirms this many of the peer's latest probes. */
 const CONFIRMED_MAX = 8;
-/** Multiplied by the number of connections, this is the interval between two PINGs on one of them. So all
- *  together get 25 PINGs a second. */
+/** The interval between two PINGs on one connection is this value times the number of connections. That makes
+ *  25 PINGs a second for all of them together. */
 const PING_MILLIS_PER_HUB: Millis = 40;
 
 interface Check {
@@ -32,37 +33,41 @@ interface Check {
   sentAt: Millis;
   /** Where that PING ends in the output. */
   pingEnd: number;
-  /** How long this process has been awake since then: without a sign that the hub reads, and without any
-   *  input. */
+  /** Two timers that run while that PING has no PONG, and exclude stalls of this process. `waitedMillis`:
+   *  time without a sign that the hub reads our output. `quietMillis`: time without any input from the
+   *  hub. */
   waitedMillis: Millis;
   quietMillis: Millis;
   /** `session.blockedSince` at the previous step. It advances when the hub reads. */
   blockedSince: Millis;
-  /** The round of probes that the PING follows; 0 for none. */
+  /** The round of probes that was sent just before the PING; 0 for none. */
   round: number;
   /** Monitoring shows the connection as a standby. */
   standsBy: boolean;
-  /** It has stopped forwarding, and the PING follows its last line. Input before the PONG may be old. */
+  /** The connection has stopped forwarding, and has sent a PING after its last line. Input that arrives
+   *  before the PONG may be old. */
   isWithdrawing: boolean;
-  /** It stopped without a switchover, so messages may still be in the kernel. */
+  /** The connection stopped forwarding without a switchover, so the kernel's send buffer may still hold
+   *  messages for the hub. */
   mayHoldMessages: boolean;
 }
 
 export class Cluster {
   readonly #checks = new Map<Hub, Check>();
-  /** The same as lists; null after a change. */
+  /** `#checks` as cached lists; null after a change. */
   #lists: { all: readonly Check[]; hubs: readonly Hub[]; byServer: readonly Check[][] } | null = null;
-  /** The checks whose PING has no PONG yet. All others respond. */
+  /** The checks whose PING has no PONG yet. All other connections count as responding. */
   readonly #pending = new Set<Check>();
   /** The round of probes that the cluster has not confirmed yet. */
   #round = 1;
   #probedAt: Millis = Number.NEGATIVE_INFINITY;
   #othersPingedAt: Millis = Number.NEGATIVE_INFINITY;
-  /** For each server: the account of its latest probe, and of its latest reply without a valid MAC. */
+  /** For each server: the account in which its latest probe arrived, and the account of its latest reply
+   *  without a valid MAC. See confirms(). */
   readonly #lastAccounts = new Map<string, number>();
   /** Rule 13: the nonces of the peer's latest probes, for our heartbeats. */
   peerProbes: readonly string[] = [];
-  /** Those of our probes that the peer has confirmed. */
+  /** The nonces of our probes that the peer's latest heartbeat has confirmed. */
   #confirmedProbes: readonly string[] = [];
 
   /** `changed` is called when the number of responding connections may have changed. */
@@ -71,7 +76,7 @@ export class Cluster {
     private readonly changed: () => void,
   ) {}
 
-  /** Adds a connection that no conflicting server keeps out. */
+  /** Adds a connection once it is known that no conflicting server forwards its account. */
   add(hub: Hub, now: Millis): void {
     const times = { sentAt: now, pingEnd: 0, waitedMillis: 0, quietMillis: 0, blockedSince: NEVER };
     const state = { round: 0, standsBy: false, isWithdrawing: false, mayHoldMessages: false };
@@ -119,26 +124,28 @@ export class Cluster {
     return this.#all.some(({ hub }) => hub.shows(gateway));
   }
 
-  /** Unlike shows(), it ignores the MAC. */
+  /** Whether any account has a presence subscription of a matching server, whatever its MAC. */
   hasPresence(isAuthor: (gateway: string) => boolean): boolean {
     return this.#all.some(({ hub }) => hub.claims.some(({ gateway }) => isAuthor(gateway)));
   }
 
-  /** The removal must have been seen: a hub need not send existing subscriptions to a new connection. */
+  /** Whether the cluster has removed the named server's presence subscriptions. We must have seen a removal:
+   *  their absence is not enough, because a hub need not send existing subscriptions to a new connection. */
   isPresenceGone(gateway: string): boolean {
     return !this.shows(gateway) && this.#all.some(({ hub }) => hub.removed.has(gateway));
   }
 
-  /** Rule 8: whether a probe or reply may count in the election. A leaf node can forge replies and repeat
-   *  probes in its own account, but a real server appears in several. So the previous one must be from
-   *  another account, unless we have no other. */
+  /** Rule 8: whether a probe or reply may count in the election. A reply with a valid MAC always counts. A
+   *  leaf node can forge other replies and replay probes, but only in its own account, whereas a real server
+   *  appears in several accounts. So such an event counts only if the server's previous event of that kind
+   *  arrived in another account, or if the cluster responds to us in no other account. */
   confirms({ gateway, presence, isAuthentic }: PresenceEvent, account: number): boolean {
     if (isAuthentic && presence.term !== null) return true;
     const accounts = this.#lastAccounts;
     const key = `${presence.term === null ? "probe" : "reply"} ${gateway}`;
     const before = accounts.get(key) ?? account;
     accounts.set(key, account);
-    // An account that invents names displaces its own entries.
+    // Evict an entry of the same account, so that forged names cannot displace other accounts' entries.
     if (accounts.size > CLAIMS_MAX) {
       const own = accounts.keys().find((each) => each !== key && accounts.get(each) === account);
       accounts.delete(own ?? accounts.keys().next().value!);
@@ -166,7 +173,9 @@ export class Cluster {
       check.blockedSince = session.blockedSince;
       if (isRead || awaitsFlush(session, check.pingEnd)) check.waitedMillis = check.quietMillis = 0;
       check.quietMillis = Math.min(check.quietMillis + awakeMillis, now - aliveAt(session, now));
-      // The PONG may wait behind input for which we have no room or time. Another server would be no faster.
+      // Count only the hub's silence if the peer cannot confirm probes, or if we have paused our input for
+      // backpressure. Count nothing while our input is deferred for lack of time. With unread input, the
+      // delay of the PONG is our own, and another server of the cluster would be no faster.
       if (session.awaitsRoom || !canConfirm) check.waitedMillis = check.quietMillis;
       else if (session.deferredAt < now - awakeMillis) check.waitedMillis += awakeMillis;
       const isStuck = check.isWithdrawing && check.mayHoldMessages && !isAlive(check);
@@ -193,8 +202,9 @@ export class Cluster {
       if (check !== undefined && now - check.sentAt >= HEARTBEAT_MILLIS) this.#ping(check, 0, now);
     const isRound = now - this.#othersPingedAt >= this.count * SCAN_MILLIS_PER_HUB;
     if (isRound) this.#othersPingedAt = now;
-    // If a server's first connection does not respond, the election soon needs to know of all. Any other
-    // connection does not have that effect, or more PINGs would add to an overload.
+    // If the first connection to a server does not respond, PING all connections to that server soon, because
+    // the election needs their state. Only the first connection can trigger this, since more PINGs would add
+    // to an overload.
     for (const checks of byServer) {
       if (!responds(checks[0]!)) this.#pingAll(checks, SCAN_MILLIS_PER_HUB, now);
       else if (isRound) this.#pingAll(checks, PING_MILLIS_PER_HUB, now);
@@ -224,7 +234,7 @@ export class Cluster {
     return [...new Set([...claimed, ...idle])].slice(0, WITNESSES);
   }
 
-  /** The PONG also shows that the cluster has read the probe before the PING. */
+  /** Handles a PONG. It also shows that the cluster has read any probe that was sent before the PING. */
   onPong(hub: Hub): void {
     const check = this.#checks.get(hub);
     if (check === undefined) return;
@@ -237,10 +247,11 @@ export class Cluster {
     this.election.onProbeRead();
   }
 
-  /** Rule 14: stops forwarding, and keeps each connection that it can. The others are closed. `isOrderly`:
-   *  the peer has taken over in a switchover. Otherwise messages that are still pending would arrive behind
-   *  those of the peer, so they are dropped and counted. Some may be in the kernel, where only a reset
-   *  reaches them: advanceTimers() resets a connection on which the hub does not confirm the withdrawal. */
+  /** Rule 14: stops forwarding. Each connection stays open if possible, and is closed otherwise. `isOrderly`:
+   *  the peer has taken over in a switchover. Without a switchover, pending messages would arrive after the
+   *  peer's newer ones, so they are dropped and counted. Messages that are already in the kernel can be
+   *  dropped only by a reset, so advanceTimers() resets a connection on which the hub does not confirm the
+   *  withdrawal. */
   standDown(isOrderly: boolean, now: Millis): void {
     for (const check of this.#all) {
       const { hub, session } = check;
@@ -250,7 +261,7 @@ export class Cluster {
         session.close("Standby", null, !isOrderly);
         continue;
       }
-      // Last, because the peer needs no fence where it sees this.
+      // End the presence subscription last: once the peer sees it gone, it takes over without a fence.
       hub.hide();
       check.standsBy = false;
       check.isWithdrawing = true;
@@ -259,7 +270,7 @@ export class Cluster {
     }
   }
 
-  /** Lets monitoring show each connection as a standby. */
+  /** Marks each connection as a standby in monitoring. */
   standBy(now: Millis): void {
     for (const check of this.#all) {
       if (!check.standsBy) check.session.host.remotes.standsBy(check.session, "", now);
@@ -283,13 +294,14 @@ function byServer(checks: readonly Check[]): Check[][] {
   return [...Map.groupBy(checks, ({ session }) => session.remoteServerId).values()];
 }
 
-/** Whether its last PING has been answered. */
+/** Whether the connection's last PING has been answered. */
 function isIdle({ session }: Check): boolean {
   return !session.isChecking;
 }
 
-/** Rule 13. `late`: the connections to one hub that have input, but no PONG. They probe in turn, and a probe
- *  among `confirmed` counts for all: a thousand accounts can be late together. */
+/** Rule 13: checks by probes that a hub reads our output. `late`: the connections to that hub that have
+ *  input, but no PONG. They take turns to probe. One probe that the peer has confirmed counts for all these
+ *  connections, because a thousand accounts can be late together. */
 function probeLate(late: readonly Check[], confirmed: readonly string[], now: Millis): void {
   const isConfirmed = ({ hub, sentAt }: Check): boolean =>
     confirmed.some((nonce) => hub.hasProbed(nonce, sentAt));

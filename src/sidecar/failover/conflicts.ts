@@ -1,8 +1,9 @@
-// Keeps a new connection to the cluster out while a *conflicting server* forwards its account: a sidecar that
-// shares a region with this server, but is not its peer. That is a mistake in the gateway names.
+// Keeps a new connection to the cluster from forwarding while a *conflicting server* forwards its account: a
+// sidecar that shares a region with this server, but is not its peer. That is a mistake in the gateway names.
 //
-// Such servers have no key of each other, so only replies to probes count. This file elects nothing. If the
-// conflicting server falls silent, or if both already forward, fence.ts removes one of them like any rival.
+// Such servers do not know each other's MAC key, so they detect each other only by replies to probes. This
+// file elects nothing. If the conflicting server falls silent, or if both already forward, fence.ts removes
+// one of them like any rival.
 
 import type { Millis } from "../../lib/clock.ts";
 import { arePeers, namesServer, regionOf } from "../../lib/region-name.ts";
@@ -12,7 +13,8 @@ import type { FailoverHost } from "./host.ts";
 import type { Claim, Hub } from "./hub.ts";
 import { DOUBT_MILLIS, FAILOVER_TIMEOUT_MILLIS, HEARTBEAT_MILLIS } from "./times.ts";
 
-/** Time for a reply, if the hub's snapshot of interest leaves it open whether there is a conflict. */
+/** How long a new connection waits for a probe reply before it is admitted. It waits only if the hub's
+ *  snapshot of interest does not rule out a conflicting server. */
 const REPLY_MILLIS: Millis = 250;
 
 /** Time in which a server that has left the cluster withdraws the cluster's interest from its gateways. */
@@ -30,7 +32,7 @@ export class Conflicts {
     const { session } = hub;
     if (!session.isStandby) return false;
     const claims = this.#claimsAt(hub, now);
-    // A subscription stays when its author freezes, or when a client has copied it.
+    // Require a recent reply: a presence subscription remains if its server freezes or a client copies it.
     const alive = claims.find(
       ({ hasReplied, unansweredProbes }) =>
         hasReplied && unansweredProbes * DOUBT_MILLIS <= FAILOVER_TIMEOUT_MILLIS,
@@ -39,13 +41,15 @@ export class Conflicts {
     if (claims.length > 0 && now - hub.probedAt >= probeMillis) hub.probe(now);
     if (alive !== undefined) this.#record(hub, alive.gateway, now);
     if (hub.conflict !== null && now < hub.conflict.seenAt + WITHDRAW_MILLIS) return false;
-    // A hub sends a user with permissions no existing presence subscriptions, but it passes on replies.
+    // If the user has permissions, wait for a probe reply even though we see no claim: for such a user a hub
+    // sends no existing presence subscriptions, but it does pass on probe replies.
     const mayHaveConflict = claims.length > 0 || session.hasPermissions || session.entry.wasFenced;
     return now >= session.snapshotAt + (mayHaveConflict ? REPLY_MILLIS : 0);
   }
 
-  /** A server of another region has one connection for our gateway name. If the conflicting server has the
-   *  same name, that connection must lead there. */
+  /** Closes our inbound gateway connections if a conflicting server has our gateway name. A server of another
+   *  region keeps only one connection for each gateway name, and that connection must lead to the conflicting
+   *  server, which forwards, not to us. */
   redirectRegions(): void {
     const { name } = this.host;
     const isOther = ({ isAdmitted, conflict }: Hub): boolean => !isAdmitted && conflict?.gateway !== name;
@@ -53,8 +57,9 @@ export class Conflicts {
     for (const inbound of this.host.inbounds()) inbound.close("Cluster Name Conflict");
   }
 
-  /** The mistake for which this server forwards no account at all, and what to do; else null. A leaf node can
-   *  pose as a conflicting server in its own account, which must not make the whole server unhealthy. */
+  /** Returns the configuration error that keeps this server from forwarding any account, with advice; else
+   *  null. A conflict in only some accounts gives null: a leaf node can pose as a conflicting server in its
+   *  own account, and that must not make the whole server unhealthy. */
   get problem(): string | null {
     const hubs = [...this.hubs.values()].filter(({ regions }) => regions.length > 0);
     return hubs.every(({ conflict }) => conflict?.problem != null)
@@ -62,21 +67,21 @@ export class Conflicts {
       : null;
   }
 
-  /** The accounts that a mistake keeps out, and what to do. */
+  /** The accounts that are not forwarded because of a wrong gateway name, each with advice. */
   *problems(): Iterable<{ readonly account: string; readonly reason: string }> {
     for (const { session, conflict } of this.hubs.values())
       if (conflict?.problem != null) yield { account: session.options.account, reason: conflict.problem };
   }
 
-  /** Returns the gateway name of the server that keeps this account out; "" for none. */
+  /** Returns the gateway name of the conflicting server that forwards this account; "" for none. */
   serverIn(account: string): string {
     return (
       this.hubs.values().find(({ session }) => session.options.account === account)?.conflict?.gateway ?? ""
     );
   }
 
-  /** Conflicting servers that no fence has removed. They are at another cluster, which leaf nodes join to
-   *  ours. */
+  /** Conflicting servers that fencing could not remove. They are connected to another cluster, which is
+   *  joined to ours by leaf nodes. */
   *unfenced(now: Millis): Iterable<{ readonly account: string; readonly gateway: string }> {
     for (const hub of this.hubs.values()) {
       if (!hub.session.ready || now - hub.fence.rivalSince < FAILOVER_TIMEOUT_MILLIS) continue;
@@ -100,7 +105,7 @@ export class Conflicts {
     const own = this.host.name;
     const who = gateway === own ? `Another server named "${own}"` : `"${gateway}"`;
     const fact = `${who} forwards the messages of this cluster`;
-    // The servers of a cluster share their name, and reach the hub through the one that forwards.
+    // Clustered Isthmus servers share a gateway name on purpose, and reach the hub through one of them.
     const isIntended = gateway === own && this.host.isClustered();
     const region = namesServer(own) || !namesServer(gateway) ? stemOf(own) : regionOf(gateway);
     const advice = arePeers(own, gateway)

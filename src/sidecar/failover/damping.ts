@@ -1,15 +1,17 @@
-// Spaces the switchovers to a better standby that repeat for one cause. A region that refuses whichever
-// server is active, or an account that is closed there, would otherwise change the roles without end.
+// Backs off switchovers to a better standby when they repeat for the same cause. Some faults follow the
+// active role: for example, a region may refuse whichever server is active. The standby then always looks
+// better, and the two servers would swap roles without end.
 //
 // Each cause has its own pause, so that one account or region cannot delay a switchover that another needs.
 
 import type { Millis } from "../../lib/clock.ts";
 import { DAMPING_FORGET_MILLIS, DAMPING_MILLIS_MAX, DAMPING_MILLIS_MIN } from "./times.ts";
 
-/** Bounds the size of a heartbeat. Over it, the cause with the oldest switchover is forgotten. */
+/** Maximum number of causes that are remembered, which bounds the size of a heartbeat. Beyond it, the cause
+ *  with the oldest switchover is forgotten. */
 const CAUSES_MAX = 32;
 
-/** If more accounts are down, they are one cause together. */
+/** If more accounts than this are down, they count as a single cause. */
 const NAMED_ACCOUNTS_MAX = 8;
 
 /** In a heartbeat: the number of switchovers for a cause, and the time of the last on the author's clock. */
@@ -44,8 +46,10 @@ export class Damping {
     return all.map(([cause, { count, at }]) => [cause, count, at]);
   }
 
-  /** Takes the higher counts from a peer's report, written at `theirTime` of its clock and after `ourTime` of
-   *  ours. So a switchover never looks newer than it is, and two servers cannot keep an entry alive. */
+  /** Adopts the counts in the peer's report that are higher than ours. The report was written at `theirTime`
+   *  on the peer's clock, and no earlier than `ourTime` on ours. Its times are converted as if it was written
+   *  at `ourTime`, so a switchover never looks newer than it is. Otherwise the two servers could keep an
+   *  entry alive forever by reporting it to each other. */
   merge(report: readonly DampedCause[], theirTime: Millis, ourTime: Millis): void {
     for (const [cause, count, at] of report)
       if (count > this.#countOf(cause, ourTime))

@@ -3,8 +3,9 @@
 //
 // A connection to the cluster forwards when three things hold:
 //   - No server with a wrong name forwards its account: conflicts.ts.
-//   - This server is active. One without a slash in its gateway name always is. `east/1` and `east/2` are
-//     *peers* and elect one: roles.ts has the table, election.ts the decisions, pair.ts inputs and effects.
+//   - This server is active. A server without a slash in its gateway name is always active. `east/1` and
+//     `east/2` are *peers*, and elect the active one. roles.ts has the table of roles, election.ts makes the
+//     decisions, and pair.ts supplies the inputs and acts on the result.
 //   - Any other server that claims the account has been fenced: fence.ts.
 // The exception is a switchover, in which both peers forward for a moment: switchover.ts.
 //
@@ -15,12 +16,14 @@
 //   1. Fence a server that may still be connected to the cluster before forwarding in its place.
 //   2. When heartbeats stop, probe at the cluster.
 //   3. A heartbeat echoes our last timestamp, and its age counts from that.
-//   4. Time in which this process was stalled does not count as silence of the peer.
-//   5. Neither does time in which the cluster did not read our probes.
+//   4. Time in which this process was stalled, or has not read its sockets, does not count as silence of
+//      another server.
+//   5. Time in which the cluster did not read our probes does not count as silence of the peer.
 //   6. After losing all connections to the cluster, forward again only if the peer cannot have taken over.
 //   7. A silent server is replaced after 2 s, whatever the load. In a switchover it has 2.4 s.
-//   8. Any client can forge a presence subscription, but not its MAC, whose key is in the heartbeats. One
-//      without a valid MAC never makes an active server leave, and neither does a single account.
+//   8. Any client can forge a presence subscription, but not its MAC, whose key is in the heartbeats. A
+//      subscription without a valid MAC never makes an active server leave. Probes, and replies without a
+//      valid MAC, count only if they arrive in more than one account.
 //   9. Compare only the regions and accounts that both servers have configured.
 //  10. Peers exchange heartbeats, and neither interest nor messages.
 //  11. The cluster may still hold the regions' interest from the old server. Do not send it back to them.
@@ -53,7 +56,8 @@ export class Failover implements HubEvents, MacKeys {
   readonly conflicts: Conflicts;
   readonly #election: Election;
   readonly #fencing: Fencing;
-  /** The connections that tick() reviews. */
+  /** The connections that are not yet admitted, or not yet forwarding without a rival. tick() reviews
+   *  them. */
   readonly #unsettled = new Set<Hub>();
   #reviewedAt: Millis = 0;
   #key = "";
@@ -88,7 +92,7 @@ export class Failover implements HubEvents, MacKeys {
       hub.probe(now);
       return session.check();
     }
-    // A single server without a region in this account: there is nothing that two could forward twice.
+    // This server has no peer and the account crosses to no region, so nothing can be forwarded twice.
     hub.isAdmitted = true;
     hub.fence.term = this.#election.term;
     session.startForwarding(now);
@@ -150,8 +154,9 @@ export class Failover implements HubEvents, MacKeys {
     this.conflicts.redirectRegions();
   }
 
-  /** Admits a new connection. A pair then activates it in its steps. A single server has no steps, so its
-   *  connections are activated here, until they forward without a rival. */
+  /** Admits a new connection. In a pair, Pair.tick() then activates it. A server without a peer runs no
+   *  election, so this method also activates the connection. tick() repeats the call until the connection
+   *  forwards and has no rival. */
   #review(hub: Hub, now: Millis): void {
     const { pair, host } = this;
     const { session, fence } = hub;

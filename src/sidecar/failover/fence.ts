@@ -1,6 +1,7 @@
-// How the active server becomes the only one that forwards an account. It logs in at the cluster with the
-// names of each *rival*, which makes the cluster close the rival's connection (src/sessions/leaf/fence.ts).
-// A rival is the peer or a conflicting server, if it claims the account.
+// How the active server becomes the only one that forwards an account. A *rival* is the peer or a conflicting
+// server that claims the account. To *fence* a rival, the active server logs in at the cluster with the
+// rival's server name and cluster name. That makes the cluster close the rival's connection
+// (src/sessions/leaf/fence.ts).
 
 import { assert } from "../../lib/assert.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
@@ -14,7 +15,7 @@ import { DOUBT_MILLIS, FAILOVER_TIMEOUT_MILLIS, FORGET_MILLIS, HEARTBEAT_MILLIS 
 /** Maximum number of rivals that are fenced at a time in an account. */
 const RIVALS_MAX = 4;
 
-/** A connection to close. */
+/** A rival's connection to the cluster, which a fence is to close. */
 interface Target extends Pick<Claim, "gateway" | "isFenced"> {
   readonly presence: Pick<Claim["presence"], "name" | "cluster" | "hub">;
 }
@@ -29,8 +30,8 @@ export class Fencing {
     private readonly done: () => void,
   ) {}
 
-  /** Activates the connections, of which BEGUN_MAX may begin to forward. Returns what is left to do. ready:
-   *  more may begin at once. waiting: some wait for a fence or a timer. */
+  /** Activates the connections; at most BEGUN_MAX begin to forward in one call. Returns "ready" if more could
+   *  begin at once, "waiting" if some wait for a fence or a timer, and "none" if all are settled. */
   activateAll(hubs: readonly Hub[], now: Millis): "none" | "waiting" | "ready" {
     const unsettled = hubs.filter((hub) => !isSettled(hub, this.election.term));
     let begun = 0;
@@ -54,7 +55,8 @@ export class Fencing {
     else if (session.ready && rivals.length > 0) this.#fenceAgain(hub, rivals, now);
     if (!session.ready && (fence.term !== term || fence.latest.running > 0)) return;
     if (!session.ready && this.host.awaitsImports(session, now)) return;
-    // A server that has given up a switchover replaces its successor on a connection that forwards already.
+    // Whether this server replaces another one in this account. If our connection already forwards, the
+    // replaced server can only be the successor in a switchover that we have aborted.
     const takesOver = session.ready
       ? replaced !== null && hub.term !== term
       : replaced !== null || hub.wasClaimed;
@@ -67,7 +69,9 @@ export class Fencing {
     if (!session.ready) session.startForwarding(now);
   }
 
-  /** The interest of a rival arrives right behind its presence subscription, before the next step. */
+  /** Call it when a presence subscription has arrived. If there is a credible rival, withholding starts at
+   *  once, because the rival's interest follows its presence subscription and would arrive before the next
+   *  step. */
   onPresence(hub: Hub, now: Millis): void {
     if (!hub.isAdmitted || this.election.role !== "active") return;
     if (this.#rivalsAt(hub, now).some(isCredible)) this.#withhold(hub, now + FORGET_MILLIS, now);
@@ -78,7 +82,8 @@ export class Fencing {
     this.#claimEndedAt = now;
   }
 
-  /** Rule 11: does not send the regions their own interest, which a rival has left in the cluster. */
+  /** Rule 11: a rival has left the regions' interest in the cluster. Withholds that interest until `until`,
+   *  so that it is not sent back to the regions. */
   #withhold(hub: Hub, until: Millis, now: Millis): void {
     const { session, fence } = hub;
     fence.withholdsUntil = until;
@@ -91,12 +96,12 @@ export class Fencing {
   /** Rule 1: fences each rival, and the replaced server even if the cluster does not show it. */
   #fenceFirst(hub: Hub, rivals: readonly Claim[], now: Millis): void {
     const { replaced, term } = this.election;
-    // A peer that says that it has left needs no fence, if its claim ends in a moment. After a switchover
-    // the connection forwards already, so a busy peer can have longer.
+    // A peer that reports that it has stood down needs no fence, provided that its claim ends shortly. After
+    // a switchover our connection already forwards, so we can wait longer for a busy peer.
     const haveLeft = rivals.length > 0 && rivals.every(({ gateway }) => this.#hasLeft(gateway, now));
     const graceMillis = hub.session.ready ? FAILOVER_TIMEOUT_MILLIS : HEARTBEAT_MILLIS;
     if (haveLeft && now - hub.fence.rivalSince < graceMillis) return;
-    // With many accounts, it may still be ending its claims one after the other.
+    // With many accounts, the peer may still be ending its claims one after the other.
     const isEnding = replaced === null && now - this.#claimEndedAt < FAILOVER_TIMEOUT_MILLIS;
     if (isEnding && hub.session.ready && rivals.some(({ isAuthentic }) => isAuthentic)) return;
     hub.fence.term = term;
@@ -105,14 +110,15 @@ export class Fencing {
       const target = { gateway: replaced.name, presence: { ...replaced.login, hub: "" }, isFenced: false };
       if (!this.#isOut(hub, target, now)) targets.push(target);
     }
-    // Any client can invent a claim. Such a claim counts as fenced after this one attempt.
+    // Any client can forge a claim, so a claim that is not credible is fenced only this once.
     for (const claim of rivals) claim.isFenced = !isCredible(claim);
     if (targets.length > 0) this.#fence(hub, targets, now);
   }
 
-  /** Rules 1 and 8: fences each second while a rival stays. If the two have each other's key, the election
-   *  ends the conflict sooner. If not, only the smaller login name fences at once, or both would be fenced.
-   *  The fenced server reconnects, and stays out because the other one replies to its probes. */
+  /** Rules 1 and 8: repeats the fence each second while a rival remains. If the two servers know each other's
+   *  MAC key, the election ends their conflict within the first second. If they do not, the server with the
+   *  smaller login name fences at once, while the other waits a second, so that they do not fence each other.
+   *  The fenced server reconnects, but does not forward, because the winner replies to its probes. */
   #fenceAgain(hub: Hub, rivals: readonly Claim[], now: Millis): void {
     const { rivalSince, latest } = hub.fence;
     const goesFirst = ({ hasReplied, isAuthentic, presence }: Claim): boolean =>
@@ -130,7 +136,8 @@ export class Fencing {
     const latest = { at: now, running: targets.length };
     hub.fence.latest = latest;
     for (const target of targets) {
-      // A login that has waited in the queue must not close a later connection of that server.
+      // A fence may wait in a queue, so this is checked again just before its login. A late fence must not
+      // close a connection that the rival has opened since.
       const isNeeded = (): boolean =>
         forwards(this.election.role) && !this.#isOut(hub, target, this.host.core.now());
       host.remotes.fence(entry, { seat: target.presence, isNeeded }, (hasLoggedIn) => {
@@ -152,14 +159,14 @@ export class Fencing {
       .slice(0, RIVALS_MAX);
   }
 
-  /** Whether the cluster has removed the peer's claim to the account, and the peer has either said that it
-   *  has left, or ended its gateway connections. With many accounts, a peer that has crashed can count as
-   *  silent before all the removals are read. */
+  /** Whether the peer needs no fence: the cluster has removed its claim to the account, and the peer has
+   *  either said that it has left or ended its gateway connections. This check matters with many accounts,
+   *  where a crashed peer can count as silent before we have read the removals of all its claims. */
   #isOut(hub: Hub, { gateway }: Target, now: Millis): boolean {
     const { peer } = this.election;
     if (peer?.name !== gateway || !hub.removed.has(gateway)) return false;
     if (this.#hasLeft(gateway, now)) return !hub.shows(gateway);
-    // A claim with an unknown MAC may be from its next process.
+    // A claim with an unknown MAC may come from the peer after a restart.
     return !peer.isLinked && hub.claims.every((claim) => claim.gateway !== gateway);
   }
 
@@ -169,7 +176,8 @@ export class Fencing {
   }
 }
 
-/** Whether the connection forwards in this term, no other claims its account, and nothing is withheld. */
+/** Whether the connection forwards in this term, no other server claims its account, and nothing is
+ *  withheld. */
 function isSettled({ session, fence, isClaimed, term: shown }: Hub, term: number): boolean {
   const isAlone = !isClaimed && fence.rivalSince === NEVER;
   return isAlone && fence.term === term && shown === term && session.ready && !session.isWithholding;

@@ -8,11 +8,12 @@ import { gatewayOf } from "../../lib/region-name.ts";
 import type { HubSession } from "../../sessions/leaf/hub-session.ts";
 import { hasValidMac, type Presence, presenceSubject, readPresence } from "./presence.ts";
 
-/** So many connections begin to forward in a step. A thousand can stall a server until it stands down. */
+/** At most this many connections begin to forward in one step. Starting a thousand at once can stall the
+ *  server for so long that it stands down. */
 export const BEGUN_MAX = 100;
 
 const NONCE_CHARACTERS = 12;
-/** A reply counts if it is for one of this many latest probes. */
+/** How many of our latest probes are remembered. A reply to an older probe does not count. */
 const OPEN_PROBES = 16;
 const SUBJECTS_MAX = 4;
 
@@ -21,14 +22,15 @@ export interface Claim {
   /** The gateway name of its server. */
   readonly gateway: string;
   presence: Presence;
-  /** Its subscriptions. It has two for a moment, while a reply replaces the earlier one. */
+  /** The claim's presence subscriptions. There are two for a moment, while a probe reply replaces one. */
   readonly subjects: Set<string>;
   hasReplied: boolean;
   /** Number of our probes since its last reply. */
   unansweredProbes: number;
   /** One of its subscriptions had a valid MAC. */
   isAuthentic: boolean;
-  /** Another fence would not help: if the subscription stays, a client of the cluster holds it. */
+  /** The claim was fenced, and another fence would not help: if the subscription still exists, it belongs to
+   *  an ordinary client of the cluster, which a fence cannot close. */
   isFenced: boolean;
 }
 
@@ -37,7 +39,7 @@ export interface PresenceEvent {
   readonly gateway: string;
   readonly presence: Presence;
   readonly isAuthentic: boolean;
-  /** When its probe arrived, or when we sent ours. */
+  /** For a probe: when it arrived. For a reply: when we sent the probe that it answers. */
   readonly at: Millis;
 }
 
@@ -55,22 +57,22 @@ export class Hub {
   wasClaimed = false;
   /** Gateway names of the servers whose authentic presence subscription the cluster has removed. */
   readonly removed = new Set<string>();
-  /** No conflicting server keeps the connection out any more. */
+  /** The connection has passed the check for conflicting servers (conflicts.ts). */
   isAdmitted = false;
-  /** Until then: the conflicting server, when it was last seen, and the mistake to report. See
-   *  conflicts.ts. */
+  /** Until the connection is admitted: the conflicting server, when it was last seen, and the configuration
+   *  error to report. See conflicts.ts. */
   conflict: { readonly gateway: string; seenAt: Millis; readonly problem: string | null } | null = null;
   /** The state of fence.ts. */
   readonly fence = {
-    /** The term for which the first fence has begun. */
+    /** The last term in which this connection has begun its initial fencing, or found none needed. */
     term: -1,
     /** When the latest fence began, and how many of its targets are not done. */
     latest: { at: Number.NEGATIVE_INFINITY, running: 0 },
     /** Since when another server has claimed the account. */
     rivalSince: NEVER,
     withholdsUntil: 0,
-    /** When the peer last claimed the account. Behind a cut route, its interest stays as long as its
-     *  claim. */
+    /** When the peer last claimed the account. If a route of the cluster is cut, the peer's interest remains
+     *  in the cluster for as long as its claim does. */
     peerClaimedAt: Number.NEGATIVE_INFINITY,
   };
   readonly #claims = new Map<string, Claim>();
@@ -100,7 +102,7 @@ export class Hub {
     return this.#shown?.term ?? null;
   }
 
-  /** Shows our presence subscription. The earlier one ends afterwards, so that the cluster always has one. */
+  /** Creates or replaces our presence subscription. The old one ends last, so that there is no gap. */
   show(term: number, repliesTo = ""): void {
     const before = this.#shown?.subject;
     const subject = this.#subject(term, this.#nonce, repliesTo);
@@ -110,7 +112,8 @@ export class Hub {
     if (before !== undefined) this.session.writePresence(before, false);
   }
 
-  /** Ends our presence subscription. What the connection has seen of earlier terms no longer counts. */
+  /** Ends our presence subscription. Also forgets the claims that have ended, because they belong to earlier
+   *  terms. */
   hide(): void {
     if (this.#shown !== null) this.session.writePresence(this.#shown.subject, false);
     this.#shown = null;
@@ -118,7 +121,7 @@ export class Hub {
     this.wasClaimed = this.isClaimed;
   }
 
-  /** Asks which server forwards the account. */
+  /** Sends a probe, which asks which server forwards the account. */
   probe(now: Millis): void {
     const nonce = base62(this.random, NONCE_CHARACTERS);
     this.probedAt = now;
@@ -130,7 +133,7 @@ export class Hub {
     this.session.writePresence(subject, false);
   }
 
-  /** Whether the nonce is that of a probe which we have sent at this time or later. */
+  /** Whether the nonce belongs to a probe that we sent at `since` or later. */
   hasProbed(nonce: string, since: Millis): boolean {
     return (this.#probes.get(nonce) ?? Number.NEGATIVE_INFINITY) >= since;
   }
@@ -139,8 +142,8 @@ export class Hub {
   onAdded(subject: string, now: Millis): PresenceEvent | null {
     const presence = readPresence(subject);
     if (presence === null || presence.cluster === this.session.loginCluster) return null;
-    // A cluster can have any number of sidecars that share no region. Their replies would displace each
-    // other's claims, and each would cause the next probe.
+    // Ignore sidecars that share no region with us. A cluster can have any number of them: their replies
+    // would evict each other's claims, and each reply would trigger another probe.
     if (!this.sharesRegion(presence)) return null;
     const gateway = gatewayOf(presence.cluster);
     const event = { gateway, presence, isAuthentic: this.#isAuthentic(gateway, subject), at: now };
@@ -152,7 +155,7 @@ export class Hub {
     const claim = known ?? this.#newClaim(gateway, presence);
     const at = this.#probes.get(presence.repliesTo);
     if (claim.subjects.size < SUBJECTS_MAX) claim.subjects.add(subject);
-    // Two servers that both forward must find out at once which of them stays.
+    // Probe a new claim at once: two servers that both forward must quickly find out which of them stays.
     const isNews =
       known?.presence.term !== presence.term || known.presence.regions.join() !== presence.regions.join();
     if (isNews && at === undefined && this.#shown !== null) this.probe(now);
@@ -166,7 +169,7 @@ export class Hub {
     return { ...event, at };
   }
 
-  /** The cluster has removed such interest. Returns true if that ends an authentic claim. */
+  /** The cluster has removed interest below PRESENCE_PREFIX. Returns true if that ends an authentic claim. */
   onRemoved(subject: string): boolean {
     const presence = readPresence(subject);
     const claim = presence === null ? undefined : this.#claims.get(idOf(presence));
@@ -187,12 +190,14 @@ export class Hub {
     return this.claims.some((claim) => claim.isAuthentic && claim.gateway === gateway);
   }
 
-  /** Whether its author and this server would forward some of the same messages. */
+  /** Whether the author of the presence subscription and this server would forward some of the same
+   *  messages. */
   sharesRegion({ regions }: Presence): boolean {
     return regions.some((region) => this.regions.includes(region));
   }
 
-  /** Clients can invent any number of claims. Theirs are dropped first. */
+  /** Adds a claim. Clients can forge any number of claims, so at the limit a claim that is not credible is
+   *  evicted first. */
   #newClaim(gateway: string, presence: Presence): Claim {
     if (this.#claims.size >= CLAIMS_MAX) {
       const { claims } = this;
@@ -215,12 +220,13 @@ export class Hub {
   }
 }
 
-/** Whether a client of the cluster cannot have invented it. */
+/** Whether the claim is *credible*: it has a valid MAC, or has replied to a probe. A client of the cluster
+ *  can forge neither, so the claim comes from a real server. */
 export function isCredible({ isAuthentic, hasReplied }: Claim): boolean {
   return isAuthentic || hasReplied;
 }
 
-/** The same for all presence subscriptions of one connection. */
+/** Returns a key that is equal for all presence subscriptions of one connection. */
 function idOf({ name, cluster, hub, nonce }: Presence): string {
   return JSON.stringify([name, cluster, hub, nonce]);
 }

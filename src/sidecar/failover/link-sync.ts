@@ -1,5 +1,6 @@
-// One PING on a connection to a region or to the cluster. Its PONG says that the peer has read what we wrote
-// before, and that we have read what the peer wrote before.
+// Synchronizes with the other end of a connection to a region or to the cluster, by one PING. Its PONG proves
+// that the other end has read what we wrote before the PING, and that we have read what it wrote before the
+// PONG.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { arePeers } from "../../lib/region-name.ts";
@@ -11,27 +12,28 @@ import { OutputBarrier } from "../../sessions/inter-server/output-barrier.ts";
 import type { FailoverHost } from "./host.ts";
 import { DOUBT_MILLIS } from "./times.ts";
 
-/** A link is full if the PONG takes this much longer than a round trip. */
+/** A link counts as full if the PONG takes this much longer than a round trip. */
 const FULL_MILLIS: Millis = 500;
 
 export type RegionSession = GatewayInbound | GatewayOutbound;
 
 export interface SyncOptions {
-  /** The PING waits for our messages in the lanes. Otherwise it only follows our interest. */
+  /** Send the PING only after our messages in the lanes. By default it waits only for our interest. */
   readonly followsMessages?: boolean;
   /** The PING is repeated until its PONG comes within this time. */
   readonly answerMillisMax?: Millis;
 }
 
 export class LinkSync<Link extends Session = Session> {
-  /** The last sign that the connection makes progress, or the start of the sync. */
+  /** When the connection last showed progress; at first, when the sync began. */
   heardAt: Millis;
   /** When the first PING was written; NEVER before. */
   askedAt: Millis = NEVER;
   /** How long the last PING waited for its PONG; 0 before it. */
   answerMillis: Millis = 0;
   #isAnswered = false;
-  /** The current attempt: when it began, what its PING waits for, and when that was written. */
+  /** The current attempt: when it began, the output that its PING waits for, and when the PING was
+   *  written. */
   #attempt: { readonly at: Millis; readonly barrier: OutputBarrier | null; askedAt: Millis } | null = null;
   #confirmedMessages: number | undefined;
   /** Where the last PING ends in the output. */
@@ -46,7 +48,7 @@ export class LinkSync<Link extends Session = Session> {
     this.#confirmedMessages = link.resumable?.sent?.confirmedMessages;
   }
 
-  /** Also true for a connection that has ended. */
+  /** Whether the PONG has arrived, or the connection has ended. */
   get isDone(): boolean {
     return this.#isAnswered || this.link.closing !== null;
   }
@@ -77,9 +79,10 @@ export class LinkSync<Link extends Session = Session> {
     }
   }
 
-  /** Progress is input, a pause of the input for backpressure, a blocked socket that takes bytes, an
-   *  acknowledgement, or our own work on its output. A socket that is not blocked takes bytes even if they
-   *  arrive nowhere. */
+  /** Updates `heardAt`. Each of these counts as progress: input, input that is paused for backpressure, a
+   *  blocked socket that takes bytes again, an acknowledgement, and our own work on the connection's output.
+   *  Writes to a socket that is not blocked do not count, because the kernel accepts such writes even if the
+   *  network is down. */
   #noteProgress(now: Millis): void {
     const { disconnectedAt, blockedSince, resumable } = this.link;
     if (disconnectedAt !== NEVER) return;
@@ -113,7 +116,7 @@ export function leadsToStandby(host: FailoverHost, { gateway }: RegionSession): 
 
 /** Returns a sync that is done when the link is clear: it answers, and no backlog waits in it. */
 export function untilClear(host: FailoverHost, link: RegionSession, now: Millis): LinkSync<RegionSession> {
-  // The round trips of an inbound connection include the backlog.
+  // Use the outbound connection's round trip time: an inbound connection's includes the backlog.
   const outbound = host.outbounds().find(({ gateway }) => gateway === link.gateway);
   const answerMillisMax = (outbound?.keepalive.distanceMillis ?? 0) + FULL_MILLIS;
   return new LinkSync(link, now, { followsMessages: true, answerMillisMax });

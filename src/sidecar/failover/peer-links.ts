@@ -8,10 +8,11 @@ import { HEARTBEAT_MILLIS } from "./times.ts";
 
 export type PeerSession = GatewayInbound | GatewayOutbound;
 
-/** Room for the heartbeats of one turn. If more is pending, the peer does not read, and none is added. */
+/** No heartbeat is added while more bytes than this are pending, because the peer is then not reading. The
+ *  limit leaves room for the heartbeats of one turn. */
 const PENDING_BYTES_MAX = 4_096;
 
-/** Keeps two heartbeats of one moment in order. */
+/** Added to the timestamp, so that two heartbeats sent at the same instant stay in order. */
 const TIME_STEP: Millis = 0.001;
 
 interface PeerLink {
@@ -37,20 +38,22 @@ export class PeerLinks {
     return this.#links.delete(session);
   }
 
-  /** Whether the process with this key is connected. A connection from before its restart may look open. */
+  /** Whether the peer process with this key is connected. The key matters because a connection from before
+   *  the peer's restart may still look open. */
   has(key: string | undefined): boolean {
     return [...this.#links.values()].some(({ received }) => received !== null && received.key === key);
   }
 
-  /** Returns null if the connection leads to another region. "repeat": the last heartbeat of the connection
-   *  had the same state, and echoed `since` or a later time. The next regular step is early enough then. */
+  /** Records a heartbeat. Returns null if the connection leads to another region. Returns "repeat" if the
+   *  connection's previous heartbeat had the same state and echoed `since` or later, so that no early step is
+   *  needed. Otherwise returns "news". */
   onHeartbeat(session: PeerSession, heartbeat: Heartbeat, since: Millis): "news" | "repeat" | null {
     const link = this.#links.get(session);
     if (link === undefined) return null;
     const state = JSON.stringify({ ...heartbeat, time: 0, echo: 0 });
     const echo = link.received?.echo ?? Number.NEGATIVE_INFINITY;
     const isRepeat = state === link.receivedState && echo >= since;
-    // After a change of its role, the peer waits for a fresh echo.
+    // Force our next heartbeat: after a change of its role, the peer waits for a fresh echo.
     if (link.received?.role !== heartbeat.role) link.sent = "";
     link.received = heartbeat;
     link.receivedState = state;

@@ -5,9 +5,10 @@
 // A nats-server passes interest below `$LDS.` to all leaf nodes of the account, whatever their permissions,
 // and removes it when the connection ends. Source: leafnode.md §6.
 //
-// Clients can subscribe there too, so the subscription alone means little. Two things add to it. A *probe* is
-// such a subscription without a term, and the active server *replies* by repeating the probe's nonce in its
-// own: only a leaf node that is alive can do that. The MAC shows which server it is.
+// Clients can subscribe there too, so the subscription alone means little. Two mechanisms make it
+// trustworthy. A *probe* is such a subscription without a term, and the active server *replies* by repeating
+// the probe's nonce in its own subscription: only a leaf node that is alive can do that. The MAC shows which
+// server it is.
 
 import { digest } from "../../lib/digest.ts";
 import { gatewayOf } from "../../lib/region-name.ts";
@@ -27,7 +28,7 @@ export interface Presence extends HubSeat {
   readonly regions: readonly string[];
   /** Random: new for each probe, and for each connection that forwards. */
   readonly nonce: string;
-  /** The nonce of the last probe; "" for none. */
+  /** The nonce of the probe that this subscription replies to; "" for none. */
   readonly repliesTo: string;
 }
 
@@ -46,7 +47,7 @@ export function hasValidMac(subject: string, key: string): boolean {
   return subject.slice(dot + 1) === digest(key, subject.slice(0, dot));
 }
 
-/** Returns null if the subject has another form. */
+/** Parses a presence subject; returns null for any other subject. */
 export function readPresence(subject: string): Presence | null {
   if (!subject.startsWith(PRESENCE_PREFIX) || subject.length > SUBJECT_CHARACTERS_MAX) return null;
   const texts = subject.slice(PRESENCE_PREFIX.length).split(".").map(textIn);

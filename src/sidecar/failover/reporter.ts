@@ -14,7 +14,7 @@ import {
   type RegionServer,
 } from "./status.ts";
 
-/** `name` is that of the third server, or else of the active one. */
+/** The warning texts. For `third`, `name` is the third server; for the others, it is the active server. */
 const WARNINGS = {
   third: (name: string) =>
     `"${name}" is a third server of this region, and stays out: a region has at most two. Stop it`,
@@ -35,7 +35,7 @@ type Warning = keyof typeof WARNINGS;
 /** A condition must last this long for a warning. */
 const WARN_MILLIS: Millis = 3_000;
 
-/** More changes than happen between two samples of the history. */
+/** How many changes of the active server are kept: more than happen between two samples of the history. */
 const RECENT_MAX = 8;
 
 export class Reporter {
@@ -124,7 +124,7 @@ export class Reporter {
     this.log.info(`"${active}" is active${instead}${why}`, { kind: "gateway", peer: active });
   }
 
-  /** What a standby finds wrong with its view of the active server. */
+  /** On a standby: returns the warning that applies to its view of the active server; null for none. */
   #conditionOf({ accountsUp }: Reach, showsLeader: boolean, now: Millis): Warning | null {
     const { role, leader } = this.election;
     if (role !== "standby" || leader?.claimsToForward(now) !== true) return null;

@@ -2,8 +2,8 @@
 
 import type { Millis } from "../../lib/clock.ts";
 
-/** candidate: it does not know yet which server is active. leaving, joining: the two sides of a
- *  switchover. */
+/** "candidate": the server does not know yet which server is active. "leaving" and "joining": the two sides
+ *  of a switchover. */
 export type RegionRole = "candidate" | "standby" | "active" | "leaving" | "joining";
 
 /** Why the active server changed. "It" is the server that was active before. */
@@ -25,8 +25,8 @@ export type PlannedCause = Extract<ChangeCause, "yield" | "stop" | "reload">;
 
 /** What a switchover may have lost. */
 export interface MessageLoss {
-  /** Messages that the two servers have dropped. Those that were sent but not acknowledged may have arrived.
-   *  What the cluster or a region has dropped is not known. */
+  /** Messages that the two servers have dropped. This includes unacknowledged messages, which may have
+   *  arrived. What the cluster or a region has dropped is not known. */
   readonly dropped: number;
   readonly reasons: readonly string[];
 }
@@ -51,7 +51,7 @@ export interface RegionServer {
   readonly role: RegionRole | "unknown";
   /** Whether heartbeats arrive over a gateway connection. */
   readonly link: "self" | "up" | "down";
-  /** Regions that it does not reach, and then a text like "2 accounts". */
+  /** Regions that the server does not reach, followed by a text like "2 accounts" if accounts are down. */
   readonly missing: readonly string[];
 }
 
@@ -79,13 +79,13 @@ export interface PairStatus {
     readonly count: number;
     readonly pauseMillis: Millis;
   }[];
-  /** What a standby sees of the active server's presence subscriptions while heartbeats arrive. lost: the
-   *  cluster seems to be cut in two. hidden: it has never seen one. */
+  /** Whether a standby that gets heartbeats also sees the active server's presence subscriptions. "lost":
+   *  they have disappeared, so the cluster seems to be cut in two. "hidden": it has never seen one. */
   readonly presence: "seen" | "lost" | "hidden";
 }
 
-/** Equal JetStream names, and how long they are still remembered. Heartbeats bring them to the standby, see
- *  src/server/clash-watch.ts. */
+/** A JetStream name that exists in several regions, and how much longer the clash is remembered. Heartbeats
+ *  bring clashes to the standby, see src/sidecar/clashes/clash-watch.ts. */
 export type ReportedClash = readonly [
   account: string,
   pattern: string,

@@ -3,7 +3,7 @@
 import type { Session } from "../../sessions/common/session.ts";
 import type { MessageLoss } from "./status.ts";
 
-/** Further reasons are left out, so that a heartbeat stays small. */
+/** Maximum number of reasons in a report, so that a heartbeat stays small. */
 const REASONS_MAX = 8;
 
 export class SwitchoverReport {
@@ -12,7 +12,7 @@ export class SwitchoverReport {
   isFinal = false;
   readonly #reasons = new Set<string>();
   #dropped = 0;
-  /** The connections whose end would lose messages, and what each leads to. */
+  /** The connections whose end would lose messages, each with the name of its other end for the report. */
   readonly #watched = new Map<Session, string>();
 
   /** `name`: the gateway name of this server. */
@@ -28,7 +28,7 @@ export class SwitchoverReport {
     if (!this.isFinal && this.#reasons.size < REASONS_MAX) this.#reasons.add(reason);
   }
 
-  /** The same for something that has happened at this server. */
+  /** Records a reason for loss that arose at this server, prefixed with its name. */
   addOwn(reason: string): void {
     this.add(`at "${this.name}", ${reason}`);
   }
@@ -44,17 +44,18 @@ export class SwitchoverReport {
     if (!this.isFinal && link.closing === null) this.#watched.set(link, peer);
   }
 
-  /** The connection has delivered all its messages. */
+  /** Stops watching a connection that has delivered all its messages. */
   release(link: Session): void {
     this.#watched.delete(link);
   }
 
-  /** Records the connections that have ended. Returns false while one has yet to count its messages. */
+  /** Records the connections that have ended. Returns false while a connection has yet to count its lost
+   *  messages. */
   review(): boolean {
     let isCounted = true;
     for (const [link, peer] of this.#watched) {
       if (link.closing === null) continue;
-      // The pair has closed the others itself, and has recorded why.
+      // "Standby" means that the pair closed the connection itself, and has already recorded why.
       if (link.closing !== "Standby") this.addOwn(`a connection to ${peer} ended (${link.closing})`);
       if (!link.ended) {
         isCounted &&= !link.abort;

@@ -1,5 +1,5 @@
-// The messages of one account in one lane. Events and awaited messages wait apart, so that events can be
-// dropped from between the others, and are sent in the order in which they came.
+// The messages of one account in one lane. Events and awaited messages (see inboxes.ts) have separate queues,
+// so that events can be dropped on their own. Both kinds are sent in the order of their arrival.
 
 import type { Millis } from "../../lib/clock.ts";
 import type { Lane } from "./lane.ts";
@@ -7,7 +7,7 @@ import type { Loss } from "./losses.ts";
 import type { LaneSender, Turns } from "./turns.ts";
 import { WaitingMessages } from "./waiting-messages.ts";
 
-/** What a link knows of an account while its messages wait. */
+/** The state of an account that has messages waiting in the lanes of a link. */
 export interface WaitingAccount {
   readonly id: number;
   readonly name: string;
@@ -15,19 +15,19 @@ export interface WaitingAccount {
   readonly lanes: readonly Lane[];
   readonly backlogs: Map<Lane, Backlog>;
   readonly senders: Map<Turns, LaneSender>;
-  /** Bytes of its awaited messages in all lanes. */
+  /** Bytes of the account's awaited messages in all lanes. */
   awaitedBytes: number;
 }
 
 export class Backlog {
   readonly events = new WaitingMessages();
   readonly awaited = new WaitingMessages();
-  /** A message waited for too long, and since then the backlog was never empty. */
+  /** True from when a message expires until the backlog is empty. See OVERLOADED in limits.ts. */
   isOverloaded = false;
-  /** An awaited message was refused, and further ones are until the link has no more than this many bytes of
-   *  them; Infinity while none is refused. */
+  /** After an awaited message was refused, further ones are refused while the link holds more than this many
+   *  bytes of awaited messages. Infinity while nothing is refused. */
   refusesAbove = Number.POSITIVE_INFINITY;
-  /** The last count to which dropped messages were added. */
+  /** The loss record to which this backlog's dropped messages were last added. */
   loss: Loss | null = null;
 
   constructor(
@@ -44,7 +44,7 @@ export class Backlog {
     return this.events.bytes + this.awaited.bytes;
   }
 
-  /** Since when the oldest message waits. There must be one. */
+  /** Arrival time of the oldest message. The backlog must not be empty. */
   get since(): Millis {
     return this.withOldest.nextSince;
   }

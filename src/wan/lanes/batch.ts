@@ -1,21 +1,21 @@
-// The buffer in which the transport gets its next bytes from the lanes. Its size follows the link's rate.
+// The buffer in which the lanes collect the next bytes for the transport. Its size follows the link's rate.
 
 import { freeBytes } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 
-/** The transport gets as many bytes at a time as the link sends in this time: what is more urgent waits no
- *  longer than for these. Each batch costs a system call, which a fast link with a backlog would pay for
- *  every few messages. */
+/** A batch holds as many bytes as the link sends in this time, so an urgent message waits at most this long
+ *  behind one. Batches are not smaller because each costs a system call: a fast link with a backlog would
+ *  make one call for every few messages. */
 const BATCH_MILLIS: Millis = 5;
 const BATCH_BYTES_MIN = 4 * 1024;
 const BATCH_BYTES_MAX = 32 * 1024;
-/** How often the batches follow the rate of the link. */
+/** How often the batch size is adjusted to the rate of the link. */
 const RATE_MILLIS: Millis = 20;
 
 export class Batch {
   buf = new Uint8Array(0);
   #bytes = BATCH_BYTES_MIN;
-  /** What the transport was given since then. */
+  /** Bytes given to the transport since `#rateSince`. */
   #rateBytes = 0;
   #rateSince: Millis = 0;
 
@@ -29,7 +29,7 @@ export class Batch {
     return to + size <= this.buf.length;
   }
 
-  /** The transport gets a batch of this many bytes. */
+  /** Records that the transport gets a batch of this many bytes, and adjusts the batch size to the rate. */
   followRate(bytes: number, now: Millis): void {
     const millis = now - this.#rateSince;
     if (millis >= RATE_MILLIS) {

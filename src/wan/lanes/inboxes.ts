@@ -1,6 +1,6 @@
-// Recognises the subjects of responses. A message is *awaited* if it has a reply, a status, or such a
-// subject: that covers requests, responses, and JetStream's deliveries, acknowledgements, heartbeats and flow
-// control. All other messages are *events*.
+// Recognises the subjects of responses. A message is *awaited* if it has a reply subject, a status, or the
+// subject of a response. That covers requests, responses, and JetStream's deliveries, acknowledgements,
+// heartbeats and flow control. All other messages are *events*.
 
 import { UNDERSCORE } from "../../lib/ascii.ts";
 import type { Millis } from "../../lib/clock.ts";
@@ -8,8 +8,8 @@ import { hashBytes, hashStart } from "../../lib/hash.ts";
 
 const DOLLAR = 0x24;
 const DOT = 0x2e;
-/** Number of inboxes with a custom prefix that are remembered; a power of two. An inbox displaces another one
- *  with the same slot, until that gets its next request. */
+/** Number of inboxes with a custom prefix that are remembered; a power of two. If two inboxes hash to the
+ *  same slot, the one with the latest request is kept. */
 const SLOTS = 65_536;
 /** An inbox is remembered for this long after its last request. */
 const REMEMBERED_MILLIS: Millis = 600_000;
@@ -20,8 +20,9 @@ export class Inboxes {
 
   constructor(private readonly seed: number) {}
 
-  /** @hot A request of the account has the reply buf[from, to). Client libraries let users choose any prefix
-   *  for their replies, and vary the last token with each request. */
+  /** @hot Remembers the inbox of a request's reply subject, buf[from, to). The inbox is the reply without its
+   *  last token, which changes with each request. It must be remembered because client libraries let users
+   *  choose any prefix in place of `_INBOX`. */
   remember(account: number, buf: Uint8Array, from: number, to: number, now: Millis): void {
     if (isReserved(buf[from]!)) return;
     // Allocates only once.
@@ -39,7 +40,7 @@ export class Inboxes {
     return this.#slots.hashes[slotOf(hash)] === hash && now < this.#slots.until[slotOf(hash)]!;
   }
 
-  /** @hot The hash of the subject without its last token, unless that is its only one. */
+  /** @hot The hash of the subject without its last token, or of the whole subject if it has one token. */
   #hashOf(account: number, buf: Uint8Array, from: number, to: number): number {
     let end = to;
     while (end > from && buf[end - 1] !== DOT) end--;
@@ -47,7 +48,7 @@ export class Inboxes {
   }
 }
 
-/** @hot The first byte of the subjects of NATS itself, such as `_INBOX.`, `_GR_.`, `$JS.` and `$KV.`. */
+/** @hot Whether this byte begins NATS's own subjects, such as `_INBOX.`, `_GR_.`, `$JS.` and `$KV.`. */
 function isReserved(firstByte: number): boolean {
   return firstByte === UNDERSCORE || firstByte === DOLLAR;
 }

@@ -8,7 +8,7 @@ import type { LaneOptions } from "./options.ts";
 export class Lane {
   bytes = 0;
   messages = 0;
-  /** The part of `bytes` that events have. */
+  /** The part of `bytes` that belongs to events. */
   eventBytes = 0;
   /** The backlogs in which messages wait. */
   readonly backlogs = new Set<Backlog>();
@@ -27,14 +27,14 @@ export class Lane {
     return this.#subjects === null || this.#subjects.has(buf, from, to);
   }
 
-  /** Since when the oldest message waits; `now` if none does. */
+  /** Returns the arrival time of the oldest waiting message; `now` if there is none. */
   oldestSince(now: Millis): Millis {
     let since = now;
     for (const backlog of this.backlogs) since = Math.min(since, backlog.since);
     return since;
   }
 
-  /** Returns the largest backlog for its weight, and the size below which another one is larger. */
+  /** Returns the largest backlog relative to its weight, and the size at which it stops being the largest. */
   longest(bytesOf: (backlog: Backlog) => number): { backlog: Backlog; downTo: number } {
     let [longest, most, second]: [Backlog | null, number, number] = [null, -1, 0];
     for (const backlog of this.backlogs) {

@@ -8,24 +8,24 @@ export type LossCause = "max_age" | "max_pending" | "closed" | "unconfirmed";
 
 export interface Loss {
   readonly lane: string;
-  /** "": all accounts beyond the maximum number of counts. */
+  /** "" stands for all further accounts once COUNTS_MAX is reached. */
   readonly account: string;
   readonly cause: LossCause;
   messages: number;
   bytes: number;
 }
 
-/** Maximum number of counts for one link. */
+/** Maximum number of loss records (one for each lane, account and cause) for one link. */
 const COUNTS_MAX = 4_096;
 
 export class Losses {
   readonly #counts = new Map<string, Loss>();
   /** Number of dropped messages. */
   messages = 0;
-  /** When the last one was dropped. */
+  /** When the last message was dropped. */
   lastAt: Millis = Number.NEGATIVE_INFINITY;
 
-  /** Adds to a count that `of` returned. */
+  /** Adds dropped messages to a loss record, which must come from of(). */
   add(count: Loss, messages: number, bytes: number, now: Millis): void {
     this.lastAt = Math.max(this.lastAt, now);
     this.messages += messages;
@@ -38,7 +38,7 @@ export class Losses {
       this.add(this.of(lane, account, cause), messages, bytes, other.lastAt);
   }
 
-  /** Numbers of messages. */
+  /** Returns the number of dropped messages for each cause. */
   byCause(): Record<LossCause, number> {
     const sums = { max_age: 0, max_pending: 0, closed: 0, unconfirmed: 0 };
     for (const { cause, messages } of this.#counts.values()) sums[cause] += messages;
@@ -50,7 +50,7 @@ export class Losses {
   }
 
   of(lane: string, account: string, cause: LossCause): Loss {
-    // Names of accounts contain no line ends.
+    // The key is unambiguous, because account names contain no line ends.
     const key = `${cause}\n${account}\n${lane}`;
     const known = this.#counts.get(key);
     if (known !== undefined) return known;
@@ -61,14 +61,14 @@ export class Losses {
   }
 }
 
-/** The period ends after this time without a loss. */
+/** A period of losses ends after this time without a loss. */
 const OVER_MILLIS: Millis = 10_000;
 
 /** Notices when a link begins to drop messages, and when it keeps up again. */
 export class LossPeriod {
   /** When the current period began; null: nothing is being lost. */
   since: Millis | null = null;
-  /** Messages lost before this period, and until the last call of update(). */
+  /** The total of lost messages when this period began, and at the last call of update(). */
   #before = 0;
   #seen = 0;
   #lastAt: Millis = 0;

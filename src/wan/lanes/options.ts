@@ -11,7 +11,8 @@ export interface LaneOptions {
   readonly priority: number;
   /** An event that waited longer is dropped; 0: no limit. */
   readonly maxAgeMillis: Millis;
-  /** The lane has that key itself. It then applies to awaited messages too, and while the link is stalled. */
+  /** True if `max_age` is set on the lane itself, not inherited from the link. It then applies to awaited
+   *  messages too, and during stalls. */
   readonly hasOwnMaxAge: boolean;
   /** Bytes of all messages that may wait in this lane; 0: only the limit of the link applies. */
   readonly pendingMax: number;
@@ -19,15 +20,15 @@ export interface LaneOptions {
   readonly drops: "oldest" | "newest";
   /** All its messages count as awaited, and none is dropped while the connection lasts; absent: false. */
   readonly isLossless?: boolean;
-  /** Its priority goes first only with a burst, and then leaves half of the link to the lower ones; absent:
-   *  false. */
+  /** If true, the lane has strict priority only for a short burst. After that it leaves half of the link to
+   *  lanes of lower priority; absent: false. */
   readonly leavesHalf?: boolean;
 }
 
 export interface LinkOptions {
   /** A message belongs to the first lane that matches. The last one has neither accounts nor subjects. */
   readonly lanes: readonly LaneOptions[];
-  /** By account name: its share of the link while others wait too; 1 for all others. */
+  /** Each account's share of the link while other accounts have a backlog too, by name. The default is 1. */
   readonly weights: ReadonlyMap<string, number>;
   /** Bytes a second that the connection may send; absent: no limit. */
   readonly rateMax?: number | undefined;
@@ -49,5 +50,5 @@ export const DEFAULT_LANE: LaneOptions = {
   drops: "oldest",
 };
 
-/** Messages wait for however long, and only protocol lines overtake them. */
+/** A single lane without a maximum age: only protocol lines overtake messages. */
 export const ONE_LANE: LinkOptions = { lanes: [DEFAULT_LANE], weights: new Map(), pricePerGb: 0 };

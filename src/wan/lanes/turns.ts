@@ -10,13 +10,14 @@ const TURN_BYTES = 4 * 1024;
 /** Bytes by which a priority with `leavesHalf` may get ahead of the lower ones. */
 const BURST_BYTES = 64 * 1024;
 
-/** An account among those with messages of one priority. */
+/** One account's place in the round robin of one priority. */
 export class LaneSender {
-  /** What it may still send in its turn. Less than 0 after a message that was larger than the rest. */
+  /** Bytes that the account may still send in its turn. Negative after a message that was larger than the
+   *  allowance. */
   allowance = 0;
-  /** The round in which its last message was sent. */
+  /** The round in which the account's last waiting message was sent. */
   leftIn = 0;
-  /** Its lanes in which messages wait. They take turns message by message. */
+  /** The account's non-empty backlogs, one for each lane. They take turns message by message. */
   readonly #backlogs: Backlog[] = [];
 
   constructor(
@@ -29,19 +30,19 @@ export class LaneSender {
     return this.#backlogs[0]!;
   }
 
-  /** The first message of the backlog begins to wait. */
+  /** Call it when an empty backlog gets a message. */
   begin(backlog: Backlog): void {
     if (this.#backlogs.length === 0) this.turns.join(this);
     this.#backlogs.push(backlog);
   }
 
-  /** A message of the next backlog was sent. */
+  /** Call it after a message of the backlog `next` was sent. */
   sent(bytes: number): void {
     this.allowance -= bytes;
     if (this.#backlogs.length > 1) this.#backlogs.push(this.#backlogs.shift()!);
   }
 
-  /** No message of the backlog waits any more. */
+  /** Call it when the backlog has become empty. */
   end(backlog: Backlog): void {
     this.#backlogs.splice(this.#backlogs.indexOf(backlog), 1);
     if (this.#backlogs.length === 0) this.turns.leave(this);
@@ -52,10 +53,11 @@ export class LaneSender {
 export class Turns {
   readonly #senders: LaneSender[] = [];
   #at = 0;
-  /** How often all of them had their turn. */
+  /** Number of completed rounds. */
   #round = 0;
 
-  /** What it has sent more than the lower priorities, since those wait. */
+  /** How many more bytes this priority has sent than the lower ones, counted while those have messages
+   *  waiting. Always 0 without `leavesHalf`. */
   aheadBytes = 0;
 
   constructor(
@@ -81,8 +83,8 @@ export class Turns {
     }
   }
 
-  /** What the account sent beyond its turns still counts, or one that sends a large message after the other,
-   *  and never has two waiting, would get nearly everything. */
+  /** Adds an account to the round robin. Its deficit from earlier turns still counts. Otherwise an account
+   *  that sends large messages one at a time, and never has two waiting, would get nearly the whole link. */
   join(sender: LaneSender): void {
     const earned = (this.#round - sender.leftIn) * TURN_BYTES * sender.weight;
     sender.allowance = Math.min(0, sender.allowance + earned);
@@ -112,7 +114,7 @@ export class Priorities {
     return this.#all.find((turns) => turns.priority === priority)!;
   }
 
-  /** null if nothing waits. */
+  /** The priority that sends next; null if no message waits. */
   get next(): Turns | null {
     let ahead: Turns | null = null;
     for (const turns of this.#all) {
