@@ -17,7 +17,7 @@ leafnodes:
   remotes:                # one entry for each account
     - url: nats-leaf://127.0.0.1:7422
       account: "$G"       # the account of a cluster without accounts
-  # With accounts, replace this line by a remote with inspect: true, or their imports are applied twice.
+  # If accounts have imports, replace the next line by a remote with inspect: true, or imports apply twice.
   cluster_has_no_imports: true
 
 # The regions. Add tls and advertise before you listen on another address.

@@ -13,6 +13,7 @@ import { run as network } from "./network/network.ts";
 import { run as reload } from "./reload/reload.ts";
 import { run as rest } from "./rest/rest.ts";
 import { run as sidecar } from "./sidecar/sidecar.ts";
+import { run as traffic } from "./traffic/traffic.ts";
 import { run as transition } from "./transition/transition.ts";
 import { run as tunnel } from "./tunnel/tunnel.ts";
 
@@ -23,6 +24,7 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   sidecar: [sidecar, "the whole path between two clusters, as it is deployed"],
   tunnel: [tunnel, "a super-cluster with and without tunnels: full link, outages, cost; needs root"],
   forward: [forward, "one hop between a gateway and clients or leaf nodes"],
+  traffic: [traffic, "the counting of traffic by subject: its accuracy, memory and CPU time"],
   link: [link, "a slow, metered or interrupted link between two regions"],
   bulk: [bulk, "objects, mirrors and other transfers of JetStream over a full link; needs root"],
   network: [network, "loss, a large buffer and outages of a packet network; needs root"],

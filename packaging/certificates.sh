@@ -4,9 +4,11 @@
 #   certificates.sh [--region REGION] FOLDER NAME[,HOST]... ...
 #
 # FOLDER/NAME gets tls.crt, tls.key and ca.crt, which are valid for the host NAME and each HOST for a year. To renew them,
-# delete them and run the same command. The authority, FOLDER/ca.crt and FOLDER/ca.key, is created once: all regions need
-# the same one. With ca.key, anybody can create a certificate and join as a region: do not copy this file to servers. Only
-# the user who runs the command can read the files. FOLDER/password, also created once, is for the login of gateways.
+# delete them and run the same command. Only the user who runs the command can read the files.
+#
+# The first run also creates the certificate authority, FOLDER/ca.crt and FOLDER/ca.key, and the gateways' password,
+# FOLDER/password. All regions must use the same authority. Do not copy ca.key to servers: whoever has this key can create
+# a certificate and join as a region.
 #
 # With --region, an intermediate authority of that region signs the certificates, and FOLDER/NAME also gets its region.crt.
 # A server that trusts ca.crt accepts all regions; one that trusts region.crt accepts only its own. Keep
@@ -46,7 +48,8 @@ authority() { [ -e "$1.key" ] || quietly openssl req -x509 $key -subj "$2" -days
 sign() {
   by=$1 days=$2 file=$3
   shift 3
-  printf '%s\n' "$@" >"$name/extensions"
+  # While a CA is replaced, servers trust two with the same name, and tell them apart by this identifier.
+  printf '%s\n' authorityKeyIdentifier=keyid "$@" >"$name/extensions"
   if [ -e "$name/public" ]; then set -- -force_pubkey "$name/public"; else set --; fi
   quietly openssl x509 -req -in "$name/request" -CA "$by.crt" -CAkey "$by.key" -set_serial "0x$(openssl rand -hex 16)" \
     -days "$days" -extfile "$name/extensions" -out "$name/$file" "$@"

@@ -1,7 +1,7 @@
 # Two regions on one machine: in each a cluster of two nats-servers with two Isthmus servers beside it, an active one and its
 # standby. Prometheus and Grafana watch them. Run in the root folder of the repository:
 #
-#   bun run build && skopeo copy oci-archive:dist/isthmus-0.5.0-image.tar docker-daemon:isthmus:0.5.0
+#   bun run build && skopeo copy oci-archive:dist/isthmus-0.6.0-image.tar docker-daemon:isthmus:0.6.0
 #   packaging/certificates.sh --region east packaging/compose/certificates east-{1,2} east-nats-{1,2} east-inspect
 #   packaging/certificates.sh --region west packaging/compose/certificates west-{1,2} west-nats-{1,2} west-inspect
 #   packaging/certificates.sh packaging/compose/certificates client
@@ -20,7 +20,7 @@
 name: isthmus
 
 x-isthmus: &isthmus
-  image: isthmus:0.5.0
+  image: isthmus:0.6.0
   pull_policy: never
   healthcheck: { test: [CMD, isthmus, healthcheck, --timeout, "2"], interval: 10s }
   restart: unless-stopped
@@ -49,6 +49,7 @@ services:
       - ./compose/isthmus.yaml:/etc/isthmus/appliance.yaml:ro
       - ./compose/certificates/east-1:/run/secrets/tls:ro
       - ./compose/certificates/east-inspect:/run/secrets/inspect:ro
+      - east-1-state:/var/lib/isthmus
     ports: ["127.0.0.1:8441:8443"]
     networks: { east: { aliases: [monitoring.east-1] }, wan: {} }
   east-2:
@@ -58,6 +59,7 @@ services:
       - ./compose/isthmus.yaml:/etc/isthmus/appliance.yaml:ro
       - ./compose/certificates/east-2:/run/secrets/tls:ro
       - ./compose/certificates/east-inspect:/run/secrets/inspect:ro
+      - east-2-state:/var/lib/isthmus
     networks: { east: { aliases: [monitoring.east-2] }, wan: {} }
   west-1:
     <<: *isthmus
@@ -66,6 +68,7 @@ services:
       - ./compose/isthmus.yaml:/etc/isthmus/appliance.yaml:ro
       - ./compose/certificates/west-1:/run/secrets/tls:ro
       - ./compose/certificates/west-inspect:/run/secrets/inspect:ro
+      - west-1-state:/var/lib/isthmus
     ports: ["127.0.0.1:8442:8443"]
     networks: { west: { aliases: [monitoring.west-1] }, wan: {} }
   west-2:
@@ -75,6 +78,7 @@ services:
       - ./compose/isthmus.yaml:/etc/isthmus/appliance.yaml:ro
       - ./compose/certificates/west-2:/run/secrets/tls:ro
       - ./compose/certificates/west-inspect:/run/secrets/inspect:ro
+      - west-2-state:/var/lib/isthmus
     networks: { west: { aliases: [monitoring.west-2] }, wan: {} }
 
   east-nats-1:
@@ -134,6 +138,9 @@ services:
       - ./grafana:/var/lib/isthmus-boards:ro
     ports: ["127.0.0.1:3000:3000"]
     networks: [monitoring]
+
+# Losses and sent bytes outlast a container.
+volumes: { east-1-state: {}, east-2-state: {}, west-1-state: {}, west-2-state: {} }
 
 networks:
   east:

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { BunPlugin, CompileBuildOptions } from "bun";
 import manifest from "../package.json";
+import { requireTestedBun } from "../src/lib/version.ts";
 import { buildDashboard } from "../src/monitoring/ui-build.ts";
 
 const ROOT = join(import.meta.dir, "..");
@@ -51,11 +52,13 @@ function installSnappy(system: string, cpu: string, folder: string): string {
   return folder;
 }
 
-/** Without a `target`, the executable is for this machine. Throws the compiler's errors. */
+/** Without a `target`, the executable is for this machine. It contains the Bun that compiles it, so this
+ *  throws for an untested Bun, as well as for the compiler's errors. */
 export async function compileExecutable(
   output: Pick<CompileBuildOptions, "outfile" | "target">,
   { bytecode = false } = {},
 ): Promise<void> {
+  requireTestedBun(Bun.version);
   const [, system = process.platform, cpu = process.arch] = output.target?.split("-") ?? [];
   const scratch = mkdtempSync(join(tmpdir(), "isthmus-build-"));
   try {

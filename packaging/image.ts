@@ -12,6 +12,7 @@ const ROOT = join(import.meta.dir, "..");
 const MEDIA = "application/vnd.oci.image";
 const PROGRAM = "/usr/bin/isthmus";
 const CONFIGURATION = "/etc/isthmus/appliance.yaml";
+const STATE = "/var/lib/isthmus";
 
 /** Docker's name of a processor, which is also Debian's, and the path of the executable for it. */
 type Executables = ReadonlyMap<string, string>;
@@ -22,7 +23,8 @@ const SETTINGS = {
   Cmd: ["-c", CONFIGURATION],
   WorkingDir: "/etc/isthmus",
   // Bun would collect garbage every second, and each collection delays messages by 1 to 3 ms.
-  Env: ["PATH=/usr/bin", "BUN_GC_TIMER_INTERVAL=10000"],
+  Env: ["PATH=/usr/bin", "BUN_GC_TIMER_INTERVAL=10000", `STATE_DIRECTORY=${STATE}`],
+  Volumes: { [STATE]: {} },
   Labels: {
     "org.opencontainers.image.title": manifest.name,
     "org.opencontainers.image.description": manifest.description,
@@ -81,7 +83,8 @@ async function writeTree(tree: string, architecture: string, executable: string)
   cpSync(executable, join(tree, PROGRAM));
   cpSync(join(ROOT, "appliance.yaml"), join(tree, CONFIGURATION));
   cpSync(join(ROOT, "LICENSE"), join(tree, "usr/share/doc/isthmus/LICENSE"));
-  await $`mkdir -p run/isthmus && chmod -R u=rwX,go=rX . && chmod 1777 tmp run/isthmus`.cwd(tree);
+  await $`mkdir -p run/isthmus .${STATE} && chmod -R u=rwX,go=rX .`.cwd(tree);
+  await $`chmod 1777 tmp run/isthmus .${STATE}`.cwd(tree);
 }
 
 async function tarOf(folder: string): Promise<Uint8Array<ArrayBuffer>> {

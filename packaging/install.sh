@@ -1,83 +1,231 @@
 #!/bin/sh
-# Installs what `isthmus import` wrote, and upgrades it, by ssh as root; see docs/guide/sidecar.md and tunnel.md:
+# Installs and updates Isthmus on your servers. Run it on your own machine; it logs in to each HOST with ssh
+# as root. See docs/operate/changes.md.
 #
-#   install.sh sidecar|tunnel FOLDER HOST...       on the hosts of Isthmus
-#   install.sh upgrade|stop HOST...
-#   install.sh nats-server|switch FOLDER HOST...   on those of the nats-servers
-#   install.sh revert|restart HOST...
+#   install.sh apply FOLDER HOST...    install the files of one region, or your later edits to them
+#   install.sh upgrade HOST...         install a new version of Isthmus
+#   install.sh stop HOST...            stop and disable Isthmus
+#   install.sh rotate [1|2]            replace the certificates, the CA or the gateway password
+#   install.sh switch FOLDER HOST...   make nats-servers use the tunnels
+#   install.sh revert HOST...          make nats-servers use direct gateways again
+#   install.sh restart HOST...         restart nats-servers, one after the other
 #
-# sidecar, tunnel: each host gets the package unless it has one, and in /etc/isthmus the files of FOLDER and its
-# certificate. Then Isthmus starts. A file that exists stays as it is, so a second run adds only new credentials.
-# A tunnel is named after its host. Without a certificate of its own, it gets that of the nats-server there with each run.
+# FOLDER is your copy of a nats-server's /etc/nats. `isthmus import` has added two things to it: the files for
+# Isthmus, in FOLDER/sidecar or FOLDER/tunnel, and a FILE.new for each file of the nats-servers that changes.
 #
-# upgrade: name the servers of one region, a standby first. Each gets the package and is restarted while the others are
-# ready. stop: stops and disables Isthmus.
+# apply
+#   Name the hosts of one region, in any order. A host that is listed under `gateways` in appliance.yaml runs
+#   Isthmus; write its name as it is written there. Any other host is a nats-server. A host can be both.
+#   First the script checks all hosts and lists the files that differ. Then it updates one host at a time.
+#   If a server fails with the new files, it gets its previous files back, and the script stops.
 #
-# nats-server, for sidecars: FOLDER is a copy of /etc/nats. Each host gets its certificate, as /etc/nats/leaf-tls, and the
-# lines by which each FILE.new differs from FILE; its old file stays as FILE.orig. You restart the nats-servers.
+#   On a host of Isthmus, the script installs the package if it is missing. It replaces the content of
+#   /etc/isthmus with your files and the host's certificate, and keeps the old content in .previous there.
+#   The standby reloads first, then the active server. Stopped servers start last. A tunnel without a
+#   certificate in $CERTIFICATES gets a copy of the certificate of the nats-server on its host.
 #
-# switch: FOLDER is that of the tunnels. Changes the gateway block of each nats-server, keeps the change as FILE.undo, and
-# restarts the server. revert takes the change back, and restarts it. restart changes nothing. All three go on when the
-# server is healthy and connected to its regions again; until then, the next switch or revert restarts it once more. They
-# restart the systemd unit $NATS_UNIT (default: nats-server), and ask the monitoring port with curl, at $MONITOR (default:
-# http://127.0.0.1:8222).
+#   A nats-server keeps its own FILE. The script changes only the lines that have changed in FILE.new since
+#   the last run, and keeps the old file as FILE.orig. It ignores your edits of files without .new.
+#   - With sidecars, the nats-servers reload before the sidecars. They get their certificates in
+#     /etc/nats/leaf-tls. The first run does not reload them: restart them yourself afterwards.
+#   - With tunnels, the nats-servers restart after the tunnels have reloaded, so you must add --restart.
+#     A nats-server that you have not switched yet is left alone.
 #
-# The script stops at the first server that is not ready within $READY_SECONDS (default: 60). The certificates are in the
-# folder $CERTIFICATES (default: certificates), as certificates.sh writes them. The .deb or .rpm is in the folder $PACKAGES
-# (default: the working folder, or dist).
+#   Write these options before the word apply:
+#   --dry-run   Only check the hosts and list the files that differ.
+#   --restart   Restart Isthmus instead of reloading it. Without this option, a change that needs a restart
+#               is refused. If only the nats-servers behind tunnels need the restart, the tunnels reload.
+#
+# upgrade
+#   Name the Isthmus hosts of one region, the standby first. Each host gets the new package and restarts,
+#   but only while the other hosts are ready.
+#
+# stop
+#   The script refuses to stop tunnels while a nats-server still uses them. Run revert first.
+#
+# rotate
+#   Updates the sidecars and nats-servers of all regions: each host that has a folder in $CERTIFICATES.
+#   In round 1, the servers accept both the old and the new secrets. In round 2, they use the new secrets;
+#   with a new CA, this restarts each sidecar. In round 3, they stop accepting the old secrets.
+#   `rotate 1` and `rotate 2` stop after that round. It is always safe to run the command again.
+#
+# switch, revert, restart
+#   switch changes the gateway block of each nats-server, and records the change in FILE.undo on its host.
+#   It also starts a nats-server that is stopped. revert takes the change back.
+#   All three commands restart one nats-server at a time, and wait until it is healthy and connected to its
+#   regions again. If a server does not get that far, correct the cause and run the command again.
+#
+# Environment variables, with their defaults:
+#   $CERTIFICATES    The folder that certificates.sh wrote (certificates).
+#   $PACKAGES        The folder with the .deb or .rpm file (the working folder, or else dist).
+#   $READY_SECONDS   How long to wait for a server to become ready, before the script stops (60).
+#   $NATS_UNIT       The systemd unit of the nats-servers (nats-server).
+#   $MONITOR         The URL of a nats-server's monitoring port (http://127.0.0.1:8222). To check a reload or
+#                    a restart, the script requests it with curl on the host of that server.
 set -eu
-usage='write install.sh sidecar|tunnel|nats-server|switch FOLDER HOST..., or install.sh upgrade|stop|revert|restart HOST...'
-case ${1:-} in -h | --help) exec sed -n '2,/^set -eu/s/^# \{0,1\}//p' "$0" ;; esac
-kind=${1:?$usage}
+usage='write one of these commands, which install.sh --help explains:
+  install.sh [--dry-run] [--restart] apply FOLDER HOST...
+  install.sh switch FOLDER HOST...
+  install.sh upgrade|stop|revert|restart HOST...
+  install.sh rotate [1|2]'
+fail() { printf 'install.sh: %s\n' "$*" >&2; exit 1; }
+is_dry=false may_restart=false
+while :; do
+  case ${1:-} in
+    -h | --help) exec sed -n '2,/^set -eu/s/^# \{0,1\}//p' "$0" ;;
+    --dry-run) is_dry=true ;;
+    --restart) may_restart=true ;;
+    *) break ;;
+  esac
+  shift
+done
+case ${1:-} in apply | upgrade | stop | rotate | switch | revert | restart) ;; *) fail "$usage" ;; esac
+action=$1
 shift
-case $kind in sidecar | tunnel | nats-server | switch) folder=${1:?$usage} && shift ;; esac
-: "${1:?$usage}"
+for word; do case $word in -*) fail "write $word before $action" ;; esac; done
+[ "$action" = apply ] || ! $is_dry || fail "$action has no --dry-run"
+case $action in apply | switch) [ $# != 0 ] || fail "$usage"; region_folder=$1; shift ;; esac
+[ "$action" = rotate ] || [ $# != 0 ] || fail "$usage"
 monitor=${MONITOR:-http://127.0.0.1:8222}
 unit=${NATS_UNIT:-nats-server}
-# Exists from before a change until the restarted nats-server is ready. It lists the regions that the server had.
+# Exists from before a change until the restarted nats-server is ready. It lists the regions that the server
+# had.
 pending=/etc/nats/restart.pending
 certificates=${CERTIFICATES:-certificates}
 umask 077
 files=$(mktemp -d)
 trap 'rm -r "$files"' EXIT
 
-fail() { printf 'install.sh: %s\n' "$1" >&2; exit 1; }
+# shellcheck disable=SC2029 # The callers build the command on this machine, with `quoted`.
 there() { ssh "root@$host" "$@"; }
+# holds COMMAND: whether the command succeeds on the host. Stops the script if ssh itself fails.
+holds() {
+  there "$1" && return
+  [ $? != 255 ] || fail "$host cannot be reached"
+  return 1
+}
+# Prints each line of its argument behind the name of the host.
+say() { printf '%s\n' "$1" | while IFS= read -r line; do printf '%s: %s\n' "$host" "$line"; done; }
 # Prints its argument as one word for the shell that ssh starts.
 quoted() { printf "'%s'" "$(printf '%s\n' "$1" | sed "s/'/'\\\\''/g")"; }
 # each FOLDER PATTERN COMMAND: runs the command with the path of each such file, relative to the folder.
 each() {
   (cd -- "$1" && find . -type f -name "$2") | while IFS= read -r path; do "$3" "$path" </dev/null; done
 }
-# Copies the contents of $files into a folder of the host.
-send() { (cd "$files" && tar -cf - -- *) | there "tar -C $1 --skip-old-files --no-same-owner -xf -"; }
-change() { patch --force --silent --fuzz=1 "$@" "$files/conf" "$files/changes"; }
 
-# await WHAT COMMAND...: repeats the command until it succeeds. Else it fails with WHAT, the command's output, and $undo.
-await() {
-  what=$1 deadline=$(($(date +%s) + ${READY_SECONDS:-60}))
-  shift
+# succeeds COMMAND...: repeats the command until it succeeds or the time is up. Leaves its output in $said.
+succeeds() {
+  deadline=$(($(date +%s) + ${READY_SECONDS:-60}))
   until said=$("$@" 2>&1); do
-    [ "$(date +%s)" -lt $deadline ] || fail "$host is not ready, so $what stops here: $said. $undo"
+    [ "$(date +%s)" -lt $deadline ] || return 1
     sleep 0.5
   done
 }
 
-# systemd reads /etc/default/isthmus as lines of NAME=VALUE. As a script, it would run parts of a password.
-check() {
-  there "$(cat <<'END'
+# await WHAT COMMAND...: fails with WHAT, the command's output, and $undo, unless the command succeeds in
+# time.
+await() {
+  what=$1
+  shift
+  succeeds "$@" || fail "$host is not ready, so $what stops here: $said. $undo"
+}
+
+# Functions for the shell of a host. A folder's next files wait in its .new, and its last ones stay in
+# .previous.
+functions=$(cat <<'END'
+set -e
+umask 077
+list() { (cd "$1" && shift && find . -name '.?*' -prune -o "$@" -print | sort); }
+# differences FROM TO: names the files that a copy would add, change and remove. It shows no content.
+differences() {
+  list "$1" -type f | while IFS= read -r file; do
+    if [ ! -e "$2/$file" ]; then what=added
+    elif cmp -s "$1/$file" "$2/$file"; then continue
+    else what=changed; fi
+    printf '%-7s %s\n' $what "${file#./}"
+  done
+  list "$2" -type f | while IFS= read -r file; do
+    [ -e "$1/$file" ] || printf 'removed %s\n' "${file#./}"
+  done
+}
+# mirror FROM TO: touches only the files that differ, because Isthmus reads again each one that is touched.
+mirror() {
+  list "$1" -type d | while IFS= read -r each; do mkdir -p "$2/$each"; done
+  differences "$1" "$2" | sort | while read -r what file; do
+    if [ "$what" = removed ]; then rm "$2/$file"
+    else cp "$1/$file" "$2/.part" && mv "$2/.part" "$2/$file"; fi
+  done
+}
+replace() { rm -rf .previous && mirror . .previous && mirror .new .; }
+permit_isthmus() {
+  find . -name '.?*' -prune -o \( ! -perm -g=r -o -perm -o=r \) \
+    -exec chown root:isthmus {} + -exec chmod u=rwX,g=rX,o= {} +
+}
+# systemd reads this file as lines of NAME=VALUE. As a script, it would run parts of a password.
 [ ! -e /etc/default/isthmus ] || while read -r line || [ -n "$line" ]; do
   name=${line%%=*} value=${line#*=}
   case $name in ('' | [0-9]* | *[!A-Za-z0-9_]*) continue ;; esac
   case $value in (\"*\" | \'*\') value=${value#?} && value=${value%?} ;; esac
   export "$name=$value"
 done </etc/default/isthmus
-cd /etc/isthmus/ && isthmus check -c appliance.yaml
 END
-  )"
+)
+isthmus_folder=/etc/isthmus/ leaf_folder=/etc/nats/leaf-tls/
+
+# within FOLDER COMMAND: runs the command in that folder of the host, with those functions and the service's
+# variables.
+within() {
+  there "$functions
+mkdir -p $1 && cd $1 || exit
+$2"
+}
+
+# send FROM FOLDER: copies a folder of this machine to FOLDER/.new of the host.
+send() {
+  tar -C "$1" -chf - . |
+    within "$2" 'rm -rf .new && mkdir .new && tar -C .new --no-same-owner -xf - && chmod -R go= .new'
+}
+
+check() { within $isthmus_folder "cd ./${1:-} && isthmus check -c appliance.yaml"; }
+admin() { there "isthmus $* --admin /run/isthmus/admin.sock"; }
+is_running() { holds 'test -S /run/isthmus/admin.sock'; }
+is_ready() { admin healthcheck --ready $any_rules; }
+
+# Prints what has changed, or why the server refuses. `isthmus reload` also fails if it has applied the
+# changes and its switchover may have lost messages. That is no reason to leave a region half done, so the
+# script fails only at its end.
+reload_isthmus() {
+  if said=$(admin reload 2>&1); then say "$said"; return; fi
+  say "$said"
+  [ "$(admin plan 2>&1)" = 'no changes' ] && has_loss=true
+}
+
+load_time() { ask varz | grep '"config_load_time"'; }
+has_reloaded() { now=$(load_time) && [ "$now" != "$1" ]; }
+require_monitor() {
+  load_time >/dev/null ||
+    fail "$host stays as it is, because a reload could not be checked; set MONITOR to its monitoring port"
+}
+
+# A signal has no result, but a nats-server that has accepted its files shows a new time.
+reload_nats() {
+  before=$(load_time) && there "systemctl kill --kill-who=main --signal=HUP $(quoted "$unit")" &&
+    succeeds has_reloaded "$before" && say reloaded
+}
+
+# refuse_rotation FOLDER FILE...: one host cannot change these files alone, or it fails when it next connects.
+refuse_rotation() {
+  at=$1
+  shift
+  for name; do
+    within "$at" "[ ! -e $name ] || cmp -s $name .new/$name" && continue
+    within "$at" 'rm -r .new'
+    fail "$host has another $name than $certificates. If yours is new, run install.sh rotate first"
+  done
 }
 
 # Installs the package, also over a newer one. It keeps the configuration, and restarts nothing.
+# shellcheck disable=SC2086 # $pattern is a glob.
 package() {
   if architecture=$(there 'dpkg --print-architecture 2>/dev/null'); then
     pattern="isthmus_*_$architecture.deb" install='dpkg --force-confold --install'
@@ -88,84 +236,430 @@ package() {
   case $architecture in *[!a-z0-9_]*) fail "$host names no valid architecture" ;; esac
   set -- "${PACKAGES:-.}"/$pattern
   [ -e "$1" ] || set -- "${PACKAGES:-dist}"/$pattern
-  [ -e "$1" ] && [ $# = 1 ] || fail "$host needs $pattern; set PACKAGES to a folder with exactly one such file"
+  if [ ! -e "$1" ] || [ $# != 1 ]; then
+    fail "$host needs $pattern; set PACKAGES to a folder with exactly one such file"
+  fi
   there "file=\$(mktemp) && trap 'rm \$file' EXIT && cat >\$file && $install \$file >/dev/null" <"$1"
 }
 
-nats_server() {
-  cp -R "$certificates/$host" "$files/leaf-tls"
-  send /etc/nats/
-  there 'chown -R nats /etc/nats/leaf-tls'
-  each "$folder" '*.new' add_lines
+# Lists what differs on the host's nats-server, and adds the host to $changed_servers if anything does.
+prepare_nats_server() {
+  mkdir -p "$files/next/$host"
+  each "$region_folder" '*.new' prepare_lines
+  changes=$(cd "$files/next/$host" && find . -type f | sed 's|^\./|changed |')
+  if [ "$kind" = sidecar ]; then
+    send "$certificates/$host" $leaf_folder
+    refuse_rotation $leaf_folder region.crt
+    changes=$(within $leaf_folder 'differences .new . | sed "s| \([^ ]*\)$| leaf-tls/\1|"; rm -r .new' &&
+      printf '%s\n' "$changes")
+  fi
+  if [ "$kind" = tunnel ] && $may_restart && is_pending; then
+    changes=${changes:-has not finished its last restart}
+  fi
+  say "$(printf '%s\n' "${changes:-no file of the nats-server differs}" | grep .)"
+  [ -n "$changes" ] || return 0
+  changed_servers="$changed_servers $host"
+  if [ "$kind" = tunnel ]; then
+    [ -z "$region" ] || ! is_nats_running || ask gatewayz | grep -qxF "  \"name\": \"$region\"," ||
+      fail "nothing was changed, because $monitor/gatewayz on $host does not show the region $region"
+    $may_restart || fail 'nothing was changed; to restart the nats-servers, write --restart'
+  elif ! is_first_run; then
+    require_monitor
+  fi
 }
 
-# The files of two servers differ, at least in server_name, so each gets only the difference.
-add_lines() {
+# Whether the nats-server has yet to get its certificate, or the first edits of its files.
+is_first_run() {
+  ! holds "test -e ${leaf_folder}tls.crt" || {
+    [ -n "$(find "$files/next/$host" -type f)" ] && ! holds "find /etc/nats/ -name '*.installed' | grep -q ."
+  }
+}
+
+# The files of two servers differ, at least in server_name, so each gets only the edits since the last run.
+# FILE.installed on the host is the FILE.new of that run. FILE.before is the host's old file, and exists only
+# until the server runs with the new one; so an interrupted run starts over. Writes the result to
+# $files/next/HOST.
+prepare_lines() {
   file=${1%.new}
   remote=$(quoted "/etc/nats/$file")
-  there "cat $remote" >"$files/conf"
-  diff -U2 -- "$folder/$file" "$folder/$1" >"$files/changes" || true
-  change --reverse --dry-run >/dev/null && return
-  change || fail "$host: /etc/nats/$file differs too much from $folder/$file; add the lines of $folder/$1 yourself"
-  there "cp -p $remote $remote.orig && cat >$remote" <"$files/conf"
+  there "cat $remote.before 2>/dev/null || cat $remote" >"$files/conf"
+  if ! holds "cat $remote.installed 2>/dev/null" >"$files/base"; then
+    [ "$kind" = sidecar ] || fail "$host: switch has not changed $file, so remove $region_folder/$1"
+    cp -- "$region_folder/$file" "$files/base"
+  fi
+  cp -- "$region_folder/$1" "$files/edited"
+  diff3 -m -E "$files/conf" "$files/base" "$files/edited" >"$files/merged" ||
+    fail "$host: /etc/nats/$file differs too much. Make the changes of $region_folder/$1 there yourself," \
+      "and load them. Then copy that file to /etc/nats/$file.installed there"
+  if cmp -s "$files/conf" "$files/merged" && ! holds "test -e $remote.before"; then return; fi
+  mkdir -p "$(dirname "$files/next/$host/$file")"
+  mv "$files/merged" "$files/next/$host/$file"
 }
 
-compare_file() {
-  there "cmp -s - $(quoted "/etc/isthmus/$1")" <"$files/$1" ||
-    printf 'install.sh: %s keeps its %s, which differs\n' "$host" "$1" >&2
+write_lines() {
+  remote=$(quoted "/etc/nats/$1")
+  there "{ [ -e $remote.before ] || cp -p $remote $remote.before; } && cat >$remote" <"$files/next/$host/$1"
+}
+restore_lines() {
+  remote=$(quoted "/etc/nats/$1")
+  there "cat $remote.before >$remote && rm $remote.before"
+}
+record_lines() {
+  remote=$(quoted "/etc/nats/${1%.new}")
+  there "umask 077 && { [ ! -e $remote.before ] || mv $remote.before $remote.orig; } &&
+    cat >$remote.installed" <"$recorded/$1"
 }
 
-# Installs the package, and the contents of $files in /etc/isthmus.
-configure() {
-  there 'test -d /usr/share/isthmus/' || package
-  # The package's own configuration is replaced, unless it was edited.
-  there '! cmp -s /usr/share/isthmus/appliance.yaml /etc/isthmus/appliance.yaml || { systemctl stop isthmus; rm /etc/isthmus/appliance.yaml; }'
-  send /etc/isthmus/
+# record FOLDER: stores each FILE.new of that folder on the host, as FILE.installed.
+record() { recorded=$1 && each "$1" '*.new' record_lines; }
+
+update_nats_servers() {
+  for host in $servers; do
+    case "$changed_servers " in *" $host "*) "update_${kind}_server" ;; esac
+    record "$region_folder"
+  done
 }
 
-start() {
-  # Only new files: Isthmus takes a change of the owner for a new password.
-  there 'find /etc/isthmus/ \( ! -perm -g=r -o -perm -o=r \) -exec chown root:isthmus {} + -exec chmod u=rwX,g=rX,o= {} +'
-  check
-  there 'systemctl enable --now isthmus'
+# A file that the server refuses must not stay: the server would run on, and fail at its next start.
+update_sidecar_server() {
+  if is_first_run; then is_first=true; else is_first=false; fi
+  send "$certificates/$host" $leaf_folder
+  within $leaf_folder 'replace && rm -r .new && chown -R nats .'
+  each "$files/next/$host" '*' write_lines
+  if $is_first; then say 'restart the nats-server to open its leaf node listener'; return; fi
+  if reload_nats; then return; fi
+  within $leaf_folder 'mirror .previous . && chown -R nats .'
+  each "$files/next/$host" '*' restore_lines
+  fail "$host did not reload, so it has its previous files again; see journalctl -u $unit there"
 }
 
-sidecar() {
+# A nats-server reads its list of gateways only when it starts.
+update_tunnel_server() {
+  is_pending || await_health
+  prepare_restart
+  each "$files/next/$host" '*' write_lines
+  if (restart); then return; fi
+  each "$files/next/$host" '*' restore_lines
+  restart
+  fail "$host did not come back with the change, so it has its previous files again"
+}
+
+# The next two functions put the files for the host's /etc/isthmus into its .new.
+stage_sidecar() {
   if grep -q 'credentials: creds/' "$folder/appliance.yaml" && [ ! -d "$folder/creds" ]; then
     fail "$folder has no credentials; run sh $folder/users.sh ACCOUNT... first"
   fi
-  cp -R "$folder/." "$files"
-  cp -R "$certificates/$host" "$files/tls"
-  cp "$certificates/password" "$files/tls"
-  rm -f "$files/users.sh"
-  configure
-  each "$files" '*.creds' compare_file
-  start
+  rm -f "$files/own/users.sh"
+  copy_secrets "$files/own/tls"
+  send "$files/own" $isthmus_folder
+  ! is_running || refuse_rotation $isthmus_folder tls/password tls/ca.crt tls/region.crt
 }
 
-tunnel() {
-  { cat "$folder/appliance.yaml" && printf 'server_name: "%s"\n' "$host"; } >"$files/appliance.yaml"
+stage_tunnel() {
+  rm -f "$files/own/import.sh" "$files/own/tls.sources"
+  printf '\nserver_name: "%s"\n' "$host" >>"$files/own/appliance.yaml"
   if [ -d "$certificates/$host" ]; then
-    cp -R "$certificates/$host" "$files/tls"
-  elif [ -e "$folder/tls.sources" ] && ! there 'test -d /etc/nats/'; then
-    fail "$host has no nats-server, so it needs a certificate of the gateways' CA; put $(cut -d ' ' -f 1 "$folder/tls.sources" | xargs) into $certificates/$host"
+    mkdir -p "$files/own/tls" && cp -R "$certificates/$host/." "$files/own/tls"
+  elif [ -e "$folder/tls.sources" ] && ! has_nats_server; then
+    fail "$host has no nats-server, so it needs a certificate of the gateways' CA;" \
+      "put $(cut -d ' ' -f 1 "$folder/tls.sources" | xargs) into $certificates/$host"
   fi
-  configure
-  compare_file appliance.yaml
+  send "$files/own" $isthmus_folder
   [ -d "$certificates/$host" ] || [ ! -e "$folder/tls.sources" ] || share_certificate
-  start
-  undo='No nats-server was changed; see isthmus status there.'
-  await 'the installation' there isthmus healthcheck --ready
-  echo "$host is ready"
+}
+
+copy_secrets() {
+  mkdir -p "$1"
+  cp -R "$certificates/$host/." "$1"
+  for name in password other-password; do cp "$certificates/password" "$1/$name"; done
 }
 
 # The user isthmus may not read the nats-server's key, so the host gets a copy.
 share_certificate() {
-  import_own
+  if ! is_switched; then
+    import_own
+  elif ! (import_own) >/dev/null 2>&1; then
+    # The server's gateways were edited after the switch, so its old file is lost. The last run has left the
+    # paths.
+    mkdir -p "$files/tunnel"
+    there 'cat /etc/isthmus/tls.sources 2>/dev/null' >"$files/tunnel/tls.sources" ||
+      cp "$folder/tls.sources" "$files/tunnel"
+  fi
+  there 'cat >/etc/isthmus/.new/tls.sources' <"$files/tunnel/tls.sources"
   while read -r name path; do
-    copy=$(quoted "/etc/isthmus/tls/$name")
-    there "umask 077 && mkdir -p /etc/isthmus/tls && cd /etc/nats/ && cp -- $(quoted "$path") $copy" </dev/null
+    copy=$(quoted "/etc/isthmus/.new/tls/$name")
+    there "umask 077 && mkdir -p /etc/isthmus/.new/tls && cd /etc/nats/ &&
+      cp -- $(quoted "$path") $copy" </dev/null
   done <"$files/tunnel/tls.sources"
+}
+
+discard() { for host; do there 'rm -rf /etc/isthmus/.new' || true; done; }
+
+# Checks the host's new files, shows the difference, and adds the host to $first, $active or $stopped.
+prepare() {
+  if ! holds 'test -d /usr/share/isthmus/'; then
+    say 'gets the package'
+    ! $is_dry || return 0
+    package
+  fi
+  rm -rf "${files:?}"/*
+  cp -RL "$folder/." "$files/own"
+  "stage_$kind"
+  check .new || fail "$host refuses the files of $folder, so nothing was changed"
+  say "$(within $isthmus_folder 'differences .new .' | grep . || echo 'no file differs')"
+  # A server with the package's own configuration forwards nothing yet, so it counts as stopped.
+  if holds 'cmp -s /usr/share/isthmus/appliance.yaml /etc/isthmus/appliance.yaml' || ! is_running; then
+    stopped="$stopped $host"
+    return
+  fi
+  # Silent if the old file cannot be read. The reload then names the keys, and refuses those that need a
+  # restart.
+  keys=$(within $isthmus_folder 'cmp -s appliance.yaml .new/appliance.yaml ||
+    { cd .new && isthmus plan --from ../appliance.yaml -c appliance.yaml 2>/dev/null; }') || true
+  [ -z "$keys" ] || say "$keys"
+  case $keys in *'needs a restart'*)
+    $may_restart || fail 'nothing was changed; to restart the servers, write --restart'
+    needs_restart=true ;;
+  esac
+  status=$(there 'systemctl show --value --property StatusText isthmus')
+  case $status in active*) active="$active $host" ;; *) first="$first $host" ;; esac
+  case $status in *'not ready'*) ;; *) was_ready=true ;; esac
+}
+
+# require_others HOST...: fails unless these hosts are ready, apart from $host.
+require_others() {
+  changing=$host
+  for host; do
+    [ "$host" = "$changing" ] || is_ready >/dev/null ||
+      fail "$host is not ready, so $changing stays as it is; see isthmus status there"
+  done
+  host=$changing
+}
+
+use_files() {
+  if $may_restart; then there 'systemctl restart isthmus' && say restarted; else reload_isthmus; fi
+}
+
+# If no server was ready, as while the cluster is down, the change cannot be judged by readiness.
+update() {
+  # shellcheck disable=SC2086 # These are lists of hosts.
+  ! $may_restart || ! $was_ready || require_others $first $active
+  changes=$(within $isthmus_folder 'differences .new .')
+  [ -z "$changes" ] || within $isthmus_folder 'replace && permit_isthmus'
+  if ! use_files; then
+    why='refuses the change'
+  elif $was_ready && ! succeeds is_ready; then
+    why="is not ready ($said)"
+  else
+    return 0
+  fi
+  [ -n "$changes" ] || fail "$host $why; see isthmus status there"
+  within $isthmus_folder 'mirror .previous . && permit_isthmus'
+  use_files || true
+  fail "$host $why, so it has its previous files again. Changed so far:${updated:- no host}"
+}
+
+start() {
+  # shellcheck disable=SC2016 # The host's shell expands it.
+  within $isthmus_folder '[ -z "$(differences .new .)" ] || replace; permit_isthmus'
+  there 'systemctl enable isthmus && systemctl restart isthmus' ||
+    fail "$host does not start; see journalctl -u isthmus there"
+  # A new sidecar may have to wait for other regions to list it, and a tunnel for its nats-servers to start.
+  if [ "$kind" = sidecar ] || $is_cluster_stopped; then say started; return; fi
+  undo='No nats-server was changed; see isthmus status there.'
+  await 'the installation' is_ready
+  echo "$host is ready"
+}
+
+# Sets $kind to sidecar or tunnel, and $folder to the subfolder with the files for Isthmus. For tunnels, it
+# sets $region too.
+find_folder() {
+  kind=
+  for name in sidecar tunnel; do [ ! -e "$region_folder/$name/appliance.yaml" ] || kind=$kind$name; done
+  case $kind in
+    sidecar | tunnel) folder=$region_folder/$kind ;;
+    *) fail "$region_folder needs either sidecar/appliance.yaml or tunnel/appliance.yaml" ;;
+  esac
+  [ -z "$(cd -- "$region_folder" && find . -name '*
+*')" ] || fail "a name in $region_folder has a line break; remove that file"
+  region=
+  [ "$kind" = sidecar ] || region=$(sed -n 's/^  name: "\{0,1\}\([^" ]*\).*/\1/p' "$folder/appliance.yaml")
+}
+
+# hosts_in gateways|leafnodes: prints the hosts of the URLs in that block of appliance.yaml. If $region is
+# set, only the entry of that region counts.
+hosts_in() {
+  awk -v wanted="$1" -v region="$region" '
+    { sub(/(^| )#.*/, "") }
+    /^[a-z]/ { block = /^leafnodes:/ ? "leafnodes" : "gateways" }
+    /^  [a-z]/ && block != "leafnodes" { block = /^  tunnel:/ ? "tunnel" : "gateways" }
+    /[-{] *name:/ { entry = $0; sub(/.*[-{] *name: *"?/, "", entry); sub(/[ ",}].*/, "", entry) }
+    block == wanted && (region == "" || entry == region)' "$folder/appliance.yaml" |
+    grep -oE "[a-z]://[^\"', ]*" | sed -E 's|.*[/@]||; s/[]}]*$//; s/:[0-9]+$//; s/[][]//g'
+}
+is_listed() { hosts_in "$1" | grep -qixF -- "$host"; }
+has_nats_server() { holds 'test -d /etc/nats/'; }
+
+# A host of another region must not get this region's passwords. Its certificate has another region.crt.
+check_region() {
+  own=$certificates/$host/region.crt
+  hosts_in leafnodes | while IFS= read -r listed; do
+    other=$certificates/$listed/region.crt
+    [ ! -e "$own" ] || [ ! -e "$other" ] || cmp -s -- "$own" "$other" ||
+      fail "nothing was changed, because $host has a certificate of another region than $listed"
+  done
+}
+
+# Adds the host to $hosts if it runs Isthmus, and to $servers if it has a nats-server to update.
+assign_roles() {
+  if is_listed gateways; then
+    hosts="$hosts $host"
+    [ "$kind" = tunnel ] || is_listed leafnodes || return 0
+  elif ! has_nats_server; then
+    fail "$host is not listed under gateways in $folder/appliance.yaml, and has no /etc/nats"
+  elif [ "$kind" = tunnel ] && is_running; then
+    fail "$host runs Isthmus, but is not listed under this name for $region in $folder/appliance.yaml"
+  elif [ "$kind" = tunnel ] && ! is_switched; then
+    say 'is no tunnel and is not switched, so it stays as it is'
+  fi
+  if [ "$kind" = sidecar ] || { has_nats_server && is_switched; }; then
+    servers="$servers $host"
+  fi
+}
+
+# are_nats_servers_stopped HOST...: whether these hosts have nats-servers, and none of them runs.
+are_nats_servers_stopped() {
+  has_any=false
+  for host; do
+    has_nats_server || continue
+    ! is_nats_running || return 1
+    has_any=true
+  done
+  $has_any
+}
+
+# The server that accepts a connection changes before the server that dials it. Sidecars dial their
+# nats-servers, nats-servers dial their tunnels, and a new host dials the running ones.
+apply() {
+  hosts='' servers='' changed_servers='' first='' active='' stopped='' updated=''
+  was_ready=false needs_restart=false is_cluster_stopped=false
+  # The standby gets new rules before the active server.
+  any_rules=--any-rules
+  find_folder
+  [ -z "$(cd -- "$folder" && find -L . -name ca.key -o -name '*.ca.key')" ] ||
+    fail "$folder has the key of a CA, which each host would get; move it out of that folder"
+  for host; do
+    if [ "$kind" = sidecar ]; then check_files; check_region; else check_tunnel; fi
+    assign_roles
+  done
+  if [ "$kind" = tunnel ] && are_nats_servers_stopped "$@"; then is_cluster_stopped=true; fi
+  trap 'discard $hosts; rm -r "$files"' EXIT
+  for host in $hosts; do prepare; done
+  for host in $servers; do prepare_nats_server; done
+  ! $is_dry || return 0
+  # Each restart of a tunnel loses messages, so the tunnels reload if --restart is for the nats-servers.
+  if [ "$kind" = tunnel ] && [ -n "$changed_servers" ]; then may_restart=$needs_restart; fi
+  [ "$kind" = tunnel ] || update_nats_servers
+  for host in $first $active; do update; updated="$updated $host"; done
+  for host in $stopped; do start; done
+  [ "$kind" = sidecar ] || update_nats_servers
+}
+
+# One round of a rotation, for the shell of a host. The files keep their owners, and a repeated round changes
+# nothing.
+rounds=$(cat <<'END'
+write() { [ ! -e "$2" ] || cmp -s "$1" "$2" || cat "$1" >"$2"; }
+round1() {
+  for file in ca.crt region.crt; do
+    [ ! -e $file ] || ! grep -qvxFf $file .new/$file || cat .new/$file >>$file
+  done
+  cmp -s .new/password password || write .new/password other-password
+}
+round2() {
+  cmp -s .new/password password || write password other-password
+  for file in password tls.key tls.crt; do write .new/$file $file; done
+}
+round3() { for file in ca.crt region.crt other-password; do write .new/$file $file; done; }
+END
+)
+
+# play ROUND FOLDER FROM: runs the round in that folder of the host, with the files of a folder of this
+# machine.
+play() {
+  send "$3" "$2"
+  within "$2" "$rounds
+round$1
+rm -r .new"
+}
+
+check_certificate() (
+  cd -- "$certificates/$host" && cmp -s ca.crt "$1" &&
+    [ "$(openssl x509 -in tls.crt -noout -pubkey)" = "$(openssl pkey -in tls.key -pubout)" ] || exit
+  for file in ca.crt region.crt; do
+    [ ! -e $file ] || openssl verify -CAfile $file -untrusted tls.crt tls.crt >/dev/null || exit
+  done
+)
+
+# Checks the host's new files, and adds it to $sidecars, $servers, or both.
+prepare_rotation() {
+  # The key of a signing request stays on a host that is not ours.
+  [ ! -e "$certificates/$host/tls.csr" ] || { say 'has its own key, so change it yourself'; return; }
+  roles=$(there '[ ! -e /etc/isthmus/tls/password ] || echo sidecar
+    [ ! -e /etc/nats/leaf-tls/tls.crt ] || echo server') ||
+    fail "nothing was changed, because $host cannot be reached. If it is gone, delete $certificates/$host"
+  [ -n "$roles" ] || { say 'is no sidecar or nats-server of install.sh, so change it yourself'; return; }
+  : "${authority:=$(cd -- "$certificates/$host" && pwd)/ca.crt}"
+  check_certificate "$authority" ||
+    fail "nothing was changed," \
+      "because $certificates/$host has no valid certificate and key from the CA of the other hosts"
+  case $roles in *server) require_monitor; servers="$servers $host" ;; esac
+  case $roles in sidecar*) sidecars="$sidecars $host" ;; *) return 0 ;; esac
+  there '! grep -q tls/password /etc/isthmus/appliance.yaml ||
+    grep -q tls/other-password /etc/isthmus/appliance.yaml' ||
+    fail "nothing was changed, because $host cannot accept two passwords;" \
+      "add other_password_file: tls/other-password"
+  copy_secrets "$files/$host/tls"
+  send "$files/$host" $isthmus_folder
+  said=$(within $isthmus_folder 'mkdir .new/.all && mirror . .new/.all && cp .new/tls/* .new/.all/tls/ &&
+    cd .new/.all && isthmus check -c appliance.yaml' 2>&1) ||
+    { discard "$host"; fail "nothing was changed: $host: $said"; }
+  discard "$host"
+}
+
+trusts_other() {
+  for name in ca.crt region.crt; do
+    [ ! -e "$files/$host/tls/$name" ] ||
+      there "cmp -s - /etc/isthmus/tls/$name" <"$files/$host/tls/$name" || return 0
+  done
+  return 1
+}
+
+rotate_sidecar() {
+  play "$1" ${isthmus_folder}tls/ "$files/$host/tls"
+  is_running || return 0
+  if [ "$1" = 2 ] && trusts_other; then
+    # Open connections prove nothing about a new CA, and round 3 would close them without a switchover.
+    there 'systemctl restart isthmus' || fail "$host does not start; see journalctl -u isthmus there. $undo"
+    await 'the rotation' is_ready
+    say restarted
+  else
+    reload_isthmus || fail "$host refuses the new files. $undo"
+  fi
+}
+
+rotate() {
+  case ${1:-} in '' | 1 | 2) ;; *) fail "$usage" ;; esac
+  [ -d "$certificates" ] || fail "there is no folder $certificates"
+  sidecars='' servers='' undo='Correct that, and run this command again.'
+  for path in "$certificates"/*/; do host=$(basename "$path"); prepare_rotation; done
+  for round in $(seq "${1:-3}"); do
+    echo "Round $round of 3"
+    for host in $servers; do
+      play "$round" $leaf_folder "$certificates/$host"
+      reload_nats || fail "$host did not reload; see journalctl -u $unit there. $undo"
+    done
+    for host in $sidecars; do rotate_sidecar "$round"; done
+  done
 }
 
 # Copies the host's /etc/nats to $files/nats. A link in the copy would lead to a file of this machine.
@@ -178,7 +672,8 @@ fetch() {
 # Turns a file of that copy into what it was before the switch.
 restore() {
   patch --force --silent --unified --reverse --fuzz=1 "$files/nats/${1%.undo}" "$files/nats/$1" ||
-    fail "$host: /etc/nats/${1%.undo} has changed too much; take back the changes in /etc/nats/$1 yourself, and delete it"
+    fail "$host: /etc/nats/${1%.undo} has changed too much;" \
+      "take back the changes in /etc/nats/$1 yourself, and delete it"
 }
 
 # Imports the host's own files into $files/tunnel, as they were before a switch.
@@ -192,8 +687,10 @@ ask() { there "curl --fail --silent --show-error --insecure --max-time 5 $(quote
 
 # Prints the regions to which the host's nats-server is connected, one in a line.
 regions() {
-  ask gatewayz | awk -F '"' '/^  "/ { section = $2 } /^    "/ { name = $2 }
-    section == "outbound_gateways" && /"cid": [1-9]/ { print name }'
+  is_nats_running || return 0
+  ask gatewayz >"$files/gatewayz" || return
+  awk -F '"' '/^  "/ { section = $2 } /^    "/ { name = $2 }
+    section == "outbound_gateways" && /"cid": [1-9]/ { print name }' "$files/gatewayz"
 }
 
 is_connected() {
@@ -204,21 +701,25 @@ is_connected() {
 # After the restart of another server, JetStream may be electing a leader.
 await_health() {
   undo="It stays as it is. If $monitor is not its monitoring port, set MONITOR"
-  await "the $kind" ask healthz
+  await "install.sh $action" ask healthz
   undo=
 }
 
-is_pending() { there "test -e $pending"; }
+is_nats_running() { holds "systemctl is-active --quiet $(quoted "$unit")"; }
+is_pending() { holds "test -e $pending"; }
 
 prepare_restart() {
   there "systemctl cat $(quoted "$unit")" >/dev/null ||
     fail "$host has no systemd unit $unit, so it stays as it is; set NATS_UNIT to that of its nats-server"
-  is_pending || regions | there "cat >$pending"
+  ! is_pending || return 0
+  regions >"$files/regions" || fail "$host stays as it is, because $monitor/gatewayz does not answer there"
+  there "cat >$pending" <"$files/regions"
 }
 
 restart() {
-  there "cat $pending" >"$files/regions"
-  there "systemctl restart $(quoted "$unit")" || fail "$host does not start; see journalctl -u $unit there. $undo"
+  there "cat $pending" >"$files/regions" || exit
+  there "systemctl restart $(quoted "$unit")" ||
+    fail "$host does not start; see journalctl -u $unit there. $undo"
   await 'the restart' is_connected
   there "rm $pending"
   echo "$host is ready"
@@ -237,20 +738,32 @@ switch() {
     return
   fi
   prepare_restart
-  is_switched || each "$files/nats" '*.new' write_new
+  if ! is_switched; then
+    record "$files/imported"
+    each "$files/nats" '*.new' write_new
+  fi
   undo="See isthmus status on the tunnels and run this command again, or go back with install.sh revert $host"
   restart
 }
 
-# Leaves the changed files in $files/nats.
+# Leaves the host's changed files in $files/nats. Leaves the folder's .new files, without later edits, in
+# $files/imported, so that the next apply gives this server those edits.
 check_switch() {
-  await_health
+  # The nats-servers of a new region are stopped: JetStream there is not healthy without the other regions.
+  if is_nats_running; then await_health; fi
   import_own
-  cmp -s "$folder/appliance.yaml" "$files/tunnel/appliance.yaml" ||
-    fail "$host needs other tunnels than $folder/appliance.yaml; is it of this region, with the same gateway port, login and regions?"
-  regions | while IFS= read -r region; do
-    sed -n 's/^ *- name: "\{0,1\}\([^"]*\).*/\1/p' "$folder/appliance.yaml" | grep -qxF -- "$region" ||
-      fail "$host is connected to the region $region, which the tunnels lack; import again with $region=HOST,HOST"
+  cp -RL -- "$region_folder/." "$files/imported"
+  find "$files/imported" -type f -name '*.new' -delete
+  said=$(sh "$folder/import.sh" "$files/imported" "$files/imported-tunnel" 2>&1) || fail "$said"
+  # The folder may have more lines by now, such as rules, and another monitoring address.
+  ! diff "$files/tunnel/appliance.yaml" "$folder/appliance.yaml" | grep -v '^< http:' | grep -q '^<' ||
+    fail "$host needs other tunnels than $folder/appliance.yaml;" \
+      "is it of this region, with the same gateway port, login and regions?" \
+      "Does $folder/import.sh name all tunnels?"
+  regions | while IFS= read -r other; do
+    sed -n 's/^ *- name: "\{0,1\}\([^"]*\).*/\1/p' "$folder/appliance.yaml" | grep -qxF -- "$other" ||
+      fail "$host is connected to the region $other, which the tunnels lack;" \
+        "import again with $other=HOST,HOST"
   done
 }
 
@@ -271,48 +784,68 @@ revert() {
 
 write_old() {
   remote=$(quoted "/etc/nats/${1%.undo}")
-  there "cat >$remote && rm $remote.undo" <"$files/nats/${1%.undo}"
+  there "cat >$remote && rm -f $remote.undo $remote.installed $remote.before" <"$files/nats/${1%.undo}"
 }
 
 upgrade() {
-  for other in "$@"; do
-    [ "$other" = "$host" ] || ssh "root@$other" isthmus healthcheck --ready >/dev/null ||
-      fail "$other is not ready, so $host stays as it is; see isthmus status there"
-  done
+  require_others "$@"
   package
   undo='Correct that and run this command again, or run it with the old packages to go back.'
   check || fail "$host: the new version refuses the configuration, and the old one still runs. $undo"
   there 'systemctl restart isthmus' || fail "$host does not start; see journalctl -u isthmus there. $undo"
-  await 'the upgrade' there isthmus healthcheck --ready
+  await 'the upgrade' is_ready
   echo "$host is ready: $(there isthmus --version)"
 }
 
+# A switched nats-server needs the tunnels of all regions. Connections tell nothing: some stay in a tunnel
+# after revert.
+refuse_switched() {
+  known=$(for host; do
+    there "! grep -qs '^ *tunnel:' /etc/isthmus/appliance.yaml ||
+      grep -o 'nats://[^], ]*' /etc/isthmus/appliance.yaml"
+  done | sed -n 's|.*[/@]\([A-Za-z0-9._-]*\):[0-9]*"\{0,1\}$|\1|p' | sort -u)
+  for host in $known; do
+    found=$(there "[ ! -d /etc/nats/ ] || find /etc/nats/ -name '*.undo' -o -name restart.pending") ||
+      say 'cannot be asked whether it uses the tunnels'
+    [ -z "$found" ] ||
+      fail "$host still uses the tunnels, so none was stopped;" \
+        "run install.sh revert first. To stop a single tunnel, run systemctl disable --now isthmus there"
+  done
+}
+
 check_files() {
-  [ -z "$(cd -- "$folder" && find . -name '*
-*')" ] || fail "a name in $folder has a line break; remove that file"
-  create="$(quoted "$(dirname "$0")/certificates.sh") --region REGION $(quoted "$certificates") $(quoted "$host")"
+  create="$(quoted "$(dirname "$0")/certificates.sh") --region REGION"
+  create="$create $(quoted "$certificates") $(quoted "$host")"
   [ -d "$certificates/$host" ] || fail "no certificate for $host; run $create"
-  if [ ! -e "$certificates/$host/region.crt" ] && grep -rqF -- tls/region.crt "$folder"; then
+  if [ ! -e "$certificates/$host/region.crt" ] && grep -rqF -- tls/region.crt "$region_folder"; then
     fail "the certificate of $host belongs to no region; delete $certificates/$host, and run $create"
   fi
 }
 
-check_tunnels() { [ -e "$folder/import.sh" ] || fail "$folder is not the folder that isthmus import --tunnel wrote"; }
+check_tunnel() {
+  [ -e "$folder/import.sh" ] || fail "$folder is not the folder that isthmus import --tunnel wrote"
+}
 
-undo= stopping=
-for host in "$@"; do
-  case $kind in
-    nats-server) check_files; nats_server ;;
-    sidecar) check_files; sidecar ;;
-    tunnel) check_tunnels; tunnel ;;
-    switch) check_tunnels; switch ;;
-    revert) revert ;;
-    restart) await_health; prepare_restart; restart ;;
-    upgrade) upgrade "$@" ;;
+undo='' stopping='' any_rules='' has_loss=false
+case $action in
+  apply) apply "$@" ;;
+  rotate) rotate "$@" ;;
+  stop)
+    refuse_switched "$@"
     # All at once: a connection that moved to the next tunnel would break again.
-    stop) there 'systemctl disable --now isthmus' & stopping="$stopping $!" ;;
-    *) fail "$usage" ;;
-  esac
-  rm -rf "${files:?}"/*
-done
-for job in $stopping; do wait "$job"; done
+    for host; do there 'systemctl disable --now isthmus' & stopping="$stopping $!"; done
+    for job in $stopping; do wait "$job"; done
+    ;;
+  *)
+    for host; do
+      case $action in
+        switch) find_folder; check_tunnel; switch ;;
+        revert) revert ;;
+        restart) await_health; prepare_restart; restart ;;
+        upgrade) upgrade "$@" ;;
+      esac
+      rm -rf "${files:?}"/*
+    done
+    ;;
+esac
+! $has_loss || fail 'all hosts are done, but messages may be lost, as said above'

@@ -9,6 +9,7 @@ import { HELP } from "../src/cli/flags.ts";
 interface CompletedFlag {
   readonly names: readonly string[];
   readonly takes: "file" | "value" | "nothing";
+  readonly isRepeatable?: boolean;
   readonly says: string;
 }
 
@@ -27,8 +28,8 @@ export function completionFiles(): Record<string, string> {
 }
 
 function flagsOf(command: string): CompletedFlag[] {
-  return [...COMMANDS[command]!.flags, HELP].map(({ names, takes, says }) => ({
-    names,
+  return [...COMMANDS[command]!.flags, HELP].map(({ takes, says, ...flag }) => ({
+    ...flag,
     takes: takes === undefined ? "nothing" : takes === "file" ? "file" : "value",
     says: says.replace(/ \(.*$/, ""),
   }));
@@ -68,11 +69,11 @@ complete -o filenames -F _isthmus isthmus
 }
 
 function zsh(): string {
-  const spec = ({ names, takes, says }: CompletedFlag): string[] => {
+  const spec = ({ names, takes, isRepeatable, says }: CompletedFlag): string[] => {
     const value = takes === "nothing" ? "" : takes === "file" ? ":file:_files" : ":value:";
     const excluded = names.length > 1 ? `(${names.join(" ")})` : "";
     const told = `[${says.replace(/[[\]:]/g, "\\$&").replaceAll("'", "'\\''")}]`;
-    return names.map((name) => `'${excluded}${name}${told}${value}'`);
+    return names.map((name) => `'${isRepeatable ? "*" : excluded}${name}${told}${value}'`);
   };
   const cases = SUBCOMMANDS.map(
     ({ name, flags }) => `  ${name}) _arguments ${[...flags.flatMap(spec), "'*:file:_files'"].join(" ")} ;;`,

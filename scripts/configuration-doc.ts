@@ -32,7 +32,7 @@ FILE\` reports errors and risky settings.
   undefined variable is an error. Write \`"$SYS"\` in quotes for the text itself.
   Within a URL write \`\${NAME}\`; the value may have any characters.
 - **Secrets in files**: each password and token can be in a file with one line, whose name is the value of
-  \`password_file\`, \`token_file\` and so on. When such a file changes, the server reloads its configuration.
+  \`password_file\`, \`token_file\` and so on. When such a file changes, the server renews that secret alone.
 - **Quotes** are required around a text that begins with \`$\` or \`*\`, is only \`>\`, or consists of
   digits.
 - **Flags** override the file: \`-a -p -n -P -m -ms -l -T -D -V --admin --ports_file_dir --log_size_limit\`

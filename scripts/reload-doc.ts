@@ -30,18 +30,30 @@ const HEAD = `# Reload
 Changes apply at once, except for the keys below. Connections stay open unless the new configuration does not
 allow them. These changes reconnect a link, which loses messages for up to about a second:
 
-- A region's [rules](regions.md#rules) reconnect the direction that they apply to; with \`allow\`, both.
-  In a tunnel they reconnect nothing.
 - A larger [budget](capacity.md#the-budget-of-a-region) reconnects a region whose interest was refused.
 - An entry of \`leafnodes.remotes\` reconnects to its hub.
 - \`permissions\`, \`compression\`, \`pool_size\` and \`accounts\` in \`cluster\` reconnect all routes.
 
-In a [pair](../guide/high-availability.md), the active server switches over before it applies changed rules or
-a changed hub, which loses messages only in [a few cases](../guide/high-availability.md#switchover).
-This disconnects its own clients. If no standby is ready
+In a [pair](../guide/high-availability.md), the active server switches over before it reconnects,
+which loses messages only in [a few cases](../guide/high-availability.md#switchover).
+This disconnects its own clients. If no standby with the new rules is ready
 within 3 seconds, the reload proceeds with a warning, and succeeds. If the switchover reports a loss,
 \`isthmus reload\` exits with 1; the changes are applied all the same. **Reload the standby first**, as
-[\`isthmus rollout\`](tools.md#rollout) does, or it becomes active with its old rules.
+[\`isthmus rollout\`](tools.md#rollout) does.
+
+## Rules
+
+[Rules](regions.md#rules) change on open connections. When \`isthmus reload\` returns, a tightened rule
+holds, also for messages that wait for a slow region: they count as denied. Only these can still arrive:
+
+- What the link had already taken: the bytes in the socket and on the wire, and at most 64 KiB and one
+  message more. A resumable link that is cut sends them when it resumes, within \`resume.max_time\`.
+- What had already entered from the region, and waits for a receiver on this side.
+
+When an account gets its first \`allow\` list or loses its last one, requests that are under way get no
+response. A tunnel withdraws only the queue groups that a new rule denies, so other denied requests may time
+out. A region reconnects for its rules only in
+[three rare cases](../develop/decisions/0057-rules-change-on-open-connections.md#what-still-reconnects).
 `;
 
 /** Needs the effects from `hereOf`, in the order of the schema. */

@@ -28,8 +28,8 @@ import { resultLine, summaryLines, totalsOf } from "./runner/summary.ts";
 const UNIT_LANES = 2;
 const REAL_LANES = 4;
 
-/** These load both cores and compare round trips meanwhile, so no other job runs beside them. */
-const ALONE = ["test/interop/attacks/exhaustion.test.ts", "test/kubernetes/tunnel.test.ts"];
+/** These run alone, because they load both cores while they compare round trips or boot machines. */
+const ALONE = /^test\/(?:interop\/attacks\/exhaustion\.|kubernetes\/tunnel\.|systemd\/)/;
 
 /** A job that takes longer hangs. The timeout of a test cannot end an endless loop. */
 const JOB_MILLIS = 30 * 60_000;
@@ -58,7 +58,7 @@ async function main({ unit, real, tools }: Part, executable: string, options: Op
   const preparations = real.length === 0 ? [] : [fetchTools(tools), compileForTests(executable)];
   await Promise.all([inLanes(UNIT_LANES, unit, runAndPrint), ...preparations]);
   const { alone = [], together = [] } = Object.groupBy(real, ({ title }) =>
-    ALONE.includes(title) ? "alone" : "together",
+    ALONE.test(title) ? "alone" : "together",
   );
   await inLanes(REAL_LANES, together, runAndPrint);
   await inLanes(1, alone, runAndPrint);

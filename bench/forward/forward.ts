@@ -62,6 +62,7 @@ function resultOf({ name, spec }: Case, samples: Both<Samples>): Result {
   return {
     name,
     spec,
+    hasTls: spec.tls === "gateway",
     perSecond: medians("perSecond"),
     p99Micros: both((system) => (latencies[system].length === 0 ? null : latencyOf(latencies[system]).p99)),
     cpuMicros: medians("cpuMicros"),

@@ -5,6 +5,7 @@
 import type { Ports } from "../../test/lab/ports.ts";
 import { until } from "../../test/lab/wait.ts";
 import { histogram, type Packed, packed } from "../lib/histogram.ts";
+import type { Tls } from "../lib/tls.ts";
 import { answer } from "../lib/worker.ts";
 import { Batch } from "./batch.ts";
 import {
@@ -32,7 +33,7 @@ import {
 } from "./handshakes.ts";
 import { paced } from "./pacer.ts";
 import { Plan } from "./pacing.ts";
-import { type Arriving, dial, listen, NOTHING_ARRIVES, type RawEnd, type Tls } from "./raw-end.ts";
+import { type Arriving, dial, listen, NOTHING_ARRIVES, type RawEnd } from "./raw-end.ts";
 import { encoderOf } from "./s2-encode.ts";
 import { Window } from "./window.ts";
 

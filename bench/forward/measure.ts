@@ -8,10 +8,10 @@ import { cpuMicros, quiet } from "../../test/lab/usage.ts";
 import type { Packed } from "../lib/histogram.ts";
 import { pinning } from "../lib/machine.ts";
 import { type System, startGateway } from "../lib/systems.ts";
+import type { Tls } from "../lib/tls.ts";
 import { Worker } from "../lib/worker.ts";
 import { copiesOf, type LoadSpec } from "./frames.ts";
 import type { Question, Round } from "./generator.ts";
-import type { Tls } from "./raw-end.ts";
 
 export interface Method {
   readonly rounds: number;
@@ -85,7 +85,7 @@ class Run {
     const { spec } = this;
     const tls = spec.tls === undefined ? null : new Authority(this.#world.dir, "bench").tls("both");
     const loadPort = (await this.#ask({ ask: "listen", spec, tls: tls as Tls | null })) as number;
-    const config = { ...keysOf(spec, tls, this.#ports), ...keys };
+    const config = { ...keysOf(spec, tls, this.#ports), ...keys, ...this.system.keys };
     this.#pid = (await startGateway(this.#world, this.system, loadPort, config, this.#ports)).process.pid;
   }
 

@@ -2,6 +2,7 @@
 // input to a sink. A NATS client library would use more CPU time than the system that it measures.
 
 import type { Socket } from "bun";
+import { secured, type Tls } from "../lib/tls.ts";
 import { Batch, type Encode } from "./batch.ts";
 import { S2Link } from "./s2-link.ts";
 import { Sink } from "./sink.ts";
@@ -11,13 +12,6 @@ export interface Arriving {
   /** The first letters of a message, which no control line starts with. */
   readonly mark: string;
   readonly frameBytes: number;
-}
-
-/** Names of PEM files, with the keys of a tls block. */
-export interface Tls {
-  readonly cert_file: string;
-  readonly key_file: string;
-  readonly ca_file: string;
 }
 
 /** For connections that receive no messages. */
@@ -189,7 +183,7 @@ export async function dial(port: number, arriving: Arriving, tls: Tls | null = n
   await Bun.connect<RawEnd>({
     hostname: "127.0.0.1",
     port,
-    ...secured(tls, {}),
+    ...secured(tls),
     socket: handlers(tls, (socket) => {
       const end = new RawEnd(socket, arriving);
       resolve(end);
@@ -216,12 +210,6 @@ export function listen(
     }),
   });
   return { port: listener.port };
-}
-
-function secured(tls: Tls | null, more: Bun.TLSOptions): { tls?: Bun.TLSOptions } {
-  if (tls === null) return {};
-  const file = (path: string) => Bun.file(path);
-  return { tls: { cert: file(tls.cert_file), key: file(tls.key_file), ca: file(tls.ca_file), ...more } };
 }
 
 /** A connection counts as open when it can carry data in both directions: with TLS, after the handshake. */

@@ -43,6 +43,8 @@ export interface Section {
 
 export interface SummaryRow {
   readonly name: string;
+  /** The connections between regions have TLS. */
+  readonly hasTls: boolean;
   readonly perSecond: Both<number | null>;
   readonly p99Micros?: Both<number | null>;
   /** For one message, line or transition. */

@@ -16,6 +16,8 @@ export interface System {
   readonly isNats: boolean;
   /** The command line without arguments. */
   readonly command: readonly string[];
+  /** Added to its configuration by the suites that compare two settings of one program. */
+  readonly keys?: object;
 }
 
 export interface Both<T> {

@@ -5,6 +5,7 @@ import type { Socket } from "bun";
 import { until } from "../../test/lab/wait.ts";
 import { LineSink } from "./line-sink.ts";
 import { readSlowly } from "./slow-reader.ts";
+import { secured, type Tls } from "./tls.ts";
 
 const encoder = new TextEncoder();
 
@@ -102,14 +103,14 @@ export class WireEnd {
 /** Dials a port of the loopback interface. `onEnd` gets the connection before its first byte. */
 export async function dialWire(
   port: number,
-  { isTls = false, onEnd = (_: WireEnd): void => {} } = {},
+  { tls = null as Tls | null, onEnd = (_: WireEnd): void => {} } = {},
 ): Promise<WireEnd> {
   let made: WireEnd | undefined;
   await Bun.connect<WireEnd>({
     hostname: "127.0.0.1",
     port,
-    tls: isTls && { rejectUnauthorized: false },
-    socket: handlers((socket) => {
+    ...secured(tls),
+    socket: handlers(tls, (socket) => {
       made = new WireEnd(socket);
       onEnd(made);
       return made;
@@ -120,11 +121,12 @@ export async function dialWire(
 }
 
 /** Listens on a free loopback port; `onEnd` gets each connection before its first byte. */
-export function listenWire(onEnd: (end: WireEnd) => void): { port: number; stop(): void } {
+export function listenWire(tls: Tls, onEnd: (end: WireEnd) => void): { port: number; stop(): void } {
   const listener = Bun.listen<WireEnd>({
     hostname: "127.0.0.1",
     port: 0,
-    socket: handlers((socket) => {
+    ...secured(tls, { requestCert: true }),
+    socket: handlers(tls, (socket) => {
       const end = new WireEnd(socket);
       onEnd(end);
       return end;
@@ -133,23 +135,25 @@ export function listenWire(onEnd: (end: WireEnd) => void): { port: number; stop(
   return { port: listener.port, stop: () => listener.stop(true) };
 }
 
-function handlers(open: (socket: Socket<WireEnd>) => WireEnd) {
+/** With TLS, a connection counts as open after the handshake. */
+function handlers(tls: Tls | null, open: (socket: Socket<WireEnd>) => WireEnd) {
+  const begin = (socket: Socket<WireEnd>): void => {
+    socket.setNoDelay(true);
+    socket.data = open(socket);
+  };
   return {
-    open(socket: Socket<WireEnd>) {
-      socket.setNoDelay(true);
-      socket.data = open(socket);
-    },
+    ...(tls === null ? { open: begin } : { handshake: begin }),
     data(socket: Socket<WireEnd>, chunk: Uint8Array) {
       socket.data.receive(chunk);
     },
     drain(socket: Socket<WireEnd>) {
-      socket.data.drained();
+      socket.data?.drained();
     },
     close(socket: Socket<WireEnd>) {
-      socket.data.ended("the connection was closed");
+      socket.data?.ended("the connection was closed");
     },
     error(socket: Socket<WireEnd>, error: Error) {
-      socket.data.ended(error.message);
+      socket.data?.ended(error.message);
     },
   };
 }

@@ -4,9 +4,12 @@ import { machineText } from "../lib/machine.ts";
 import { figureText } from "../lib/ratios.ts";
 import { failuresOf, type Section, type SummaryRow, type WholeReport } from "../lib/report.ts";
 
+const UNITS = ["per second", "p99 ms", "CPU µs"];
+
 /** The two lines above each column of figures. */
 export const HEAD = [
-  ...["per second", "p99 ms", "CPU µs"].flatMap((unit) => [
+  ["", "TLS"],
+  ...UNITS.flatMap((unit) => [
     [unit, "Isthmus"],
     [unit, "nats"],
   ]),
@@ -18,20 +21,22 @@ export const LEGEND = [
   "Isthmus is better. * The generator or the machine limited this rate, not the server.",
 ];
 
-const NAME_COLUMNS = 44;
+const NAME_COLUMNS = 42;
 const FIGURE_COLUMNS = 8;
+/** The width of each column of HEAD. */
+const COLUMNS = [4, ...Array<number>(6).fill(FIGURE_COLUMNS), 6];
 /** More work of other programs than this changes the figures. */
 const BUSY_CORES_MAX = 0.25;
 
 export function summaryText(report: WholeReport): string {
   const line = ([name, ...figures]: readonly string[]): string =>
-    (name!.padEnd(NAME_COLUMNS) + figures.map((one) => one.padStart(FIGURE_COLUMNS)).join("")).trimEnd();
-  const units = HEAD.filter((_, at) => at % 2 === 0).map(([unit]) => unit!.padStart(2 * FIGURE_COLUMNS));
+    (name!.padEnd(NAME_COLUMNS) + figures.map((one, at) => one.padStart(COLUMNS[at]!)).join("")).trimEnd();
+  const units = UNITS.map((unit) => unit.padStart(2 * FIGURE_COLUMNS)).join("");
   const sections = report.suites.flatMap(({ summary }) => summary ?? []);
   return [
     ...heading(report),
     "",
-    line(["", ...units]),
+    " ".repeat(NAME_COLUMNS + COLUMNS[0]!) + units,
     line(["", ...HEAD.map(([, system]) => system!)]),
     ...sections.flatMap((section) => [
       section.title,
@@ -63,12 +68,14 @@ export function notesOf({ rows, note }: Section): string[] {
   return [...rows.flatMap((row) => row.note ?? []), ...(note === undefined ? [] : [note])];
 }
 
-export function cellsOf({ name, perSecond, p99Micros, cpuMicros, ratio, isLimited }: SummaryRow): string[] {
+export function cellsOf(row: SummaryRow): string[] {
+  const { name, hasTls, perSecond, p99Micros, cpuMicros, ratio, isLimited } = row;
   const systems = ["isthmus", "nats"] as const;
   const scaled = (value: number | null | undefined, factor: number): string =>
     typeof value === "number" ? figureText(value * factor) : "";
   return [
     name,
+    hasTls ? "yes" : "no",
     ...systems.map((system) => (isLimited?.[system] ? "*" : "") + rateText(perSecond[system])),
     ...systems.map((system) => scaled(p99Micros?.[system], 1e-3)),
     ...systems.map((system) => scaled(cpuMicros?.[system], 1)),

@@ -40,7 +40,8 @@ export class Deployment {
       runIn(world.dir, [script, "--region", region, folder, `${region},${LOOPBACK}`]);
       mkdirSync(this.#dirOf(region));
       cpSync(join(folder, region), this.#tlsOf(region), { recursive: true });
-      cpSync(join(folder, "password"), join(this.#tlsOf(region), "password"));
+      for (const name of ["password", "other-password"])
+        cpSync(join(folder, "password"), join(this.#tlsOf(region), name));
     }
   }
 

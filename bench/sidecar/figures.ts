@@ -10,6 +10,7 @@ import type { Sample } from "./rounds.ts";
 
 export interface MixResult {
   readonly variant: string;
+  readonly hasTls: boolean;
   readonly mix: string;
   readonly systems: readonly Figures[];
 }

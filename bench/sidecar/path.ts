@@ -82,7 +82,8 @@ function importedFiles(plan: Plan, region: Region, ports: Ports, gateways: ByReg
   const script = join(REPO_ROOT, "packaging/certificates.sh");
   runIn(dir, [script, "--region", region, certificates, `${region},${gateways[region].host}`]);
   cpSync(join(certificates, region), join(dir, "tls"), { recursive: true });
-  cpSync(join(certificates, "password"), join(dir, "tls/password"));
+  for (const name of ["password", "other-password"])
+    cpSync(join(certificates, "password"), join(dir, "tls", name));
   writeFileSync(join(dir, "nats.conf"), clusterConfig(region, ports));
   const options = ["-o", "sidecar", "--region", region, "--servers", LOOPBACK];
   const hosts = REGIONS.map((name) => `${name}=gw-1.${name}.example.com`);

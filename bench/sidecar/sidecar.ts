@@ -45,7 +45,7 @@ async function runVariant(
       const samples = await rounds.measure(mix, method);
       const nats = samples[middles.findIndex(({ isNats }) => isNats)];
       const systems = middles.map((middle, at) => figuresOf(mix, middle, samples[at]!, nats));
-      results.push({ variant: variant.title, mix: mix.title, systems });
+      results.push({ variant: variant.title, hasTls: variant.hasTls, mix: mix.title, systems });
     }
   } finally {
     await rounds.stop();

@@ -52,12 +52,13 @@ export function summaryOf(results: readonly MixResult[], note: string | undefine
   }));
 }
 
-function summaryRowOf({ mix, systems }: MixResult): SummaryRow {
+function summaryRowOf({ mix, hasTls, systems }: MixResult): SummaryRow {
   const figures = both((system) => systems.find(({ isNats }) => isNats === (system === "nats")));
   const faults = systems.flatMap((one) => faultsOf(one).map((fault) => `${one.system}: ${fault}`));
   const isFlatOut = mix.endsWith("flat out");
   return {
     name: mix,
+    hasTls,
     perSecond: both((system) => figures[system]?.perSecond ?? null),
     p99Micros: both((system) => figures[system]?.latency?.p99 ?? null),
     cpuMicros: both((system) => figures[system]?.cpuMicros?.median ?? null),

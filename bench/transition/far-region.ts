@@ -1,9 +1,10 @@
-// The region at the other end of the system's gateway. Both dial each other. The region acts like a current
-// nats-server or like one before 2.9, and has as much interest as a case needs.
+// The region at the other end of the system's gateway. Both dial each other with mutual TLS. The region acts
+// like a current nats-server or like one before 2.9, and has as much interest as a case needs.
 
 import { quiet } from "../../test/lab/usage.ts";
 import { until } from "../../test/lab/wait.ts";
 import { gatewayCommand, gatewayInfo, LOAD_GATEWAY } from "../lib/load-gateway.ts";
+import type { Tls } from "../lib/tls.ts";
 import { dialWire, listenWire, type WireEnd } from "../lib/wire-end.ts";
 
 /** The system's process and ports, for the process that simulates its peers. */
@@ -26,8 +27,11 @@ export class FarRegion {
   readonly #listener: { port: number; stop(): void };
 
   /** An old server doesn't announce gateway_iom: it gets all messages until it sends its interest. */
-  constructor(readonly old: boolean) {
-    this.#listener = listenWire((end) => {
+  constructor(
+    readonly old: boolean,
+    private readonly tls: Tls,
+  ) {
+    this.#listener = listenWire(tls, (end) => {
       this.accepted = end;
       end.onLine = (line) => {
         this.#introduced ||= line.startsWith("INFO ");
@@ -49,11 +53,13 @@ export class FarRegion {
 
   /** Dials the system's gateway and sends the handshake; later lines go to `onLine`. */
   async dial(port: number, old: boolean, onLine: (line: string) => void): Promise<WireEnd> {
-    const end = await dialWire(port);
     let greeted = false;
-    end.onLine = (line) => {
-      greeted ||= line.startsWith("INFO ");
+    const onEnd = (end: WireEnd): void => {
+      end.onLine = (line) => {
+        greeted ||= line.startsWith("INFO ");
+      };
     };
+    const end = await dialWire(port, { tls: this.tls, onEnd });
     await end.held("INFO to a gateway", () => greeted);
     const connect = { verbose: false, pedantic: false, name: "BENCHLOAD", gateway: LOAD_GATEWAY };
     end.onLine = onLine;

@@ -118,7 +118,8 @@ export function summaryOf(results: readonly CaseResult[]): Section {
       const note = `Live messages lost${where}: Isthmus ${lost.isthmus}, nats-server ${lost.nats}.`;
       // The p99 of a system that has lost messages is only that of the others.
       const isComparable = [...during.nats, ...during.isthmus].every((interval) => interval.lost === 0);
-      return [{ name, perSecond, p99Micros, ratio: isComparable ? p99Micros.ratio : null, note }];
+      const ratio = isComparable ? p99Micros.ratio : null;
+      return [{ name, hasTls: true, perSecond, p99Micros, ratio, note }];
     }
     const perSecond = figure(": transitions", `: lines ${verb}`);
     if (perSecond === undefined) return [];
@@ -126,7 +127,7 @@ export function summaryOf(results: readonly CaseResult[]): Section {
     const cpuMicros = figure(isLines ? "CPU per line" : "CPU per transition")!;
     const shape = `${grouped(spec.accounts)} accounts × ${grouped(spec.subjects)}`;
     const name = `${isLines ? "lines" : "transitions"} ${verb}, ${shape}`;
-    return [{ name, perSecond, cpuMicros, ratio: cpuMicros.ratio }];
+    return [{ name, hasTls: true, perSecond, cpuMicros, ratio: cpuMicros.ratio }];
   });
   return { title: "Mode transition to interest-only", rows };
 }

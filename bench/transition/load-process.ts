@@ -11,7 +11,7 @@ let region: FarRegion | undefined;
 
 answer(async (question: Question): Promise<Answer> => {
   if (question.ask === "listen") {
-    region = new FarRegion(question.old);
+    region = new FarRegion(question.old, question.tls);
     return region.port;
   }
   if (region === undefined) throw new Error("nothing listens yet");

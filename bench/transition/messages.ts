@@ -1,12 +1,13 @@
 // Messages between the bench and the process that simulates the far region and its clients.
 
+import type { Tls } from "../lib/tls.ts";
 import type { ChurnSample, ChurnSpec } from "./churn.ts";
 import type { TestedSystem } from "./far-region.ts";
 import type { ReceivingSample, ReceivingSpec } from "./receiving.ts";
 import type { SendingSample, SendingSpec, ThresholdSample } from "./sending.ts";
 
 export type Question =
-  | { readonly ask: "listen"; readonly old: boolean }
+  | { readonly ask: "listen"; readonly old: boolean; readonly tls: Tls }
   | { readonly ask: "receive"; readonly system: TestedSystem; readonly spec: ReceivingSpec }
   | { readonly ask: "send" | "threshold"; readonly system: TestedSystem; readonly spec: SendingSpec }
   | { readonly ask: "churn"; readonly system: TestedSystem; readonly spec: ChurnSpec };

@@ -1,12 +1,14 @@
 // Measures the switch of accounts to interest-only mode, in Isthmus and in an unmodified nats-server.
 // The results are its duration, its CPU time and its effect on live messages, at both ends.
 
+import { Authority } from "../../test/lab/certificates.ts";
 import { World } from "../../test/lab/topology/world.ts";
 import { pinning } from "../lib/machine.ts";
 import { progress } from "../lib/progress.ts";
 import { ratiosTable } from "../lib/ratios.ts";
 import { type Report, type SuiteOptions, selected } from "../lib/report.ts";
 import { type Both, oneCorePair, type System, startGateway } from "../lib/systems.ts";
+import type { Tls } from "../lib/tls.ts";
 import { Worker } from "../lib/worker.ts";
 import { type Case, transitionCases } from "./cases.ts";
 import { accountName, type TestedSystem } from "./far-region.ts";
@@ -16,6 +18,11 @@ import type { Answer, Question } from "./messages.ts";
 const LOAD_SCRIPT = new URL("load-process.ts", import.meta.url).pathname;
 /** How long the JIT continues to compile under load. */
 const COMPILING_MILLIS = 500;
+
+const METHOD = [
+  "Gateway connections have mutual TLS in both systems; clients connect without TLS.",
+  "Medians, from a new, warmed-up process for each case. Above 1× Isthmus is better.",
+];
 
 export async function run(options: SuiteOptions): Promise<Report> {
   const systems = oneCorePair(options);
@@ -36,9 +43,8 @@ export async function run(options: SuiteOptions): Promise<Report> {
   const ratios = results.flatMap(ratiosOf);
   // What nats-server loses is reported, but does not fail the run.
   const remarks = results.flatMap((result) => lossesOf(result, "nats"));
-  const method = "Medians, from a new, warmed-up process for each case. Above 1× Isthmus is better.";
   return {
-    text: [ratiosTable(ratios, options.markdown), "", ...remarks, method].join("\n"),
+    text: [ratiosTable(ratios, options.markdown), "", ...remarks, ...METHOD].join("\n"),
     figures: ratios,
     summary: [summaryOf(results)],
     series: results.flatMap(seriesOf),
@@ -49,12 +55,14 @@ export async function run(options: SuiteOptions): Promise<Report> {
 async function sampled(system: System, { kind, spec }: Case): Promise<Answer> {
   await using world = new World();
   await using load = new Worker<Question, Answer>(LOAD_SCRIPT, pinning()?.load);
-  const loadPort = (await load.ask({ ask: "listen", old: kind === "receive" && spec.live })) as number;
+  const tls = new Authority(world.dir, "bench").tls("both");
+  const old = kind === "receive" && spec.live;
+  const loadPort = (await load.ask({ ask: "listen", old, tls: tls as unknown as Tls })) as number;
   const names = Array.from({ length: kind === "churn" ? 1 : spec.accounts }, (_, at) => accountName(at));
   const accounts = Object.fromEntries(names.map((user) => [user, { users: [{ user, password: "bench" }] }]));
   // The repeated lists name 100,000 accounts that the server does not have: more than a budget holds.
   const own = { budget: { memory: "8GB" }, ...(kind === "threshold" && { interest_only_threshold: 1_000 }) };
-  const gateway = system.isNats ? {} : own;
+  const gateway = system.isNats ? { tls } : { tls, ...own };
   const { process, ports } = await startGateway(world, system, loadPort, { accounts, gateway });
   const tested: TestedSystem = {
     ...ports,

@@ -1,6 +1,6 @@
 // What a case of the tunnel suite gets, and the rows of the table that it returns.
 
-import type { Section, SuiteOptions } from "../lib/report.ts";
+import type { Section, Series, SuiteOptions } from "../lib/report.ts";
 import type { Both } from "../lib/systems.ts";
 
 export interface Case {
@@ -15,6 +15,7 @@ export interface Case {
 export interface Outcome {
   readonly rows: readonly Row[];
   readonly summary?: Section;
+  readonly series?: readonly Series[];
   /** Messages that the tunnels lost, duplicated or changed. */
   readonly failures?: readonly string[];
 }

@@ -9,7 +9,7 @@ import { until } from "../../test/lab/wait.ts";
 import { whyNoWan } from "../../test/lab/wan/wan.ts";
 import type { Content } from "../lib/payloads.ts";
 import { figureText } from "../lib/ratios.ts";
-import type { Section, SuiteOptions } from "../lib/report.ts";
+import type { Section, Series, SuiteOptions } from "../lib/report.ts";
 import { type Both, both } from "../lib/systems.ts";
 import { grouped } from "../lib/table.ts";
 import { type Case, memoryRow, none, type Outcome, type Row, together } from "./case.ts";
@@ -74,7 +74,7 @@ function caseOf(name: string, says: string, filler: Filler, content: Content): C
     const isJsonMirror = filler === mirrors && content === "json";
     return {
       rows: rowsOf(measured, isJsonMirror),
-      ...(isJsonMirror ? { summary: summaryOf(measured) } : {}),
+      ...(isJsonMirror ? { summary: summaryOf(measured), series: seriesOf(measured) } : {}),
     };
   };
   return { name, says, measure };
@@ -154,9 +154,15 @@ function summaryOf(measured: Both<Measured>): Section {
   return {
     title: `Super-cluster, tunnels or its own gateways: TLS, a full link of 20 Mbit/s, ${ROUND_TRIP_MILLIS} ms${wan}`,
     rows: [
-      { name: "mirrors of JSON catch up", perSecond, ratio: perSecond.isthmus / perSecond.nats },
+      {
+        name: "mirrors of JSON catch up",
+        hasTls: true,
+        perSecond,
+        ratio: perSecond.isthmus / perSecond.nats,
+      },
       {
         name: "requests of another tenant meanwhile",
+        hasTls: true,
         perSecond: both(() => null),
         p99Micros,
         ratio: p99Micros.nats / p99Micros.isthmus,
@@ -164,6 +170,19 @@ function summaryOf(measured: Both<Measured>): Section {
     ],
     note: `Requests that failed, and count as ${TIMEOUT_MILLIS / 1e3} s: ${failed.isthmus} with tunnels, ${failed.nats} without.`,
   };
+}
+
+/** The picture at the top of the README. */
+function seriesOf(measured: Both<Measured>): Series[] {
+  const title = "Response time of one tenant while another one fills the link";
+  const names = { nats: "gateways", isthmus: "with Isthmus" };
+  return (["nats", "isthmus"] as const).map((system) => ({
+    name: `${title}: ${names[system]}`,
+    unit: "seconds",
+    xUnit: "seconds since the link is full",
+    linear: true,
+    points: measured[system].requests.times,
+  }));
 }
 
 function failedText({ failed, count }: Calls): string {

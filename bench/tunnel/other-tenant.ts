@@ -15,6 +15,8 @@ export interface Calls {
   readonly failed: number;
   /** A call that failed counts with the timeout. */
   readonly p99Millis: number;
+  /** For each call: the second of the load in which it began, and the seconds that it took. */
+  readonly times: readonly (readonly [at: number, seconds: number])[];
 }
 
 export interface OtherTenant {
@@ -63,6 +65,7 @@ async function repeated(
   const results = await Promise.all(calls);
   const millis = results.map((each) => each ?? TIMEOUT_MILLIS).sort((a, b) => a - b);
   return {
+    times: results.map((each, at) => [((at + 1) * everyMillis) / 1e3, (each ?? TIMEOUT_MILLIS) / 1e3]),
     count: results.length,
     failed: results.filter((each) => each === null).length,
     p99Millis: millis[Math.ceil(millis.length * 0.99) - 1]!,

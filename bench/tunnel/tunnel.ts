@@ -30,6 +30,7 @@ export async function run(options: SuiteOptions): Promise<Report> {
     text: textOf(results, options.markdown),
     figures: results.map(({ name, rows }) => ({ name, rows })),
     summary: results.flatMap(({ summary }) => summary ?? []),
+    series: results.flatMap(({ series = [] }) => series),
     failures: results.flatMap(({ name, failures = [] }) => failures.map((text) => `${name}: ${text}`)),
   };
 }

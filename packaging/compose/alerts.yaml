@@ -46,13 +46,10 @@ groups:
           count by (region) (increase(isthmus_region_changes_total{reason=~"gone|silent|degraded|conflict"}[15m]) > 0)
         labels: { severity: warning }
         annotations: { summary: "Another server of {{ $labels.region }} became active after a failure" }
-      - alert: IsthmusGatewayDrops
-        # A standby gets messages of the system account, and those that wait for it are dropped when it fails.
+      - alert: IsthmusMessagesLost    # for an hour after the loss; during an outage, its alert says it
         expr: >-
-          count by (region, cause) (
-            increase(isthmus_gateway_dropped_messages_total[5m]) > 0
-            unless isthmus_gateway_dropped_messages_total{gateway=~".+/.+", cause=~"closed|unconfirmed"}
-            unless on (instance, gateway) min_over_time(isthmus_gateway_up{gateway=~".+/.+"}[6m]) == 0
-          )
+          max by (region) (isthmus_loss_incidents) > 0
+          unless on (region) isthmus_problems{severity="critical"}
+        for: 1m
         labels: { severity: warning }
-        annotations: { summary: "Messages for region {{ $labels.region }} are dropped: {{ $labels.cause }}" }
+        annotations: { summary: "Region {{ $labels.region }} has lost messages, or may have. Run isthmus status" }

@@ -5,10 +5,12 @@ import type { Log } from "../lib/log.ts";
 import { fetchAccount } from "../net/account-fetch.ts";
 import type { Environment } from "../server/options.ts";
 import { AccountFiles } from "./account-files.ts";
-import { resolverTls } from "./tls-contexts.ts";
+import { resolverTls } from "./secrets/tls-contexts.ts";
 
-/** Empty if the resolver has neither. `fetched` gets each answer from the URL. Throws an Error that names an
- *  unusable directory or certificate. */
+/**
+ * Returns the source of account JWTs; empty if the resolver has neither a directory nor a URL. `fetched` is
+ * called with each response from the URL. Throws an Error that names an unusable directory or certificate.
+ */
 export function accountSource(
   operator: OperatorConfiguration | null,
   log: Log,
@@ -21,8 +23,8 @@ export function accountSource(
     return { accountDisk: new AccountFiles(directory.dir, !directory.hardDelete) };
   }
   if (url === null) return {};
-  // Read for each request, because certificates may be renewed. Also read once now, to report unusable files
-  // at the start.
+  // The TLS files are read for each request, because certificates may be renewed. They are also read once
+  // now, so that unusable files are reported at the start.
   const readTls = () => tls && resolverTls("resolver_tls", tls);
   readTls();
   return {

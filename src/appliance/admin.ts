@@ -16,7 +16,7 @@ import { askerOf } from "./asker.ts";
 import { stateOf } from "./state.ts";
 import { Taps } from "./taps.ts";
 
-/** Only this user may open the socket file until it has its configured mode. */
+/** The umask while the socket is created: only our user may open it until it gets its configured mode. */
 const FIRST_UMASK = 0o177;
 
 /** Delay before a requested stop, so that the response is sent first. */
@@ -31,10 +31,10 @@ export function adminServer(appliance: IsthmusServer, monitor: MonitorServer): A
     if (pathname.startsWith(ADMIN_PREFIX)) return json(404, { error: `${pathname} not found` });
     return monitor.answer(request, "", share);
   };
-  return new AdminServer(adminActions(appliance), others, monitor.clock);
+  return new AdminServer(adminActions(appliance), others);
 }
 
-/** Reading is not logged, except that of messages. */
+/** The only GET request that is logged, because a tap reveals messages. */
 const LOGGED_GET = "/-/tap";
 
 /** The socket of an admin server. It logs who sent which command. */
@@ -49,7 +49,7 @@ export class AdminSocket {
     this.#path = socketPathOf(configuration);
   }
 
-  /** Throws an Error with the cause. The path must not exist. */
+  /** Listens on the admin socket, whose file must not exist yet. Throws an Error that says why it cannot. */
   start(log: Log): void {
     const socket = this.#path;
     const umask = process.umask(FIRST_UMASK);
@@ -57,14 +57,19 @@ export class AdminSocket {
       this.server.start(socket, (request) => this.#logCommand(request, log));
       chmodSync(socket, this.configuration.mode);
     } catch (error) {
-      throw new Error(`Error opening the admin socket: ${(error as Error).message}`);
+      const { message, code } = error as NodeJS.ErrnoException;
+      const remedy = code === "ENOENT" ? "; create its folder, or write admin: auto" : "";
+      throw new Error(`Error opening the admin socket: ${message}${remedy}`);
     } finally {
       process.umask(umask);
     }
     log.info(`Listening for admin requests on ${socket}`);
   }
 
-  /** Not the body: it may be a configuration with passwords. */
+  /**
+   * Logs an admin request and its sender. The body is left out, because it may be a configuration with
+   * passwords.
+   */
   #logCommand(request: Request, log: Log): void {
     const { pathname, search } = requestUrl(request);
     if (!pathname.startsWith(ADMIN_PREFIX) || (request.method === "GET" && pathname !== LOGGED_GET)) return;
@@ -78,7 +83,10 @@ export class AdminSocket {
   }
 }
 
-/** For `auto`, the first usual socket whose folder this user may write to. Throws if there is none. */
+/**
+ * Returns the socket's path. For `auto`, it is the first default path whose folder this user may write to;
+ * throws if there is none.
+ */
 export function socketPathOf({ socket }: AdminConfiguration): string {
   if (socket !== "auto") return socket;
   const found = usualSockets().find((path) => isWritable(dirname(path)));

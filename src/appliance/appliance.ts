@@ -1,4 +1,4 @@
-// One running server: starts, reloads and stops all its parts. Listeners accept before it dials.
+// One running server: starts, reloads and stops all its parts. It opens its listeners before it dials.
 
 import type { Configuration } from "../config/blocks/config.ts";
 import { type AppliedPlan, type Change, planOf, requireReloadable } from "../config/plan.ts";
@@ -14,38 +14,38 @@ import { NATS_VERSION, PRODUCT_VERSION } from "../lib/version.ts";
 import { OtherServers } from "../monitoring/common/other-servers.ts";
 import { runAtOnce } from "../monitoring/common/slices.ts";
 import type { MonitorSource } from "../monitoring/common/source.ts";
-import { TimeBudget } from "../monitoring/common/time-budget.ts";
 import { History } from "../monitoring/history/history.ts";
-import { watchProblems } from "../monitoring/problems/watch.ts";
 import { ProcessMeter } from "../monitoring/process-meter.ts";
 import { MonitorServer } from "../monitoring/server.ts";
 import { type SystemService, startSystemAccount } from "../monitoring/system-account/service.ts";
-import type { Problem } from "../monitoring-api/shapes/servers.ts";
 import { Driver } from "../net/driver.ts";
 import { SYSTEM_SOCKETS } from "../net/link/sockets.ts";
 import { Core } from "../server/core.ts";
+import { digestOfRules } from "../server/gateways/rules-digest.ts";
 import { wouldInterrupt } from "../server/interruptions.ts";
 import type { PlannedCause } from "../sidecar/failover/status.ts";
 import { accountSource } from "./account-source.ts";
 import { AdminSocket, adminServer, removeStaleSocket, socketPathOf } from "./admin.ts";
-import { switchOverBeforeReload } from "./before-reload.ts";
-import { CertificateWatch } from "./certificate-watch.ts";
+import { isInSwitchover, RETRY_MILLIS, switchOverBeforeReload } from "./before-reload.ts";
 import { Control, type Load } from "./control.ts";
 import { coreOptions } from "./core-options.ts";
-import type { CredentialsSet } from "./credentials.ts";
-import { CredentialsWatch } from "./credentials-watch.ts";
 import { DescriptorWatch } from "./descriptor-watch.ts";
 import { GcTrigger } from "./gc-trigger.ts";
 import { Listeners } from "./listeners.ts";
 import { ServerLog } from "./log/output.ts";
+import { LossWatch } from "./loss-watch.ts";
 import { logMachineWarnings } from "./machine-warnings.ts";
 import { connectionTls, logMonitoringListeners, monitorOptions, notReadyText } from "./monitoring.ts";
 import { PASSWORD_THREADS, passwordMatches } from "./password.ts";
 import { RunFiles } from "./run-files.ts";
+import { CertificateWatch } from "./secrets/certificate-watch.ts";
+import type { CredentialsSet } from "./secrets/credentials.ts";
+import { CredentialsWatch } from "./secrets/credentials-watch.ts";
+import { TlsContexts } from "./secrets/tls-contexts.ts";
+import { SelfChecks } from "./self-checks.ts";
 import { stateOf } from "./state.ts";
 import { type SwitchoverResult, switchOver } from "./switch-over.ts";
 import { notifySystemd } from "./systemd.ts";
-import { TlsContexts } from "./tls-contexts.ts";
 
 /** Maximum time to flush output buffers during shutdown, in milliseconds. */
 const STOP_GRACE_MILLIS = 2_000;
@@ -56,6 +56,7 @@ interface StartedParts {
   /** Also serves the admin socket, with or without a monitoring port. */
   readonly monitor: MonitorServer;
   readonly system: SystemService;
+  readonly losses: LossWatch;
 }
 
 export class IsthmusServer {
@@ -66,7 +67,7 @@ export class IsthmusServer {
   readonly #serverId = makeServerId(this.#random);
   #tls: TlsContexts;
   #certificates: CertificateWatch;
-  readonly #credentials = new CredentialsWatch(this);
+  readonly #credentials = new CredentialsWatch(this, (pair) => switchOverBeforeReload(this, pair));
   readonly #gcTrigger = new GcTrigger();
   readonly #driver: Driver;
   readonly #descriptors: DescriptorWatch;
@@ -74,7 +75,7 @@ export class IsthmusServer {
   readonly #serverLog: ServerLog;
   readonly #runFiles: RunFiles;
   #adminSocket: AdminSocket | null = null;
-  #problemTimer: Timer | undefined;
+  readonly #selfChecks: SelfChecks;
   #isReady = false;
   #isLame = false;
   #stopped: Promise<void> | null = null;
@@ -84,9 +85,9 @@ export class IsthmusServer {
   /** null before the start. */
   #started: StartedParts | null = null;
 
-  /** Opens nothing yet; `load` reads the configuration again. Throws an Error that names a tls block with
+  /** Opens no listener yet. `load` must read `file` again. Throws an Error that names a tls block with
    *  unusable files. */
-  constructor(loaded: Loaded, load: Load) {
+  constructor(loaded: Loaded, load: Load, file: string | null = null) {
     const { configuration } = loaded;
     this.#loaded = loaded;
     this.#loadedAt = dateOf(this.#clock);
@@ -98,6 +99,8 @@ export class IsthmusServer {
     this.#certificates = new CertificateWatch(this.#tls.uses, this.#clock, this.log);
     this.#driver = new Driver(this.#clock, this.#tls, SYSTEM_SOCKETS);
     this.#driver.connectionRates.set(configuration.connectionRates);
+    const inUse = () => ({ loaded: this.#loaded, tls: this.#tls, certificates: this.#certificates });
+    this.#selfChecks = new SelfChecks(inUse, this.#driver, load, file);
     this.#listeners = new Listeners(this.#driver, this.log);
     this.#descriptors = new DescriptorWatch(
       this.#driver.descriptors,
@@ -136,6 +139,7 @@ export class IsthmusServer {
       flushLarge: (leastBytes) => this.#driver.flushLarge(leastBytes),
       setAccepting: (port, isAccepting) => this.#driver.tunnelPorts.setAccepting(port, isAccepting),
       wakeIn: (millis) => this.#driver.wakeIn(millis),
+      readUntil: () => this.#driver.readUntil,
       control: { reload: () => this.control.reloadError(), lameDuck: () => this.lameDuck() },
       ...accountSource(configuration.accounts.operator, log, (key, { jwt, why }) => {
         this.core?.operator?.fetched(key, jwt, why);
@@ -146,18 +150,15 @@ export class IsthmusServer {
     logMachineWarnings(log, core);
     const history = new History(core);
     this.control.history = history;
-    const source = this.#monitorSource(core, history);
-    const monitor = new MonitorServer(source, {
-      now: () => this.#clock.now(),
-      sleep: (millis) => this.#driver.sleep(millis),
-    });
+    const losses = new LossWatch(core, configuration);
+    const source = this.#monitorSource(core, history, losses);
+    const monitor = new MonitorServer(source);
     const system = startSystemAccount(
       source,
       () => monitor.listener,
       () => this.#driver.planTurn(),
-      monitor.clock,
     );
-    this.#started = { core, monitor, system };
+    this.#started = { core, monitor, system, losses };
     if (configuration.admin !== null) {
       this.#adminSocket = new AdminSocket(configuration.admin, adminServer(this, monitor));
       this.#adminSocket.start(log);
@@ -167,9 +168,7 @@ export class IsthmusServer {
     logMonitoringListeners(log, null, configuration, staged.ports);
     this.#certificates.start();
     this.#credentials.watch(credentials);
-    const slices = new TimeBudget(monitor.clock);
-    const record = (problems: readonly Problem[]) => slices.run(() => history.sample(problems));
-    this.#problemTimer = watchProblems(source, () => this.#driver.planTurn(), record);
+    this.#selfChecks.start(source, history);
     this.#runFiles.stage(configuration, ports, staged.ports).use();
     this.#driver.start((now) => {
       this.#gcTrigger.check(now);
@@ -230,8 +229,8 @@ export class IsthmusServer {
   }
 
   /** Lets a standby take over. Resolves when it has, or cannot. */
-  switchOver(cause: PlannedCause): Promise<SwitchoverResult> {
-    return switchOver(this.core, cause, this.#clock, () => this.#driver.planTurn());
+  switchOver(cause: PlannedCause, rules?: string): Promise<SwitchoverResult> {
+    return switchOver(this.core, cause, this.#clock, () => this.#driver.planTurn(), rules);
   }
 
   /** Reopens the log file; false if there is none. Throws the system's error. */
@@ -265,12 +264,12 @@ export class IsthmusServer {
     this.#isReady = false;
     this.#certificates.stop();
     this.#credentials.stop();
-    clearInterval(this.#problemTimer);
+    this.#selfChecks.stop();
     if (this.#started !== null) {
       const { refusal } = await this.switchOver("stop");
       if (refusal !== null && this.core?.pair?.isForwarding === true)
         this.log.warn(`The stop interrupts messages: ${refusal}`);
-      await this.#driver.stop(STOP_GRACE_MILLIS);
+      await this.#started.losses.stop(() => this.#driver.stop(STOP_GRACE_MILLIS));
     }
     await this.#adminSocket?.stop();
     await this.#started?.monitor.stop();
@@ -308,11 +307,12 @@ export class IsthmusServer {
     const changes = planOf(this.#loaded, next);
     requireReloadable(changes);
     let switchover: Omit<AppliedPlan, "changes"> = {};
+    while (isInSwitchover(core)) await Bun.sleep(RETRY_MILLIS);
     let prepared = this.#prepare(next, started);
     if (core.pair !== null && wouldInterrupt(core.gateways, core.leafs, prepared.options)) {
-      // New ports and files must not stay open meanwhile.
+      // Release the new ports and files during the switchover; they are prepared again after it.
       prepared.parts.drop();
-      switchover = await switchOverBeforeReload(this, core.pair);
+      switchover = await switchOverBeforeReload(this, core.pair, digestOfRules(prepared.options.gateway!));
       prepared = this.#prepare(next, started);
     }
     const { parts, options, tls, credentials, accountFiles } = prepared;
@@ -329,6 +329,7 @@ export class IsthmusServer {
     this.#certificates.start();
     this.#credentials.watch(credentials);
     core.reconfigure(options);
+    this.#driver.limitRates();
     for (const key of core.operator?.restore(accountFiles) ?? []) {
       changes.push({ key: `account ${key}`, what: "changed", effect: "now", ...CHECKS_AGAIN });
     }
@@ -364,12 +365,15 @@ export class IsthmusServer {
     }
   }
 
-  #monitorSource(core: Core, history: History): MonitorSource {
+  #monitorSource(core: Core, history: History, { incidents }: LossWatch): MonitorSource {
     const meter = new ProcessMeter();
     return {
       core,
       servers: new OtherServers(this.#serverId),
       history,
+      incidents: incidents.log,
+      lasting: history.lasting,
+      selfChecks: this.#selfChecks,
       running: () => ({
         configuration: withPorts(this.#loaded.configuration, this.#listeners.ports),
         digest: this.#loaded.digest,

@@ -1,25 +1,36 @@
 // Operations on the running server that signals, the admin socket and $SYS requests share. A reload is
 // applied completely or not at all, and its result is logged.
 
+import type { LoadRequest } from "../config/load-worker.ts";
 import { type AppliedPlan, type Change, planLine, switchoverLine } from "../config/plan.ts";
 import type { Loaded } from "../config/read/read.ts";
 import { ConfigurationError, type Diagnostic, formatDiagnostic } from "../config/schema/diagnostic.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { Log } from "../lib/log.ts";
+import { TimeBudget } from "../monitoring/common/time-budget.ts";
 import type { History } from "../monitoring/history/history.ts";
-import { SecretWatch } from "./secret-watch.ts";
+import type { Core } from "../server/core.ts";
+import { ruleTrialOf } from "../status/traffic/rule-trial.ts";
+import { SecretWatch } from "./secrets/secret-watch.ts";
 
-/** Reads the configuration file again, or parses `text` instead. Rejects with ConfigurationError for an
- *  invalid configuration, or an Error if it cannot be read. */
-export type Load = (text?: string) => Promise<Loaded>;
+/**
+ * Loads the configuration. It reads the file again, unless `instead` has a `text` to parse or the `texts` of
+ * an earlier load. Rejects with ConfigurationError if the configuration is invalid, or with an Error if it
+ * cannot be read.
+ */
+export type Load = (instead: Pick<LoadRequest, "text" | "texts">) => Promise<Loaded>;
 
-/** The changes, the errors of the configuration, or why a valid one cannot be applied while the server
- *  runs. */
+/**
+ * The result of a reload: its changes, or the errors of an invalid configuration, or why a valid
+ * configuration cannot be applied to the running server.
+ */
 type ReloadResult = AppliedPlan | { readonly diagnostics: readonly Diagnostic[] } | { readonly why: string };
 
 /** What these operations need of the server. */
 interface Controlled {
   readonly log: Log;
+  /** null before the start. */
+  readonly core: Core | null;
   /** Throws an Error if the server is shutting down. */
   requireRunning(): void;
   /** Applies a configuration completely or not at all. Throws an Error with the reason. */
@@ -30,19 +41,27 @@ interface Controlled {
   reopenLog(): boolean;
 }
 
-/** Pauses before a changed password is tried again after a failed reload. They are few because each failure
- *  is logged, and some need a change by the operator. */
+/**
+ * Delays between retries of a reload that a changed password file triggered. There are only a few retries,
+ * because each failure is logged, and some failures need the operator's action.
+ */
 const RETRY_MILLIS: readonly Millis[] = [2_000, 10_000, 60_000, 600_000];
 
 export class Control {
-  /** Whether the last reload failed, so that an older configuration is in use. */
-  reloadFailed = false;
   /** Gets the result of each reload; null before the start. */
   history: History | null = null;
+  /**
+   * `file`: the last reload of the configuration file failed. `secrets`: the last attempt since then to apply
+   * changed secrets failed.
+   */
+  readonly #failed = { file: false, secrets: false };
+  /** The texts of the files from which the configuration in use was loaded. */
+  #texts: Loaded["texts"] = new Map();
   #lastLoad: Promise<unknown> = Promise.resolve();
   #lastReload: Promise<unknown> = Promise.resolve();
   /** The reload that has not begun yet. */
   #nextReload: Promise<ReloadResult> | null = null;
+  readonly #trials = new TimeBudget();
   readonly #secrets = new SecretWatch((files) => {
     this.server.log.info(`A file with a password or token has changed: ${files.join(", ")}`);
     void this.#useSecrets();
@@ -53,40 +72,62 @@ export class Control {
     private readonly load: Load,
   ) {}
 
-  /** Reloads whenever one of the configuration's files with a password or token changes. */
-  watchSecrets({ secretFiles }: Loaded): void {
-    this.#secrets.watch(secretFiles);
+  /** Whether a reload has failed, so that the configuration or a secret in use is older than its file. */
+  get reloadFailed(): boolean {
+    return this.#failed.file || this.#failed.secrets;
   }
 
-  /** Reloads, and again if that fails: a certificate and its key may be between two writes. */
+  /**
+   * Watches the password and token files of the configuration in use. `before`: the result of
+   * `SecretWatch.states()` from before the load.
+   */
+  watchSecrets({ secretFiles, texts }: Loaded, before?: ReadonlyMap<string, string>): void {
+    this.#texts = texts;
+    this.#secrets.watch(secretFiles, before);
+  }
+
+  /**
+   * Reloads only the secrets. The configuration file is not read again, because it may contain an unfinished
+   * edit. Retries after a failure, because a certificate may have been replaced before its key.
+   */
   async #useSecrets(): Promise<void> {
-    await this.reload();
+    await this.#reloadInTurn("secrets");
     for (const pause of RETRY_MILLIS) {
-      if (this.reloadFailed) await Bun.sleep(pause);
+      if (this.#failed.secrets) await Bun.sleep(pause);
       // Another reload may have succeeded meanwhile.
-      if (this.reloadFailed) await this.reload();
+      if (this.#failed.secrets) await this.#reloadInTurn("secrets");
     }
   }
 
-  /** Applies the current configuration file. Requests that arrive during a reload share the next one. */
+  /** Applies the current configuration file. All requests that arrive during a reload are served by one
+   *  further reload. */
   reload(): Promise<ReloadResult> {
-    this.#nextReload ??= this.#lastReload.then(() => this.#reload());
-    this.#lastReload = this.#nextReload;
+    this.#nextReload ??= this.#reloadInTurn("file");
     return this.#nextReload;
   }
 
-  async #reload(): Promise<ReloadResult> {
-    this.#nextReload = null;
+  #reloadInTurn(what: "file" | "secrets"): Promise<ReloadResult> {
+    const reloading = this.#lastReload.then(() => this.#reload(what));
+    this.#lastReload = reloading;
+    return reloading;
+  }
+
+  async #reload(what: "file" | "secrets"): Promise<ReloadResult> {
+    if (what === "file") this.#nextReload = null;
     const { log } = this.server;
-    log.info("Reloading the configuration");
+    log.info(
+      what === "file" ? "Reloading the configuration" : "Reloading the secrets of the configuration in use",
+    );
     const result = await attempt(async () => {
       this.server.requireRunning();
       const before = this.#secrets.states();
-      const next = await this.#loadInTurn();
-      this.#secrets.watch(next.secretFiles, before);
-      return this.server.reload(next);
+      const next = await this.#loadInTurn(what === "file" ? {} : { texts: this.#texts });
+      const applied = await this.server.reload(next);
+      this.watchSecrets(next, before);
+      this.#failed.secrets = false;
+      return applied;
     });
-    this.reloadFailed = !("changes" in result);
+    this.#failed[what] = !("changes" in result);
     if ("changes" in result) {
       const { changes } = result;
       const { length: count } = changes;
@@ -99,19 +140,27 @@ export class Control {
     return result;
   }
 
-  /** The same for requests in the system account: returns the error, or null. */
+  /** Reloads for a request in the system account. Returns the error text, or null on success. */
   async reloadError(): Promise<string | null> {
     return errorLines(await this.reload()).join("\n") || null;
   }
 
-  /** What a reload would change, with the current file or with this text instead. */
+  /** What a reload would change, with the current file or with this text instead. If rules change,
+   *  `traffic` says what they would do to the counted traffic. */
   plan(text?: string): Promise<ReloadResult> {
-    return attempt(async () => ({ changes: this.server.planOf(await this.#loadInTurn(text)) }));
+    return attempt(async () => {
+      const next = await this.#loadInTurn({ text });
+      const changes = this.server.planOf(next);
+      const [core, subjects] = [this.server.core!, this.history!.subjects];
+      const traffic = await this.#trials.run(() => ruleTrialOf(core, subjects, next.configuration.gateway));
+      if (traffic === null) throw new Error("too many requests");
+      return { changes, traffic };
+    });
   }
 
-  /** One load at a time, because each has a thread and its memory. */
-  #loadInTurn(text?: string): Promise<Loaded> {
-    const loading = this.#lastLoad.then(() => this.load(text));
+  /** Runs one load at a time, because each load starts a worker thread with its own memory. */
+  #loadInTurn(instead: Parameters<Load>[0]): Promise<Loaded> {
+    const loading = this.#lastLoad.then(() => this.load(instead));
     this.#lastLoad = loading.then(ignore, ignore);
     return loading;
   }
@@ -138,19 +187,22 @@ export class Control {
 
 function ignore(): void {}
 
-async function attempt(act: () => Promise<AppliedPlan>): Promise<ReloadResult> {
+export async function attempt(act: () => Promise<AppliedPlan>): Promise<ReloadResult> {
   try {
     return await act();
   } catch (error) {
-    // Warnings are not the reason.
+    // Report errors only: warnings never fail a reload.
     if (error instanceof ConfigurationError)
       return { diagnostics: error.diagnostics.filter(({ severity }) => severity === "error") };
     return { why: (error as Error).message };
   }
 }
 
-/** A diagnostic may quote the file. The monitoring port has no login, so it gets only the location. */
-function publicError(result: Exclude<ReloadResult, AppliedPlan>): string {
+/**
+ * Returns the error text for the monitoring port. That port requires no login, and a diagnostic may quote the
+ * configuration file. So the text has only the diagnostic's location.
+ */
+export function publicError(result: Exclude<ReloadResult, AppliedPlan>): string {
   if ("why" in result) return result.why;
   const { file = "", line = 0 } = result.diagnostics[0] ?? {};
   return `an error in ${file}${line > 0 ? `, line ${line}` : ""}; see the log, or run isthmus check`;

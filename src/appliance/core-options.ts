@@ -1,6 +1,6 @@
-// Joins the blocks of a configuration with what the file cannot say: the server's id, the addresses that it
-// announces, and what credentials.ts has read. All other options reach the sessions as their block made
-// them. `tls` stays behind: sockets get it from tls-contexts.ts.
+// Builds the core's options from the configuration, adding what the file cannot contain: the server's id, the
+// addresses that it announces, and the credentials that credentials.ts has read. All other options are passed
+// on unchanged, except `tls`, which sockets get from tls-contexts.ts.
 
 import { hostname } from "node:os";
 import type { Configuration } from "../config/blocks/config.ts";
@@ -15,8 +15,8 @@ import { urlKey } from "../sessions/gateway/options.ts";
 import type { LeafListenOptions } from "../sessions/leaf/options.ts";
 import type { RouteOptions } from "../sessions/route/options.ts";
 import type { TunnelOptions } from "../tunnel/options.ts";
-import { type CredentialsSet, readCredentials } from "./credentials.ts";
 import { gatewayAddress } from "./gateway-address.ts";
+import { type CredentialsSet, readCredentials } from "./secrets/credentials.ts";
 
 /** Number of slots in the cache of resolved subjects. */
 const CACHE_SLOTS = 65_536;
@@ -66,6 +66,7 @@ export function coreOptions(
     matchCostMax: configuration.matchCostMax,
     cacheSlots: CACHE_SLOTS,
     fastPath: configuration.fastPath,
+    countsTraffic: configuration.countsTraffic,
   };
 }
 
@@ -77,7 +78,10 @@ function gatewayOptions({ gateway }: Configuration, self: ServerIdentity): CoreO
   return { ...options, identity: { ...self, ...address, ...required, gateway: name, url: urlKey(address) } };
 }
 
-/** `advertise` adds this tunnel's address to those of its region's entry. */
+/**
+ * Returns the options of a tunnel. The tunnel's own address is added to the URLs of its region if `gateways`
+ * lists no URL for that region, or if `advertise` is set and is not among the listed URLs.
+ */
 function tunnelOptions(
   { tunnel, advertise }: GatewayConfiguration,
   gateway: NonNullable<CoreOptions["gateway"]>,
@@ -100,7 +104,8 @@ function leafOptions(
   if (leaf === null) return null;
   const { listener, remotes, ...options } = leaf;
   if (listener === null && remotes.length === 0) return null;
-  // The same after a restart, and different for two servers with copies of one file.
+  // The tag is a part of the cluster name that this server sends to hubs; see loginCluster(). It is stable
+  // across restarts, but differs between two servers that use copies of the same file.
   const tag = hash6(JSON.stringify([self.serverName, hostname(), gateway?.listen]));
   return {
     ...options,
@@ -116,7 +121,8 @@ function leafListenOptions({ leaf, webSocket }: Configuration): LeafListenOption
   const urlsOf = (listener: ListenerAddresses | null): string[] => {
     if (noAdvertise || listener === null) return [];
     const address = advertisedAddress(listener);
-    // With an unspecified address, a leaf node would dial itself. It keeps the URL that it has.
+    // Do not advertise a wildcard address, because a leaf node would then dial its own host. Without an
+    // advertised address, the leaf node keeps using its configured URL.
     return address.host === "0.0.0.0" || address.host === "::" ? [] : [urlKey(address)];
   };
   const address = advertisedAddress({ listen, advertise });
@@ -149,7 +155,10 @@ function routeOptions(configuration: Configuration, self: ServerIdentity): Route
   };
 }
 
-/** `isthmus check` accepts the key on any system, because the file may be meant for another one. */
+/**
+ * Throws if `link.max_rate` is set on a system other than Linux. `isthmus check` does not test this, because
+ * the file may be meant for another machine.
+ */
 export function requireRatesPossible({ gateway, leaf }: Configuration, platform: string): void {
   const links = [leaf?.limits.link, gateway?.links.others, ...(gateway?.links.remotes.values() ?? [])];
   if (platform !== "linux" && links.some((link) => link?.rateMax !== undefined))

@@ -11,7 +11,7 @@ import type { Driver, StagedListener } from "../net/driver.ts";
 import { listenerTls } from "../net/tls/settings.ts";
 import { urlKey } from "../sessions/gateway/options.ts";
 import { gatewayAddress } from "./gateway-address.ts";
-import type { TlsContexts } from "./tls-contexts.ts";
+import type { TlsContexts } from "./secrets/tls-contexts.ts";
 
 /** Names in log lines. */
 const LOG_NAMES = {
@@ -134,7 +134,7 @@ function addressOf(kind: ListenerName, configuration: Configuration): BoundAddre
   return webSocket?.listen ?? null;
 }
 
-/** Says which listener it was that could not be opened. */
+/** Opens a listener, and adds its kind to the error message if that fails. */
 function openNamed(kind: ListenerName, open: () => StagedListener): StagedListener {
   try {
     return open();

@@ -9,7 +9,7 @@ import type { PeerCertificate, TlsFigures } from "../monitoring/common/source.ts
 import type { MonitorOptions, MonitorPorts } from "../monitoring/listeners.ts";
 import { digestOf, keyDigestOf, subjectOf } from "../net/tls/certificate.ts";
 import type { TlsDetails } from "../net/tls/context.ts";
-import type { TlsContexts } from "./tls-contexts.ts";
+import type { TlsContexts } from "./secrets/tls-contexts.ts";
 
 /** null: the connection has no TLS. */
 export function connectionTls(tls: TlsDetails | null): TlsFigures | null {
@@ -54,7 +54,10 @@ export function logMonitoringListeners(
   logNew("https", now?.secureListen, ports.secure, before?.monitor?.secureListen);
 }
 
-/** null: ready. In lame duck mode, nats-server's text with the closed listeners. */
+/**
+ * Returns why the server is not ready; null if it is. In lame duck mode this is nats-server's text, which
+ * names the closed listeners.
+ */
 export function notReadyText(
   { webSocket, leaf }: Configuration,
   isReady: boolean,

@@ -13,7 +13,7 @@ const PAYLOAD_BYTES_MAX = 4_096;
 
 const TICK_MILLIS = 250;
 
-interface ResumableOptions extends TapOptions {
+interface TapStreamOptions extends TapOptions {
   /** Includes payloads, encoded as base64. */
   readonly payload: boolean;
 }
@@ -24,7 +24,7 @@ const TAPS_MAX = 4;
 export class Taps {
   #open = 0;
 
-  open(core: Core | null, options: ResumableOptions): ReadableStream<Uint8Array> | { readonly why: string } {
+  open(core: Core | null, options: TapStreamOptions): ReadableStream<Uint8Array> | { readonly why: string } {
     if (this.#open >= TAPS_MAX) return { why: `the limit of ${TAPS_MAX} taps is reached` };
     const stream = core === null ? null : tapStream(core, options, () => this.#open--);
     if (stream === null)
@@ -37,7 +37,7 @@ export class Taps {
 /** null if there is no such link. `done` is called once, at the end. */
 function tapStream(
   core: Core,
-  options: ResumableOptions,
+  options: TapStreamOptions,
   done: () => void,
 ): ReadableStream<Uint8Array> | null {
   let controller: ReadableStreamDefaultController<Uint8Array> | null = null;

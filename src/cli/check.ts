@@ -1,8 +1,12 @@
 // `isthmus check` and `-t`: validate a configuration file and print its diagnostics.
 
-import { aboutCertificate, certificateWarnings, dateProblem } from "../appliance/certificate-checks.ts";
-import { readCredentials } from "../appliance/credentials.ts";
-import { TlsContexts } from "../appliance/tls-contexts.ts";
+import {
+  aboutCertificate,
+  certificateWarnings,
+  dateProblem,
+} from "../appliance/secrets/certificate-checks.ts";
+import { readCredentials } from "../appliance/secrets/credentials.ts";
+import { TlsContexts } from "../appliance/secrets/tls-contexts.ts";
 import type { Configuration } from "../config/blocks/config.ts";
 import { loadConfiguration } from "../config/load.ts";
 import type { Overrides } from "../config/read/overrides.ts";
@@ -72,7 +76,8 @@ function tlsWarnings(configuration: Configuration): string[] {
 
 function credentialsWarnings(configuration: Configuration): string[] {
   const { statuses, remotes } = runAtOnce(readCredentials(configuration));
-  // Only a warning: with auth callout, the cluster may choose another account than the one in the file.
+  // Credentials for the wrong account get only a warning, because with auth callout the cluster may assign
+  // another account than the one in the credentials file.
   const mismatches = remotes.flatMap(
     (each) =>
       wrongAccount(each, each.credentials?.clusterAccount ?? "", configuration.gateway !== null) ?? [],

@@ -4,19 +4,27 @@ import type { EnvironmentVariables } from "../config/schema/written.ts";
 import type { Out } from "./output.ts";
 
 export interface Flag {
-  /** As typed, such as `-c` and `--config`. */
+  /** The flag's names as typed, such as `-c` and `--config`. */
   readonly names: readonly string[];
-  /** What the help calls its value; shells complete a `file`. Absent: the flag is a switch. */
+  /**
+   * The name of the flag's value in the help; for `file`, shells complete file names. If absent, the flag is
+   * a switch.
+   */
   readonly takes?: string;
-  /** Absent: every value that is not empty. */
+  /** The values that are valid. If absent, every value that is not empty is valid. */
   readonly pattern?: RegExp;
+  /**
+   * If true, `Arguments.flags` has the values of all occurrences of the flag, separated by spaces. Otherwise
+   * it has only the last value.
+   */
+  readonly isRepeatable?: boolean;
   readonly says: string;
 }
 
 export interface Command {
   /** Its arguments as the help shows them: `<required>`, `[optional]` or `<repeated>...`. */
   readonly words: readonly string[];
-  /** What to write instead of an argument too many (default: a pointer to the help). */
+  /** The advice to show if there are too many arguments (default: a pointer to the help). */
   readonly extraWordAdvice?: string;
   readonly flags: readonly Flag[];
   readonly says: string;

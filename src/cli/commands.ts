@@ -1,5 +1,6 @@
 // The table of all commands. Parser, help and shell completions are made from it.
 
+import { DIRECTIONS, PERIODS, TRAFFIC_SORTS, VERDICTS } from "../monitoring-api/shapes/trafficz.ts";
 import { drain, kick, logLevel, reload, yieldToStandby } from "./admin.ts";
 import { BENCH_FLAGS, bench } from "./bench.ts";
 import { check, DEFAULT_FILE } from "./check.ts";
@@ -17,9 +18,11 @@ import { ServerClient } from "./server-client.ts";
 import { status } from "./status.ts";
 import { tap } from "./tap.ts";
 import { top } from "./top.ts";
+import { traffic } from "./traffic.ts";
 
 const COUNT = { takes: "count", pattern: /^\d{1,9}$/ };
 const SECONDS = { takes: "seconds", pattern: /^\d{1,6}(?:\.\d+)?$/ };
+const URL = { takes: "http://host:port", pattern: /^https?:\/\/\S+$/ };
 
 const JSON_OUTPUT: Flag = { names: ["--json"], says: "Print JSON" };
 const CONFIG: Flag = {
@@ -34,13 +37,13 @@ const BY_SOCKET: readonly Flag[] = [
   { names: ["--admin"], takes: "file", says: "Admin socket of the server" },
 ];
 
-/** The flags of commands that the monitoring port answers too. */
+/** The flags of commands that work with either the admin socket or the monitoring port. */
 const BY_SOCKET_OR_PORT: readonly Flag[] = [
   ...BY_SOCKET,
-  { names: ["--url"], takes: "http://host:port", pattern: /^https?:\/\/\S+$/, says: "Its monitoring port" },
+  { names: ["--url"], ...URL, says: "Its monitoring port" },
 ];
 
-/** By name; "" is the server itself. */
+/** The commands by name; "" runs the server. */
 export const COMMANDS: Readonly<Record<string, Command>> = {
   "": { says: "Run the server", words: [], flags: SERVER_FLAGS, run: serve },
   demo: { says: "Show two regions with traffic on this machine", words: [], flags: [], run: demo },
@@ -79,7 +82,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     run: importFile,
   },
   plan: {
-    says: "Show what a reload of the running server would change",
+    says: "Show what a reload would change, and which traffic its rules would stop",
     words: [],
     flags: [
       { ...CONFIG, says: "New configuration (default: the file of the server)" },
@@ -93,12 +96,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     words: ["<account>", "<subject>"],
     flags: [
       { names: ["--reply"], takes: "subject", says: "Reply subject of the message" },
-      {
-        names: ["--from"],
-        takes: "client|leaf|gateway",
-        pattern: /^(?:client|leaf|gateway)$/,
-        says: "Its source",
-      },
+      { names: ["--from"], ...oneOf(["client", "leaf", "gateway"]), says: "Its source" },
       { names: ["--leaf"], takes: "name", says: "The leaf node or hub that sends it" },
       { names: ["--size"], ...COUNT, takes: "bytes", says: "Its size" },
       ...BY_SOCKET_OR_PORT,
@@ -110,6 +108,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     words: [],
     flags: [
       { names: ["--ready"], says: "Wait until /readyz?now=1 succeeds instead" },
+      { names: ["--any-rules"], says: "With --ready: a standby may have other rules than the active server" },
       { names: ["--live"], says: "Query /livez instead" },
       { names: ["--timeout"], ...SECONDS, says: "Time limit" },
       ...BY_SOCKET_OR_PORT,
@@ -126,6 +125,28 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
       ...BY_SOCKET_OR_PORT,
     ],
     run: asking(top),
+  },
+  traffic: {
+    says: "Show which subjects cross, what they cost, and which are denied or dropped",
+    words: [],
+    flags: [
+      { names: ["--period"], ...oneOf(PERIODS), says: "Time to show (default: minute)" },
+      { names: ["--region"], takes: "name", says: "Only the traffic with this region" },
+      { names: ["--direction"], ...oneOf(DIRECTIONS), says: "Only this direction" },
+      { names: ["--account"], takes: "name", says: "Only this account" },
+      { names: ["--verdict"], ...oneOf(VERDICTS), says: "Only messages with this verdict" },
+      { names: ["--sort"], ...oneOf(TRAFFIC_SORTS), takes: "column", says: `By ${TRAFFIC_SORTS.join(", ")}` },
+      { names: ["--limit"], ...COUNT, says: "Number of rows (default: one screen)" },
+      { names: ["--all"], says: "Show all rows" },
+      ...BY_SOCKET,
+      {
+        names: ["--url"],
+        ...URL,
+        isRepeatable: true,
+        says: "Its monitoring port; repeat it to add up servers",
+      },
+    ],
+    run: traffic,
   },
   tap: {
     says: "Show the messages of a region, server, client, or cid:N, gid:N, lid:N",
@@ -197,7 +218,11 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   },
 };
 
-/** Gives a command the running server that its flags name. */
+function oneOf(values: readonly string[]): { takes: string; pattern: RegExp } {
+  return { takes: values.join("|"), pattern: new RegExp(`^(?:${values.join("|")})$`) };
+}
+
+/** Wraps `run`, so that it gets a client for the running server that the flags name. */
 function asking(
   run: (server: ServerClient, invocation: Invocation, out: Out) => Promise<number>,
 ): Command["run"] {

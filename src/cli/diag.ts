@@ -11,6 +11,7 @@ import type { ServerClient } from "./server-client.ts";
 const ENDPOINTS: Readonly<Record<string, string>> = {
   "statusz.json": "/statusz",
   "eventz.json": "/eventz",
+  "trafficz.json": "/trafficz?period=hour",
   "varz.json": "/varz",
   "gatewayz.json": "/gatewayz?accs=1",
   "leafz.json": "/leafz?history=1",
@@ -44,7 +45,8 @@ export async function diagnose(server: ServerClient, { flags }: Invocation, out:
   files.set("about.json", pretty(about(server, missing)));
   const entries = [...files].map(([name, text]) => [`${folder}/${name}`, withoutSecrets(text)] as const);
   const archive = await new Bun.Archive(Object.fromEntries(entries), { compress: "gzip" }).bytes();
-  // A container has no shell or tar with which a file could be copied out.
+  // `-o -` writes to standard output. It is meant for containers, which have no shell or tar with which to
+  // copy a file out.
   if (file === "-") {
     out.write("stdout", archive);
     out.write("stderr", `${summary(folder, files.size, missing, server)}\n`);

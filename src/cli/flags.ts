@@ -30,12 +30,14 @@ export function parseArguments(command: Command, argv: readonly string[]): Argum
       const [, written, attached] = /^(--?[^-=][^=]*)(?:=(.*))?$/s.exec(word) ?? [];
       if (written === undefined) throw new Error(`invalid flag ${word}; ${SEE_HELP}`);
       const flag = flagNamed(written, [...command.flags, HELP]);
-      // A repeated flag takes the later position.
-      delete flags[keyOf(flag)];
-      flags[keyOf(flag)] =
+      const value =
         flag.takes === undefined
           ? switchValue(written, attached ?? "true")
           : checkedValue(written, flag, attached ?? rest.shift() ?? "");
+      const earlier = flag.isRepeatable ? flags[keyOf(flag)] : undefined;
+      // Delete the key first, so that a repeated flag moves to the end of the key order.
+      delete flags[keyOf(flag)];
+      flags[keyOf(flag)] = earlier === undefined ? value : `${earlier} ${value}`;
     }
   }
   if (flags["help"] !== "true") checkWords(command, words);

@@ -6,18 +6,22 @@ import { CommandError, EXIT_REFUSED, type Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 import type { ServerClient } from "./server-client.ts";
 
-/** Slightly less than the default timeout of container health checks. */
+/** The default of --timeout. It is below the 30 seconds that Docker allows a health check by default. */
 const TIMEOUT_SECONDS = 5;
 
 const POLL_MILLIS: Millis = 200;
 
-/** Exits with 0 if /healthz, or /livez with a flag, returns status 200; else with 1. With --ready it repeats
- *  /readyz until the time limit, also while the server cannot be reached. It asks for the present state: an
- *  upgrade must not rely on a server that was ready once. */
+/**
+ * Exits with 0 if /healthz (with --live: /livez) returns status 200, and otherwise with 1. With --ready, it
+ * polls /readyz until that succeeds or the time is up, even while the server cannot be reached. It adds
+ * `now=1`, so that the server must meet the conditions of readiness at this moment. An upgrade must not rely
+ * on a server that met them only earlier.
+ */
 export async function healthcheck(server: ServerClient, { flags }: Invocation, out: Out): Promise<number> {
   const path = flags["live"] === "true" ? "/livez" : flags["ready"] === "true" ? "/readyz" : "/healthz";
   const timeoutMillis = Number(flags["timeout"] ?? TIMEOUT_SECONDS) * 1_000;
-  const [query, waitMillis] = path === "/readyz" ? ["?now=1", timeoutMillis] : ["", 0];
+  const readyQuery = flags["any-rules"] === "true" ? "?now=1&any_rules=1" : "?now=1";
+  const [query, waitMillis] = path === "/readyz" ? [readyQuery, timeoutMillis] : ["", 0];
   const until = performance.now() + waitMillis;
   const ask = () => server.request(path + query, { timeoutMillis }).catch((error: Error) => error);
   let answer = await ask();
@@ -25,7 +29,8 @@ export async function healthcheck(server: ServerClient, { flags }: Invocation, o
     await Bun.sleep(POLL_MILLIS);
     answer = await ask();
   }
-  // Docker reserves the exit code 2.
+  // Other commands exit with 2 if the server is unreachable. This command exits with 1, because Docker
+  // reserves the exit code 2 of a health check.
   if (answer instanceof Error) throw new CommandError(answer.message, EXIT_REFUSED);
   const { status, body } = answer;
   const { status: word = "unavailable", error } = body as Partial<Healthz>;

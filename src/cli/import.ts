@@ -16,7 +16,10 @@ import type { Out } from "./output.ts";
 /** 26 characters hold more than 128 random bits. */
 const PASSWORD_CHARACTERS = 26;
 
-/** bcrypt's lowest. A random password cannot be guessed, and a sidecar logs in once for each account. */
+/**
+ * bcrypt's lowest cost. It is enough for a random password, and keeps a sidecar's many logins (one per
+ * account) cheap.
+ */
 const HASH_COST = 4;
 
 const REGIONS = "east=HOST,HOST west=HOST,HOST";
@@ -45,7 +48,9 @@ export function importFile(invocation: Invocation, out: Out): number {
   return imported.isUsable ? 0 : 1;
 }
 
-/** Writes the files for Isthmus into the folder, and each changed file of the cluster beside the old. */
+/**
+ * Writes the files for Isthmus into the output folder, and each changed file of the cluster as `<file>.new`.
+ */
 function importRegion(way: "sidecar" | "tunnel", invocation: Invocation, out: Out): number {
   const { words, flags, environment } = invocation;
   const cluster = loadClusterFile(words[0]!, environment);
@@ -56,9 +61,10 @@ function importRegion(way: "sidecar" | "tunnel", invocation: Invocation, out: Ou
     ...[...plan.files].map(([name, text]) => [`${flags["output"] ?? "."}/${name}`, text] as const),
     ...[...plan.changed].map(([path, text]) => [`${path}.new`, text] as const),
   ];
-  // The passwords and ports of one run are of no use with the files of another.
-  const [taken] = files.find(([path]) => existsSync(path)) ?? [];
-  if (taken !== undefined) throw new Error(`${taken}: already exists`);
+  // Write nothing if any of the files exists. Each run chooses its own passwords and ports, so files from two
+  // runs would not work together.
+  const taken = files.map(([path]) => path).filter((path) => existsSync(path));
+  if (taken.length > 0) throw new Error(`${taken.join(", ")}: already exists`);
   for (const [path, text] of files) create(path, text);
   out.write("stderr", plan.warnings.map((diagnostic) => `${formatDiagnostic(diagnostic)}\n`).join(""));
   out.line(`Written: ${files.map(([path]) => path).join(", ")}. Next steps, see docs/guide/${way}.md:\n`);

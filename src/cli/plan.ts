@@ -1,48 +1,60 @@
-// `isthmus plan`: shows what a reload would change. It asks the running server, because only that knows the
-// configuration in use, its flags and its environment.
+// `isthmus plan`: shows what a reload would change. It asks the running server, because only the server knows
+// the configuration in use, its flags and its environment.
 
 import { isNatsConf, loadConfiguration, readText } from "../config/load.ts";
 import { type Change, planLine, planOf } from "../config/plan.ts";
 import { ConfigurationError, type Diagnostic } from "../config/schema/diagnostic.ts";
+import type { RuleTrial } from "../monitoring-api/shapes/rule-trial.ts";
 import { EXIT_REFUSED, type Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
+import { trialLines } from "./rule-trial.ts";
 import { ServerClient } from "./server-client.ts";
 
-/** The answer to `POST /-/plan`, see docs/operate/admin.md. */
-type PlanAnswer = { changes: Change[] } | { diagnostics: Diagnostic[] } | { error: string };
+interface Planned {
+  readonly changes: readonly Change[];
+  /** Present only if a running server made the plan, and only if rules change. */
+  readonly traffic?: RuleTrial;
+}
+
+/** The answer to `POST /-/plan`, see docs/reference/endpoints.md. */
+type PlanAnswer = Planned | { diagnostics: Diagnostic[] } | { error: string };
 
 /** Exits with 0 if a reload can apply the changes, 1 if a file is invalid or a restart is needed. */
 export async function plan(invocation: Invocation, out: Out): Promise<number> {
   const { from, json } = invocation.flags;
-  const changes = from === undefined ? await askServer(invocation) : compareFiles(from, invocation);
+  const { changes, traffic } =
+    from === undefined ? await askServer(invocation) : compareFiles(from, invocation);
   const needsRestart = changes.some(({ effect }) => effect === "restart");
-  if (json === "true") out.line(JSON.stringify({ changes, needs_restart: needsRestart }));
+  if (json === "true") out.line(JSON.stringify({ changes, needs_restart: needsRestart, traffic }));
   else {
     out.lines(changes.length === 0 ? ["no changes"] : changes.map(planLine), false);
+    if (traffic !== undefined) out.lines(trialLines(traffic), false);
     if (needsRestart) out.line("A reload would reject this configuration; restart the server to apply it.");
   }
   return needsRestart ? EXIT_REFUSED : 0;
 }
 
 /** Without `-c`, the server reads its own file again, as it would for a reload. */
-async function askServer({ flags }: Invocation): Promise<Change[]> {
+async function askServer({ flags }: Invocation): Promise<Planned> {
   const { config: file } = flags;
   if (file !== undefined && isNatsConf(file)) {
     throw new Error("only YAML can be sent to the server; omit -c for its own file, or write --from <file>");
   }
   const server = await ServerClient.find(flags);
   server.requireAdmin();
-  // The line end tells an empty file from none.
+  // Append a newline, so that the server can distinguish an empty file from a request without a file.
   const body = file === undefined ? null : `${readText(file)}\n`;
   const answer = (await server.request("/-/plan", { method: "POST", body })).body as PlanAnswer;
-  if ("changes" in answer) return answer.changes;
+  if ("changes" in answer) return answer;
   if ("error" in answer) throw new Error(answer.error);
   throw new ConfigurationError(answer.diagnostics.map((one) => ({ ...one, file: file ?? one.file })));
 }
 
-function compareFiles(from: string, { flags, environment }: Invocation): Change[] {
+function compareFiles(from: string, { flags, environment }: Invocation): Planned {
   const { config: to, admin } = flags;
   if (to === undefined) throw new Error("--from needs the new configuration; write -c <file>");
   if (admin !== undefined) throw new Error("--from and --admin cannot be combined");
-  return planOf(loadConfiguration(from, { environment }), loadConfiguration(to, { environment }));
+  return {
+    changes: planOf(loadConfiguration(from, { environment }), loadConfiguration(to, { environment })),
+  };
 }

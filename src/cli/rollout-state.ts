@@ -8,7 +8,7 @@ import type { ServerClient } from "./server-client.ts";
 
 export interface ServerState {
   readonly name: string;
-  /** New with each start. */
+  /** The server id, which changes with each start. */
   readonly id: string;
   readonly region: NonNullable<Gatewayz["region"]>;
   /** The gateways that are connected in both directions. */
@@ -51,8 +51,11 @@ export function startProblems(states: readonly ServerState[]): string[] {
   return [...roleProblems(states), ...reachProblems(states)];
 }
 
-/** A region that no server reaches is no problem: a switchover cannot lose it. Neither is an account that is
- *  down: the rollout may be what repairs or removes it. */
+/**
+ * Finds each server that is not connected to a region to which another server is connected. A region that no
+ * server reaches is ignored, because a switchover cannot make that worse. Accounts that are down are ignored
+ * too, because the rollout may repair or remove them.
+ */
 function reachProblems(states: readonly ServerState[]): string[] {
   const missingOf = ({ servers }: ServerState["region"]) =>
     servers.find(({ link }) => link === "self")?.missing ?? [];
@@ -87,9 +90,17 @@ export function roleProblems(states: readonly ServerState[]): string[] {
   return problems;
 }
 
-/** Empty if the server has all that its peer has, by the rule for a new server. */
-export async function readinessProblems(server: ServerClient, name: string): Promise<string[]> {
-  const { error } = (await server.request("/readyz?now=1")).body as Healthz;
+/**
+ * Returns why the server is not ready; empty if it is ready. The server must meet the conditions now, as a
+ * newly started server must; having been ready earlier is not enough. `anyRules`: accept a standby whose
+ * rules differ from those of the active server.
+ */
+export async function readinessProblems(
+  server: ServerClient,
+  name: string,
+  anyRules = false,
+): Promise<string[]> {
+  const { error } = (await server.request(`/readyz?now=1${anyRules ? "&any_rules=1" : ""}`)).body as Healthz;
   return error === undefined ? [] : [`${name} is not ready: ${error}`];
 }
 

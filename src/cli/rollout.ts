@@ -19,7 +19,10 @@ import { ServerClient } from "./server-client.ts";
 
 const POLL_MILLIS: Millis = 100;
 
-/** How long all must be well before the next step. New connections get their interest in this time. */
+/**
+ * How long the region must stay healthy before the next step. New connections receive their interest in this
+ * time.
+ */
 const STABLE_MILLIS: Millis = 1_000;
 
 /** The defaults of --timeout. A restart may wait for a person. */
@@ -28,17 +31,19 @@ const WAIT_SECONDS = { reload: 30, restart: 600 };
 interface RolloutServer {
   readonly client: ServerClient;
   readonly before: ServerState;
-  /** How its file differs from the configuration in use when the rollout begins. */
+  /** How the server's file differed from its configuration in use when the rollout began. */
   readonly changes: readonly Change[];
 }
 
-/** Exits with 0 when all servers are done, and none has reported a loss of messages. Otherwise it throws an
- *  Error that says how far it came. */
+/**
+ * Exits with 0 when all servers are done, and none has reported a loss of messages. Otherwise it throws an
+ * Error that says how far the rollout got.
+ */
 export async function rollout({ words, flags }: Invocation, out: Out): Promise<number> {
   const action = flags["restart"] === "true" ? "restart" : "reload";
   const servers = await inspect(words, action);
   const unchanged = servers.filter(({ changes }) => changes.length === 0).map(({ before }) => before.name);
-  // No reason to stop: an earlier rollout may have come that far.
+  // Only a warning, because an earlier, interrupted rollout may already have reloaded those servers.
   if (action === "reload" && unchanged.length > 0 && unchanged.length < servers.length)
     out.line(
       `warning: the file of ${unchanged.join(" and ")} has no changes; check that all files have the same rules`,
@@ -68,7 +73,7 @@ async function inspect(sockets: readonly string[], action: "reload" | "restart")
     const client = new ServerClient({ admin });
     const before = await readState(client);
     const { changes } = await post(client, "/-/plan").catch((error: Error): AppliedPlan => {
-      // The file may have keys that only the next version knows.
+      // Before a restart, errors are ignored, because the file may have keys that only the new version knows.
       if (action === "reload") problems.push(`${before.name}: ${error.message}`);
       return { changes: [] };
     });
@@ -84,7 +89,10 @@ async function inspect(sockets: readonly string[], action: "reload" | "restart")
 }
 
 class RolloutSteps {
-  /** A server has reported that messages may be lost. That is no reason to leave the rollout half done. */
+  /**
+   * True if a server has reported a possible loss of messages. The rollout continues, so that it is not left
+   * half done.
+   */
   hasLoss = false;
   readonly #warned = new Set<string>();
 
@@ -102,7 +110,7 @@ class RolloutSteps {
     }
   }
 
-  /** The server itself switches over first, if the reload would interrupt messages. */
+  /** Reloads one server. If the reload would interrupt messages, the server switches over first by itself. */
   async reload({ client, before: { name } }: RolloutServer): Promise<void> {
     const { changes, warning, message_loss } = await post(client, "/-/reload");
     for (const line of changes.length === 0 ? ["nothing changed"] : changes.map(planLine))
@@ -126,12 +134,26 @@ class RolloutSteps {
     const hasSuccessor = states.some(
       (other) => other !== own && other.accountsUp.length > 0 && missesNothing(other),
     );
-    if (own.region.active === name && hasSuccessor) {
-      this.#reportLoss(name, (await post(client, "/-/yield")).message_loss);
-      this.out.line(`${name}: switched over to ${await this.healthy()}`);
-    }
+    if (own.region.active === name && hasSuccessor) await this.#yield(client, name);
     this.out.line(`${name}: restart it now`);
     await this.#wait(0, async () => ((await readState(client)).id === id ? ["it has not restarted"] : []));
+  }
+
+  /**
+   * Asks the active server to yield. The server refuses if the standby already has different rules. That
+   * refusal is ignored, because the restart stops the server, and a stop switches over even if the rules
+   * differ.
+   */
+  async #yield(client: ServerClient, name: string): Promise<void> {
+    const done = await post(client, "/-/yield").catch(async (error: Error) => {
+      const hasOtherRules =
+        (await this.#unready()).length > 0 && (await this.#unready(this.servers[0])).length === 0;
+      if (!hasOtherRules) throw error;
+    });
+    if (done === undefined)
+      return this.out.line(`${name}: the standby has other rules, so only a regular stop switches over`);
+    this.#reportLoss(name, done.message_loss);
+    this.out.line(`${name}: switched over to ${await this.healthy()}`);
   }
 
   /** Waits until all servers have their roles, and `changed` is ready. Returns the name of the active one. */
@@ -139,13 +161,24 @@ class RolloutSteps {
     let states: ServerState[] = [];
     await this.#wait(STABLE_MILLIS, async () => {
       states = await this.#states();
-      // While the cluster is down no server can be ready, and none has anything to lose.
+      // Do not wait for readiness while the cluster is down: no server can become ready, and there are no
+      // messages that the next step could lose.
       const mustBeReady = changed !== undefined && states.some(({ accountsUp }) => accountsUp.length > 0);
-      const missing = mustBeReady ? await readinessProblems(changed.client, changed.before.name) : [];
-      return [...missing, ...roleProblems(states)];
+      return [...(mustBeReady ? await this.#unready(changed) : []), ...roleProblems(states)];
     });
     this.warn(states);
     return states[0]!.region.active;
+  }
+
+  /**
+   * Returns why the servers are not ready. If `changed` is not the last server of the rollout, only `changed`
+   * is asked, and its rules may differ from those of the servers that are still unchanged.
+   */
+  async #unready(changed?: RolloutServer): Promise<string[]> {
+    const isHalfDone = changed !== undefined && changed !== this.servers.at(-1);
+    const asked = isHalfDone ? [changed] : this.servers;
+    const problems = asked.map(({ client, before }) => readinessProblems(client, before.name, isHalfDone));
+    return (await Promise.all(problems)).flat();
   }
 
   #states(): Promise<ServerState[]> {

@@ -17,9 +17,12 @@ import type { Out } from "./output.ts";
 import { SIGNALS, sendSignal } from "./signal.ts";
 
 interface ServerFlag extends Flag {
-  /** The settings that it overrides. */
+  /** The settings that this flag overrides. */
   readonly sets?: readonly (keyof Overrides)[];
-  /** Validates its value, so that file and command line accept the same values. */
+  /**
+   * The configuration key that validates the flag's value, so that file and command line accept the same
+   * values.
+   */
   readonly key?: Key;
 }
 
@@ -105,7 +108,10 @@ export const SERVER_FLAGS: readonly ServerFlag[] = [
   { names: ["-v", "--version"], says: "Show version" },
 ];
 
-/** A pipe or a network file system can block a load, and all later loads wait for it. */
+/**
+ * Time limit for loading the configuration. A pipe or a network file system can block a load. Loads run one
+ * at a time, so all later reloads would be blocked too.
+ */
 const LOAD_MILLIS_MAX = 60_000;
 
 /** Runs the server until it is stopped, unless a flag asks for something else. */
@@ -119,19 +125,24 @@ export async function serve(invocation: Invocation, out: Out): Promise<number> {
     if (file === null) throw new Error("-t requires a configuration file; write -c <file>");
     return check(invocation, out, options.overrides);
   } else {
-    const load: Load = (text) =>
+    const load: Load = (instead) =>
       loadInWorker(
-        { file, text, ...options, environment: { ...environment } },
+        { file, ...instead, ...options, environment: { ...environment } },
         AbortSignal.timeout(LOAD_MILLIS_MAX),
       );
-    await runServer(loadConfiguration(file, options), load, exit);
+    await runServer(loadConfiguration(file, options), load, file, exit);
   }
   return 0;
 }
 
 /** Signal handlers are installed before the first listener opens, so that every stop is clean. */
-async function runServer(loaded: Loaded, load: Load, exit: Invocation["exit"]): Promise<void> {
-  const server = new IsthmusServer(loaded, load);
+async function runServer(
+  loaded: Loaded,
+  load: Load,
+  file: string | null,
+  exit: Invocation["exit"],
+): Promise<void> {
+  const server = new IsthmusServer(loaded, load, file);
   handleSignals(server, exit);
   handleUncaughtErrors(server, exit);
   await Promise.race([server.start(), server.ended]);

@@ -8,7 +8,7 @@ import { CommandError } from "./command.ts";
 /** The default address of monitoring. */
 export const DEFAULT_URL = "http://127.0.0.1:8222";
 
-/** For help and errors. */
+/** The default socket paths as text, for help and error messages. */
 export const DEFAULT_SOCKETS = `${SERVICE_SOCKET} or ~/.isthmus.sock`;
 
 const SOCKET_FLAG = `--admin SOCKET (default: ${DEFAULT_SOCKETS}, if this user may open it)`;
@@ -34,12 +34,13 @@ export class ServerClient {
   readonly address: string;
   readonly #base: string;
   readonly #unix: { readonly unix: string } | object;
-  /** Nobody has named the address, so it may be that of a nats-server on this host. */
+  /** True if the user gave no address. The default address may belong to a nats-server on this host. */
   readonly #isGuessed: boolean;
 
   /**
-   * The server that the flags name. If they name none: the first usual socket that answers. Only the user of
-   * the server and root may open it, so other users get the default port.
+   * Returns a client for the server that the flags name, or else for the first default socket that answers.
+   * Only the server's user and root may open that socket, so other users fall back to the default monitoring
+   * port.
    */
   static async find({ admin, url }: ServerAddress, sockets = usualSockets()): Promise<ServerClient> {
     if (admin !== undefined && url !== undefined) throw new Error("--admin and --url cannot be combined");
@@ -59,7 +60,7 @@ export class ServerClient {
     return "unix" in this.#unix;
   }
 
-  /** Throws for commands that the monitoring port does not have. */
+  /** Throws unless this client uses the admin socket. */
   requireAdmin(): void {
     if (!this.isAdmin) throw new Error(`this needs the admin socket; write ${SOCKET_FLAG}`);
   }
@@ -93,8 +94,13 @@ export class ServerClient {
     const answer = await fetch(`${this.#base}${path}`, options).catch((error: Error) => {
       throw new CommandError(`${this.address} cannot be reached: ${causeOf(error)}${hint}`, EXIT_UNREACHABLE);
     });
-    if (!this.#isGuessed || answer.headers.get("server") === SERVER_HEADER) return answer;
-    const why = `no admin socket answers, and the program at ${this.address} is not Isthmus`;
-    throw new CommandError(why + hint, EXIT_UNREACHABLE);
+    // A proxy may replace the header, so a given address is doubted only if it lacks the path too.
+    const isDoubted = this.#isGuessed || answer.status === 404;
+    if (!isDoubted || answer.headers.get("server") === SERVER_HEADER) return answer;
+    const other = `the program at ${this.address} is not Isthmus`;
+    const why = this.#isGuessed
+      ? `no admin socket answers, and ${other}${hint}`
+      : `${other}; write the monitoring port of Isthmus, not that of a nats-server`;
+    throw new CommandError(why, EXIT_UNREACHABLE);
   }
 }

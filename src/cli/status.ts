@@ -1,13 +1,21 @@
 // `isthmus status`: every region and every problem on one screen, from /statusz.
 
 import { bytes, duration, many, millisOf, savedText, timeOf } from "../monitoring-api/format.ts";
+import { lossLine, lossSummary } from "../monitoring-api/losses.ts";
 import type { RegionProblem, RegionStatus, Statusz } from "../monitoring-api/shapes/statusz.ts";
+import {
+  accountsText,
+  ageText,
+  findingsOf,
+  findingsText,
+  unreportedRegions,
+} from "../monitoring-api/status.ts";
 import { EXIT_REFUSED, type Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 import { cut, largestFitting, narrowTable, type Screen, screenOf, wrapped } from "./screen.ts";
 import type { ServerClient } from "./server-client.ts";
 
-/** Exits with 0 if no region has a problem; else, or if the server does not respond, with 1. */
+/** Exits with 1 if a region has a problem, or if the server does not respond. Notices do not count. */
 export async function status(server: ServerClient, { flags }: Invocation, out: Out): Promise<number> {
   const found = (await server.get("/statusz").catch((error: Error) => {
     const remedy = "check that the server runs (systemctl status isthmus), or ask another server";
@@ -18,9 +26,12 @@ export async function status(server: ServerClient, { flags }: Invocation, out: O
   return found.problems.length === 0 ? 0 : EXIT_REFUSED;
 }
 
-/** Exceeds the screen only with `isWhole`, or to show every region and one problem. */
+/**
+ * Formats the status. It exceeds the screen only with `isWhole`, or if all regions and one problem do not
+ * fit.
+ */
 export function statusLines(found: Statusz, { columns, rows }: Screen, isWhole = false): string[] {
-  const { server_name: name, version, regions, problems } = found;
+  const { server_name: name, version, regions } = found;
   const heads = found.tunnels === undefined ? REGION_HEADS : TUNNEL_HEADS;
   const head = [
     ...wrapped(`${summaryOf(found)}, as seen by isthmus ${version} at ${name}`, columns, ""),
@@ -28,20 +39,25 @@ export function statusLines(found: Statusz, { columns, rows }: Screen, isWhole =
     ...narrowTable([heads, ...regions.map((region) => regionCells(region, found))], columns),
     ...unknownLines(regions, columns),
     ...tunnelLines(found, columns),
-    ...lossLines(found, columns, isWhole),
     ...deniedLines(found, columns, isWhole),
   ];
   const draw = (limit: number): string[] => [...head, ...problemLines(found, columns, limit)];
-  return isWhole ? draw(Number.POSITIVE_INFINITY) : largestFitting(rows, problems.length, draw);
+  const lines = isWhole
+    ? draw(Number.POSITIVE_INFINITY)
+    : largestFitting(rows, findingsOf(found).length, draw);
+  // Show past losses only if they fit without displacing current problems. The first line of the status
+  // always shows their sum.
+  const withLosses = [...lines, ...lossLines(found, columns, isWhole)];
+  return isWhole || withLosses.length <= rows ? withLosses : lines;
 }
 
-export function summaryOf({ problems, losses = [] }: Statusz): string {
-  const summary = problems.length === 0 ? "no problems" : many(problems.length, "problem");
-  const dropped = losses.reduce((sum, { messages }) => sum + messages, 0);
-  return dropped === 0 ? summary : `${summary} now, ${many(dropped, "message")} dropped since the start`;
+export function summaryOf(found: Statusz): string {
+  const { losses } = found;
+  const summary = findingsText(found);
+  return losses === undefined ? summary : `${summary} now, ${lossSummary(losses)}`;
 }
 
-/** Number of peers whose losses the first screen shows. */
+/** Number of losses, and of links with denied messages, that the first screen shows. */
 const LOSSES_MAX = 2;
 
 const REGION_HEADS = ["REGION", "LINK", "RTT", "ACTIVE", "STANDBYS", "ACCOUNTS UP", "PROBLEMS"];
@@ -92,41 +108,32 @@ function deniedLines({ denied = [] }: Statusz, columns: number, isWhole: boolean
   return lines.length === 0 ? [] : ["", ...lines];
 }
 
-/** Explains the question marks, except for a region whose link is down. */
+/** Explains why a region without a report shows "?" in the table. Regions whose link is down are left out. */
 function unknownLines(regions: readonly RegionStatus[], columns: number): string[] {
-  const silent = regions.filter(({ link, unknown }) => unknown !== undefined && link !== "down");
-  return [...Map.groupBy(silent, ({ unknown }) => unknown)].flatMap(([why, group]) =>
-    wrapped(`? ${group.map(({ name }) => name).join(", ")}: ${why}`, columns, ""),
-  );
+  return unreportedRegions(regions).flatMap(({ names, why }) => wrapped(`? ${names}: ${why}`, columns, ""));
 }
 
-/** Says what this server has dropped since its start. */
+/** Says what was lost in the last hour. */
 function lossLines({ losses = [], now }: Statusz, columns: number, isWhole: boolean): string[] {
   const shown = isWhole ? losses : losses.slice(0, LOSSES_MAX);
-  const lines = shown.flatMap(({ about, messages, causes, accounts, last }) => {
-    const whose = accounts.length === 0 ? "" : ` of ${accounts.join(", ")}`;
-    const ago = duration(Math.max(1_000, timeOf(now)! - timeOf(last)!));
-    const what = `${many(messages, "message")}${whose} to ${about}`;
-    return wrapped(`dropped: ${what} (${Object.keys(causes).join(", ")}), the last ${ago} ago`, columns, "");
-  });
+  const lines = shown.flatMap((loss) => wrapped(`lost ${lossLine(loss, now)}`, columns, ""));
   const more = losses.length - shown.length;
-  if (more > 0) lines.push(`dropped: messages to ${more} more, which isthmus status --all shows`);
+  if (more > 0) lines.push(`lost in ${many(more, "more incident")}, which isthmus status --all shows`);
   return lines.length === 0 ? [] : ["", ...lines];
 }
 
-/** Shows `limit` problems, and names the rest. Problems with the same remedy stand together. */
+/** Shows `limit` entries, and names the rest. Entries with the same remedy are grouped. */
 function problemLines(found: Statusz, columns: number, limit: number): string[] {
-  const ordered = firstOfEachKindFirst(found.problems);
-  const shown = [...Map.groupBy(ordered.slice(0, limit), ({ remedy }) => remedy)].flatMap(
-    ([remedy, group]) => [
-      "",
-      ...group.flatMap((problem) => [
-        cut(titleOf(problem, found), columns),
-        ...wrapped(reasonOf(problem), columns),
-      ]),
-      ...wrapped(`remedy: ${remedy}`, columns),
-    ],
-  );
+  const ordered = [found.problems, found.notices ?? []].flatMap(firstOfEachKindFirst);
+  const groups = Map.groupBy(ordered.slice(0, limit), (each) => prefixOf(each, found) + each.remedy);
+  const shown = [...groups.values()].flatMap((group) => [
+    "",
+    ...group.flatMap((problem) => [
+      cut(titleOf(problem, found), columns),
+      ...wrapped(reasonOf(problem), columns),
+    ]),
+    ...wrapped(`remedy: ${group[0]!.remedy}`, columns),
+  ]);
   const rest = ordered.slice(limit);
   if (rest.length === 0) return shown;
   const names = [...new Set(rest.map(({ kind, region }) => `${kind} in ${region}`))].join(", ");
@@ -144,14 +151,18 @@ function firstOfEachKindFirst(problems: readonly RegionProblem[]): RegionProblem
   return [...firsts, ...problems.filter((problem) => !firsts.has(problem))];
 }
 
-/** Such as "region down for 5 s: west", or "account down in west for 5 s: 1000 accounts: EU, US, …". */
-export function titleOf(problem: RegionProblem, { now, regions, tunnels }: Statusz): string {
-  const { region, kind, about = region, since, accounts, account_count: count } = problem;
-  const start = timeOf(since);
-  const age = start === null ? "" : ` for ${duration(Math.max(1_000, timeOf(now)! - start))}`;
-  if (count === 0) return `${kind}${age}${about === "" ? "" : `: ${about}`}`;
-  const names = accounts.join(", ");
-  const whose = count > accounts.length ? `${count} accounts: ${names}, …` : names;
+function prefixOf(entry: RegionProblem, { notices }: Statusz): string {
+  return notices?.includes(entry) ? "notice: " : "";
+}
+
+/** Such as "region down for 5 s: west", or "notice: account unmatched in west: 1000 accounts: EU, US, …". */
+export function titleOf(problem: RegionProblem, found: Statusz): string {
+  const { now, regions, tunnels } = found;
+  const { region, about = region } = problem;
+  const kind = prefixOf(problem, found) + problem.kind;
+  const age = ` ${ageText(problem, timeOf(now)!)}`.trimEnd();
+  const whose = accountsText(problem);
+  if (whose === "") return `${kind}${age}${about === "" ? "" : `: ${about}`}`;
   const active = regions.find(({ name }) => name === region)?.report?.active ?? "";
   const isAtStandby = tunnels === undefined && active !== "" && !problem.servers.includes(active);
   const where = region === "" ? "" : ` ${isAtStandby ? "at the standby of" : "in"} ${region}`;

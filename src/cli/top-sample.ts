@@ -2,7 +2,7 @@
 
 import { duration, millisOf } from "../monitoring-api/format.ts";
 import { LINK_STATES, linksOf } from "../monitoring-api/links.ts";
-import { combined, regionLinks } from "../monitoring-api/regions.ts";
+import { combined, linksByCluster, regionLinks } from "../monitoring-api/regions.ts";
 import type { Accstatz, Client, Connz } from "../monitoring-api/shapes/clients.ts";
 import type {
   GatewayAccountInfo,
@@ -34,13 +34,13 @@ export interface TopLine extends Counts {
   readonly key: string;
   readonly name: string;
   readonly kind: "gateway" | "route" | "hub" | "leaf" | "account" | "client" | "tunneled";
-  /** Of several links as one line, such as "1 of 2 up". */
+  /** The state of the link, or a summary such as "1 of 2 up" if the line stands for several links. */
   readonly state: string;
   readonly rtt: string;
   readonly pendingBytes: number;
   /** Interest modes of a region's accounts; the id of a client. */
   readonly mode: string;
-  /** Of gateways and accounts, with the current day and month in UTC. */
+  /** Only for gateways and accounts: the bytes sent on the current day and in the current month (UTC). */
   readonly today?: Sent;
   readonly month?: Sent;
 }
@@ -102,8 +102,7 @@ export async function sample(server: ServerClient): Promise<Sample> {
 /** One line for each other region, and one for all connections with a cluster. */
 function linkLines(gatewayz: Gatewayz, leafz: Leafz): TopLine[] {
   const links = linksOf(gatewayz, leafz);
-  const leafs = links.filter(({ kind }) => kind !== "gateway");
-  const clusters = [...Map.groupBy(leafs, ({ kind, cluster }) => `${kind}:${cluster}`).values()];
+  const clusters = [...linksByCluster(links).values()];
   return [...regionLinks(links, gatewayz.region), ...clusters.map(combined)].map((link) => {
     const { key, name, kind, links, pendingBytes } = link;
     const up = links.filter(({ state }) => state === "up").length;

@@ -1,8 +1,10 @@
 // `isthmus top`: shows the problems, and the current rates of links, accounts and clients.
 
 import { bytes, count, duration, savedText } from "../monitoring-api/format.ts";
+import { lossLine } from "../monitoring-api/losses.ts";
 import { roleText } from "../monitoring-api/regions.ts";
 import type { OwnRegion } from "../monitoring-api/shapes/gatewayz.ts";
+import { findingsOf } from "../monitoring-api/status.ts";
 import type { Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 import { cut, largestFitting, narrowTable, screenOf } from "./screen.ts";
@@ -12,7 +14,7 @@ import { type Rated, rated, type Sample, sample } from "./top-sample.ts";
 
 const INTERVAL_SECONDS = 1;
 const ROWS = 10;
-/** Also Ctrl-C and Ctrl-D, which are no signals while the terminal passes on single keys. */
+/** Includes Ctrl-C and Ctrl-D, which arrive as ordinary keys while the terminal is in raw mode. */
 const QUIT_KEYS = ["q", "\x03", "\x04"];
 
 /** The output of --json, one line per sample. */
@@ -112,8 +114,10 @@ function headLines(now: Rates["sample"], place: string, limit: number): string[]
     `cpu ${cpuPercent.toFixed(0)} %  memory ${bytes(memBytes)}  ` +
       (status.tunnels === undefined ? load : `tunnel of ${status.regions[0]!.name}`),
     ...(now.region === undefined ? [] : [regionLine(now.region)]),
-    summaryOf(status) + (status.problems.length === 0 ? "" : "; isthmus status has all, with their remedies"),
-    ...status.problems
+    summaryOf(status) +
+      (findingsOf(status).length === 0 ? "" : "; isthmus status has all, with their remedies"),
+    ...(status.losses ?? []).slice(0, 1).map((loss) => `lost ${lossLine(loss, status.now)}`),
+    ...findingsOf(status)
       .slice(0, limit)
       .flatMap((problem) => [titleOf(problem, status), `  ${reasonOf(problem)}`]),
   ];

@@ -13,10 +13,10 @@ space or = before the value. -T=false turns an option off.
 Commands that ask a running server use its admin socket (--admin); those that only read also work
 with its monitoring port (--url). Default: ${DEFAULT_SOCKETS},
 else ${DEFAULT_URL}. Exit code: 0 on success, 1 if the server reports a problem, 2 if the
-server cannot be reached.
+server cannot be reached (for status: 1).
 `;
 
-/** The help of a command. That of the server, "", also lists all commands. */
+/** Returns the help of a command. The help of the server itself (name "") also lists all commands. */
 export function usage(name: string): string {
   const { says, flags } = COMMANDS[name]!;
   const options = section(

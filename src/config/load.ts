@@ -23,48 +23,73 @@ const NO_FILE = "defaults";
 export interface LoadOptions {
   readonly environment: EnvironmentVariables;
   readonly overrides?: Overrides;
+  /**
+   * The `texts` of an earlier load. A file that is in this map is not read again. The map has no files with
+   * secrets, so those files are always read from disk.
+   */
+  readonly texts?: ReadonlyMap<string, string> | undefined;
 }
 
 /** Loads `file`, or the defaults if it is null. Throws only ConfigurationError, with all diagnostics. */
-export function loadConfiguration(file: string | null, options: LoadOptions): Loaded {
-  const text = file === null ? "" : readText(file);
-  return withFiles((disk) => {
-    const source = { file: file ?? NO_FILE, ...disk, ...options };
-    return isNatsConf(source.file) ? readNatsConf(text, source) : readConfiguration(text, source);
+export function loadConfiguration(file: string | null, { texts, ...options }: LoadOptions): Loaded {
+  const name = file ?? NO_FILE;
+  const text = file === null ? "" : (texts?.get(file) ?? readText(file));
+  const loaded = withFiles(texts, (disk) => {
+    const source = { file: name, ...disk, ...options };
+    return isNatsConf(name) ? readNatsConf(text, source) : readConfiguration(text, source);
   });
+  return { ...loaded, texts: new Map([...loaded.texts, [name, text]]) };
 }
 
 /** Loads a configuration from text; diagnostics use `name` as the file name. Throws ConfigurationError. */
-export function loadText(text: string, name: string, options: LoadOptions): Loaded {
-  return withFiles((disk) => readConfiguration(text, { file: name, ...disk, ...options }));
+export function loadText(text: string, name: string, { texts, ...options }: LoadOptions): Loaded {
+  return withFiles(texts, (disk) => readConfiguration(text, { file: name, ...disk, ...options }));
 }
 
-/** Every file that a configuration depends on is asked for by one of these two, and so is on its list. */
+/**
+ * Runs `read`, and records a digest of each file that it accesses. All access goes through `unreadable` and
+ * `readFile`, so the list of files is complete.
+ */
 function withFiles(
+  earlier: LoadOptions["texts"],
   read: (disk: Required<Pick<ConfigurationSource, "unreadable" | "readFile">>) => Loaded,
 ): Loaded {
   const files = new Map<string, string>();
-  const listed = <T>(file: string, answer: T): T => {
-    if (!files.has(file)) files.set(file, digestOf(file));
-    return answer;
-  };
+  const texts = new Map<string, string>();
   const loaded = read({
-    unreadable: (file) => listed(file, unreadable(file)),
-    readFile: (file) => listed(file, readFile(file)),
+    unreadable(file) {
+      if (!files.has(file)) files.set(file, digestOf(file));
+      return unreadable(file);
+    },
+    readFile(file) {
+      const text = earlier?.get(file);
+      const content = text === undefined ? readFile(file) : { text };
+      if ("text" in content) texts.set(file, content.text);
+      files.set(file, "text" in content ? sha256(content.text) : "");
+      return content;
+    },
   });
-  return { ...loaded, files };
+  for (const file of loaded.secretFiles) texts.delete(file);
+  return { ...loaded, files, texts };
 }
 
-/** "" for what is no regular file: a pipe can be read only once. */
+/**
+ * Returns the SHA-256 of a file; "" if the file is unreadable or not a regular file. A pipe is not hashed,
+ * because it can be read only once.
+ */
 function digestOf(file: string): string {
   try {
     if (!statSync(file).isFile()) return "";
   } catch {
-    // The caller reports why.
+    // The error is reported where the file is used.
     return "";
   }
   const outcome = readBounded(file, FILE_BYTES_MAX);
-  return typeof outcome === "string" ? "" : createHash("sha256").update(outcome).digest("hex");
+  return typeof outcome === "string" ? "" : sha256(outcome);
+}
+
+function sha256(content: string | Uint8Array): string {
+  return createHash("sha256").update(content).digest("hex");
 }
 
 /**
@@ -166,7 +191,10 @@ function readAll(handle: number, bytesMax: number): Uint8Array | string {
   return Buffer.concat(chunks);
 }
 
-/** A name that ends with a slash must be that of a folder. */
+/**
+ * Returns why the file cannot be read; null if it can. A folder is accepted only if its name ends with a
+ * slash.
+ */
 function unreadable(file: string): string | null {
   try {
     const handle = openSync(file, "r");

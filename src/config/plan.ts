@@ -1,9 +1,8 @@
-// The plan of a reload: compares two configurations along the schema, whose keys say what their change does.
-// A plan names keys and never values, because some are secrets.
+// The plan of a reload: compares two configurations key by key. The schema says what effect a change of each
+// key has. A plan names keys and never values, because some values are secrets.
 
 import { isDeepStrictEqual } from "node:util";
 import { type Configuration, SETTINGS } from "./blocks/config.ts";
-import { RULE_RECONNECTS } from "./blocks/gateway-subjects.ts";
 import type { Loaded } from "./read/read.ts";
 import { alternativeOf, type BlockKind, defaultOf, type Key, type ValueKind } from "./schema/schema.ts";
 
@@ -26,11 +25,14 @@ export interface AppliedPlan {
   readonly switched_over_to?: string;
   /** Says why the switchover may have lost messages; absent if no loss is known or suspected. */
   readonly message_loss?: string;
-  /** Says that the reload interrupts messages, and why no standby took over; absent if none had to. */
+  /** Present only if the reload interrupted messages because no standby took over. It says why. */
   readonly warning?: string;
 }
 
-/** Keys that need a restart, and whose value may come from another key or a file. The value in use counts. */
+/**
+ * Keys whose change needs a restart, and whose value may come from another key or from a file. A plan
+ * compares their effective values, not the text in the configuration.
+ */
 const IN_USE: Readonly<Record<string, (configuration: Configuration) => unknown>> = {
   "cluster.name": ({ clusterName }) => clusterName ?? undefined,
   system_account: ({ accounts }) => accounts.systemAccount,
@@ -45,20 +47,15 @@ export function planOf(before: Loaded, after: Loaded): Change[] {
       ? []
       : [changeOf(one, other, { key, effect: "restart", touches: "" })];
   });
-  const isTunnel = after.configuration.gateway?.tunnel != null;
   const keys = compareKeys(SETTINGS, before.settings, after.settings, {
     key: "",
     effect: "now",
     touches: "",
-  }).map((change) =>
-    isTunnel && change.touches === RULE_RECONNECTS
-      ? { ...change, touches: "keeps existing connections open" }
-      : change,
-  );
+  });
   const files = [...after.files]
     .filter(([file, digest]) => before.files.has(file) && before.files.get(file) !== digest)
     .map(([file]): Change => ({ key: file, what: "changed", effect: "now", touches: "" }));
-  // A cluster without a name of its own has that of the gateway, whose change is listed already.
+  // Without `cluster.name`, the cluster takes the gateway's name, so do not list that change twice.
   const followsGateway =
     keys.some(({ key }) => key === "gateway.name") &&
     [before, after].every(({ settings }) => settings.cluster?.name === undefined);
@@ -92,7 +89,7 @@ export function switchoverLine(active: string): string {
 /** The key that is being compared, and what its change would do. */
 type ComparedKey = Omit<Change, "what"> & { readonly entries?: Key["entries"] };
 
-/** An absent value is undefined. */
+/** Returns the changes between two values of a key. An absent value is passed as undefined. */
 function compare(expected: ValueKind, one: unknown, other: unknown, at: ComparedKey): Change[] {
   if (isDeepStrictEqual(one, other)) return [];
   const whole = [changeOf(one, other, at)];
@@ -114,7 +111,7 @@ function compare(expected: ValueKind, one: unknown, other: unknown, at: Compared
     const here = { key: at.key + name, effect: at.effect, touches };
     return compare(kind.entry, before.get(name), after.get(name), here);
   });
-  // An empty table may mean something else than none: `accounts: {}` lets no account cross to a region.
+  // Adding or removing an empty table is a change too: `accounts: {}` lets no account cross to a region.
   return isInBoth || inner.length > 0 ? inner : whole;
 }
 
@@ -130,13 +127,16 @@ function compareKeys({ keys }: BlockKind, one: unknown, other: unknown, around: 
   });
 }
 
-/** Null: the key has no rule of its own. */
+/** Returns the effect of changing this key; null if the key inherits it from the enclosing key. */
 function effectOf({ restart, later, touches }: Key): Pick<Change, "effect" | "touches"> | null {
   if (restart || later) return { effect: restart ? "restart" : "later", touches: "" };
   return touches === undefined ? null : { effect: "now", touches };
 }
 
-/** Returns the entries of a table or list by the end of their key: `.ORDERS`, `[west]`, `[west #2]`. */
+/**
+ * Returns the entries of a table or list, keyed by the suffix that each adds to the key's path: `.ORDERS`,
+ * `[west]`, `[west #2]`.
+ */
 function entriesOf(kind: ValueKind, value: unknown): Map<string, unknown> {
   if (kind.is !== "list") return new Map(Object.entries(value ?? {}).map(([name, one]) => [`.${name}`, one]));
   const named = Map.groupBy((value ?? []) as never[], kind.nameOf!);

@@ -9,11 +9,13 @@ import { hrefOf, useLive, useRoute } from "./hooks.ts";
 import { ExplainPage, InterestPage } from "./interest.tsx";
 import { LeafsPage } from "./leafs.tsx";
 import { LinksPage } from "./link-page.tsx";
+import { Losses } from "./losses.tsx";
 import { MapPage } from "./map.tsx";
 import { Name, StateIcon } from "./state.tsx";
 import { Problems, Summary } from "./status.tsx";
 import { applyTheme, chosenTheme, THEMES } from "./theme.ts";
 import { TimelinePage } from "./timeline.tsx";
+import { TrafficPage } from "./traffic.tsx";
 
 interface Tab {
   readonly id: string;
@@ -23,6 +25,7 @@ interface Tab {
 
 const TABS: readonly Tab[] = [
   { id: "map", title: "Map", page: MapPage },
+  { id: "traffic", title: "Traffic", page: TrafficPage },
   { id: "links", title: "Links", page: LinksPage },
   { id: "timeline", title: "Timeline", page: TimelinePage },
   { id: "leafs", title: "Leaf nodes", page: LeafsPage },
@@ -30,9 +33,9 @@ const TABS: readonly Tab[] = [
   { id: "interest", title: "Interest", page: InterestPage },
 ];
 
-/** A tunnel has no leaf nodes or clients, and stores no interest. */
+/** The tabs for a tunnel, which has no leaf nodes or clients, and stores no interest. */
 const TUNNEL_TABS: readonly Tab[] = [
-  ...TABS.slice(0, 3),
+  ...TABS.slice(0, 4),
   { id: "explain", title: "Explain", page: ExplainPage },
 ];
 
@@ -51,6 +54,7 @@ export function App(): JSX.Element {
       <main>
         <Trouble />
         <Problems />
+        <Losses />
         <div id="content" role="tabpanel" tabIndex={-1} aria-labelledby={`tab-${tab.id}`}>
           <Content key={tab.id} tab={tab} path={path} />
         </div>

@@ -3,7 +3,7 @@
 
 import { many } from "../monitoring-api/format.ts";
 import { isAccepted, type LinkHealth, type LinkSummary } from "../monitoring-api/links.ts";
-import { type RegionLink, regionLinks } from "../monitoring-api/regions.ts";
+import { linksByCluster, type RegionLink, regionLinks } from "../monitoring-api/regions.ts";
 import type { OwnRegion } from "../monitoring-api/shapes/gatewayz.ts";
 import type { RegionReport, Statusz } from "../monitoring-api/shapes/statusz.ts";
 
@@ -14,7 +14,7 @@ export interface Card extends Pick<LinkSummary, Shown> {
   readonly state: LinkHealth | "degraded";
   /** At least one. */
   readonly links: readonly LinkSummary[];
-  /** What a region says of itself. */
+  /** The state that the region reports about itself. */
   readonly report?: RegionReport;
 }
 
@@ -24,8 +24,7 @@ const STATES: readonly LinkHealth[] = ["down", "oneway", "connecting", "up", "st
 type Status = Pick<Statusz, "regions" | "problems">;
 
 export function cardsOf(links: readonly LinkSummary[], status: Status, own?: OwnRegion): Card[] {
-  const others = links.filter(({ kind }) => kind !== "gateway");
-  const groups = Map.groupBy(others, ({ kind, cluster }) => `${kind}:${cluster}`);
+  const groups = linksByCluster(links);
   const dialsOne = [...groups.values()].filter(([link]) => link!.key.startsWith("remote:")).length === 1;
   const report = dialsOne ? status.regions[0]?.report : undefined;
   const cards = [...groups].map(([key, members]) => {
@@ -37,7 +36,10 @@ export function cardsOf(links: readonly LinkSummary[], status: Status, own?: Own
   return [...regions, ...cards];
 }
 
-/** Leaves out all but five clusters of accepted leaf nodes, which are expected with the busiest first. */
+/**
+ * Returns the cards to show on the map. Of the cards of accepted leaf nodes only the first five are kept, so
+ * `cards` must have the busiest first. All other cards are kept.
+ */
 export function cardsOnMap(cards: readonly Card[]): Card[] {
   const hidden = new Set(cards.filter((card) => card.links.every(isAccepted)).slice(5));
   return cards.filter((card) => !hidden.has(card));
@@ -53,7 +55,10 @@ function regionCard(link: RegionLink, { regions, problems }: Status): Card {
   return { ...card, state: "degraded", why: `Reports: ${[...new Set(kinds)].join(", ")}` };
 }
 
-/** Of many accounts, `links` has only the worst ones; then `report` counts them. */
+/**
+ * Merges the links to one cluster into one card. With many accounts, `links` is incomplete: /leafz returns
+ * only one page of remotes, with those that are down first. So the totals are taken from `report`.
+ */
 function merged(key: string, links: readonly LinkSummary[], report: RegionReport | undefined): Card {
   const worstFirst = links.toSorted((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state));
   const { kind, cluster, state, why, since, nextAttempt } = worstFirst[0]!;

@@ -28,9 +28,6 @@ export function ClientsPage(): JSX.Element {
   );
   const { answer } = asked;
   const rows = answer?.connections ?? [];
-  // With a filter, the endpoint does not return the total, so assume another page after a full one.
-  const isFiltered = user !== "" || named.filter_subject !== "";
-  const guess = offset + rows.length + (rows.length === LIMIT ? 1 : 0);
   return (
     <section class="panel" aria-label="Clients">
       <div class="bar">
@@ -52,7 +49,7 @@ export function ClientsPage(): JSX.Element {
         {account !== "" && (
           <Field label="Subscribed to" value={subject} hint="orders.eu" onValue={setSubject} />
         )}
-        <Pager {...page} total={isFiltered ? guess : (answer?.total ?? 0)} what="clients" />
+        <Pager {...page} total={answer?.total ?? 0} what="clients" />
       </div>
       {asked.error !== "" && <p class="trouble">{asked.error}</p>}
       <Table

@@ -58,8 +58,10 @@ export function useAsked<T>(url: string | null, everyMillis = 2 * POLL_MILLIS): 
   return state.url === url ? state : { answer: null, error: "" };
 }
 
-/** Returns the first value that was not null since `of` changed, so that a page does not change while it is
- *  read. */
+/**
+ * Returns the first non-null `value`, and keeps returning it until `of` changes. This keeps a page from
+ * changing while the user reads it.
+ */
 export function useFirst<T>(value: T | null, of = ""): T | null {
   const kept = useRef<{ readonly of: string; readonly value: T } | null>(null);
   if (kept.current?.of !== of) kept.current = null;
@@ -73,6 +75,8 @@ export function useRoute(): readonly string[] {
   useEffect(() => {
     const follow = (): void => setHash(location.hash);
     addEventListener("hashchange", follow);
+    // Effects run after painting, so the URL may have changed since the first render.
+    follow();
     return () => removeEventListener("hashchange", follow);
   }, []);
   return hash.replace(/^#\/?/, "").split("/").map(decoded);
@@ -100,8 +104,10 @@ export function useResting<T>(value: T, millis = 250): T {
   return resting;
 }
 
-/** The page of a list that is shown, as props of `Pager`. It is the first one again when a value of
- *  `selection` changes, such as a filter or the order. */
+/**
+ * Returns the current page of a list, as props for `Pager`. Goes back to the first page when a value in
+ * `selection` changes, such as a filter or the sort order.
+ */
 export function usePage(limit: number, ...selection: readonly unknown[]) {
   const of = JSON.stringify(selection);
   const [page, setPage] = useState({ of, offset: 0 });

@@ -56,7 +56,7 @@ export function LanesPanel({ lanes = [], lane_drops: drops = [] }: LaneFields): 
         label="Dropped messages"
         columns={DROPS}
         rows={drops.slice(0, DROPS_SHOWN)}
-        empty="No message was dropped."
+        empty="The lanes have dropped nothing since the start."
         keyOf={({ account, lane, cause }) => `${account} ${lane} ${cause}`}
       />
       {drops.length > DROPS_SHOWN && <p class="quiet">and {many(drops.length - DROPS_SHOWN, "more row")}</p>}

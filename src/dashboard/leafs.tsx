@@ -35,7 +35,7 @@ const COLUMNS: readonly Column<Leaf>[] = [
   { title: "Bytes out", sort: "bytes_to", isFigure: true, cell: ({ out_bytes }) => bytes(out_bytes) },
   { title: "Bytes in", sort: "bytes_from", isFigure: true, cell: ({ in_bytes }) => bytes(in_bytes) },
   { title: "Pending", sort: "pending", isFigure: true, cell: ({ pending_bytes }) => bytes(pending_bytes) },
-  { title: "Dropped", isFigure: true, cell: ({ dropped }) => count(dropped) },
+  { title: "Dropped since connected", isFigure: true, cell: ({ dropped }) => count(dropped) },
   { title: "Compression", cell: compressionText },
 ];
 

@@ -81,6 +81,7 @@ function LinkView({ link, now }: { link: LinkSummary; now: number }): JSX.Elemen
           </h3>
           <StateBadge state={link.state} />
           <span class="quiet">{LINK_KINDS[link.kind]}</span>
+          {link.kind === "gateway" && <a href={hrefOf("traffic", link.cluster)}>Traffic by subject</a>}
         </div>
         {link.why !== "" && <p class="why">{link.why}</p>}
         <dl class="facts">
@@ -132,7 +133,6 @@ function factsOf(link: LinkSummary, now: number): (readonly [string, string])[] 
     ...(nextAttempt === null ? [] : [["Next attempt", clock(nextAttempt, now)] as const]),
     ["Reconnects", String(link.reconnects)],
     ["Pending", bytes(link.pendingBytes)],
-    ["Dropped", many(link.dropped, "message")],
     ...(link.kind === "gateway" && link.tunneled === undefined
       ? [["Suppressed", many(link.suppressed, "message")] as const]
       : []),

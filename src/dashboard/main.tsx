@@ -6,6 +6,7 @@ import "./styles/base.css";
 import "./styles/state.css";
 import "./styles/parts.css";
 import "./styles/map.css";
+import "./styles/traffic.css";
 import { render } from "preact";
 import { App } from "./app.tsx";
 import { LiveContext } from "./hooks.ts";
@@ -14,7 +15,7 @@ import { applyTheme, chosenTheme } from "./theme.ts";
 
 const live = new Live();
 const app = document.getElementById("app")!;
-app.replaceChildren(); // It says that the dashboard is starting.
+app.replaceChildren(); // Removes the placeholder that says that the dashboard is starting.
 applyTheme(chosenTheme());
 render(
   <LiveContext.Provider value={live}>

@@ -11,6 +11,7 @@ import {
   savedText,
 } from "../monitoring-api/format.ts";
 import { isAccepted, LINK_KINDS } from "../monitoring-api/links.ts";
+import { lossSummary } from "../monitoring-api/losses.ts";
 import { regionLinks } from "../monitoring-api/regions.ts";
 import type { Historyz } from "../monitoring-api/shapes/history.ts";
 import type { ListedServer } from "../monitoring-api/shapes/servers.ts";
@@ -118,7 +119,6 @@ function Figures({ picture }: { picture: Picture }): JSX.Element {
     accounts > 0 ? `${accounts_up} of ${many(accounts, "account")}` : many(leafz.leafnodes, "leaf node");
   const passing = links.flatMap(({ tunneled = [] }) => tunneled).length;
   const suppressed = regionLinks(links, picture.region).reduce((sum, link) => sum + link.suppressed, 0);
-  const dropped = links.reduce((sum, link) => sum + link.dropped, 0);
   const pending = links.reduce((sum, link) => sum + link.pendingBytes, 0);
   return (
     <dl class="figures">
@@ -149,7 +149,11 @@ function Figures({ picture }: { picture: Picture }): JSX.Element {
       ) : (
         <TunnelFigures status={status} />
       )}
-      <Figure name="Send buffer" text={bytes(pending)} more={`${many(dropped, "message")} dropped`} />
+      <Figure
+        name="Send buffer"
+        text={bytes(pending)}
+        more={lossSummary(status.losses) || "no loss recorded in the last hour"}
+      />
     </dl>
   );
 }
@@ -183,9 +187,12 @@ function Figure({ name, text, more }: { name: string; text: string; more: string
   );
 }
 
-/** Distance of a line from the middle between the two of a link, in percent of the map's width. */
+/**
+ * Each link is drawn as two lines. This is the horizontal offset of each line from the middle of the link, in
+ * percent of the map's width.
+ */
 const APART = 0.5;
-/** The same for a level link, in pixels. */
+/** The vertical offset of each line of a horizontal link, in pixels. */
 const LEVEL_APART = 5;
 
 /** Draws two lines per link, one per direction; those with traffic are animated. */
@@ -206,10 +213,11 @@ function Lines(props: { places: MapPlaces; history: Historyz }): JSX.Element {
           />
         );
         return (
-          <g key={card.key}>
+          <a key={card.key} href={pageOf(card)} tabindex={-1}>
+            <line class="click-area" x1={50} y1={centre} x2={x} y2={y} />
             {lane(rateOf(props.history, card.links, "out_msgs"), 1)}
             {lane(rateOf(props.history, card.links, "in_msgs"), -1)}
-          </g>
+          </a>
         );
       })}
     </svg>
@@ -234,13 +242,9 @@ function CardView(props: { place: CardPlace; servers: readonly ListedServer[] })
   const { links, kind, state, why } = card;
   const isThere =
     state === "degraded" || links.some((link) => link.state === "up" || link.state === "oneway");
-  const href =
-    links.length === 1 || kind === "route" || kind === "gateway"
-      ? hrefOf("links", links[0]!.key)
-      : hrefOf("leafs", card.name);
   return (
     <li class={`card is-${state} is-${kind}`} style={{ left: `${x}%`, top: `${y}px` }}>
-      <a href={href}>
+      <a href={pageOf(card)}>
         <span class="card-head">
           <span class="kind">{kindText(card, picture)}</span>
           <StateBadge state={state} />
@@ -271,6 +275,12 @@ function CardView(props: { place: CardPlace; servers: readonly ListedServer[] })
   );
 }
 
+/** The page that a click on a card or on its lines opens. */
+function pageOf({ kind, name, links }: Card): string {
+  if (kind === "gateway") return hrefOf("traffic", name);
+  return links.length === 1 || kind === "route" ? hrefOf("links", links[0]!.key) : hrefOf("leafs", name);
+}
+
 function kindText({ kind, links: { length } }: Card, { varz }: Picture): string {
   if (kind === "gateway") return "Region";
   if (kind === "hub" && varz.gateway?.name !== undefined) return "Our cluster";
@@ -297,7 +307,7 @@ function Flow({
 
 function Absence({ card, now }: { card: Card; now: number }): JSX.Element {
   const { since, nextAttempt, why, state } = card;
-  // Nothing is wrong with it.
+  // A standby or disabled link is not a fault, so its reason is shown without emphasis.
   if (state === "standby" || state === "off") return <span class="quiet">{why}</span>;
   return (
     <>

@@ -1,8 +1,9 @@
-// /statusz as `isthmus status` shows it: a summary for the header, and each problem with reason and remedy.
+// /statusz as `isthmus status` shows it: a summary for the header, then the problems and the notices.
 
 import type { JSX } from "preact";
-import { duration, many, timeOf } from "../monitoring-api/format.ts";
+import { lossSummary } from "../monitoring-api/losses.ts";
 import type { RegionProblem, Statusz } from "../monitoring-api/shapes/statusz.ts";
+import { accountsText, ageText, findingsText, unreportedRegions } from "../monitoring-api/status.ts";
 import { useLive } from "./hooks.ts";
 import type { Live } from "./live.ts";
 import { Name, type ShownState, StateIcon } from "./state.tsx";
@@ -20,9 +21,11 @@ export function Summary(): JSX.Element {
 function summaryOf({ picture, error }: Live): [ShownState, string] {
   if (error !== "") return ["down", "State unknown"];
   if (picture === null) return ["off", "Loading"];
-  const { problems, regions } = picture.status;
-  if (problems.length > 0) return [worstOf(problems), many(problems.length, "problem")];
-  return ["up", regions.every(({ report }) => report !== undefined) ? "No problems" : "No known problems"];
+  const { problems, regions, losses } = picture.status;
+  if (problems.length === 0 && losses !== undefined)
+    return ["degraded", `${findingsText(picture.status, "No problems")} now, ${lossSummary(losses)}`];
+  const none = regions.every(({ report }) => report !== undefined) ? "No problems" : "No known problems";
+  return [problems.length > 0 ? worstOf(problems) : "up", findingsText(picture.status, none)];
 }
 
 function worstOf(problems: readonly RegionProblem[]): ShownState {
@@ -39,7 +42,15 @@ export function Problems(): JSX.Element | null {
         // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll a long list.
         <ul class={`problems is-${worstOf(status.problems)}`} aria-label="Problems" tabIndex={0}>
           {status.problems.map((problem, i) => (
-            <ProblemRow key={i} problem={problem} now={now} />
+            <ProblemRow key={i} problem={problem} icon={worstOf([problem])} now={now} />
+          ))}
+        </ul>
+      )}
+      {status.notices !== undefined && (
+        // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll a long list.
+        <ul class="problems notices is-off" aria-label="Notices" tabIndex={0}>
+          {status.notices.map((notice, i) => (
+            <ProblemRow key={i} problem={notice} icon="off" now={now} />
           ))}
         </ul>
       )}
@@ -48,28 +59,24 @@ export function Problems(): JSX.Element | null {
   );
 }
 
-function ProblemRow({ problem, now }: { problem: RegionProblem; now: number }): JSX.Element {
-  const {
-    region,
-    about = "",
-    kind,
-    servers,
-    reason,
-    remedy,
-    reported,
-    accounts,
-    account_count: all,
-  } = problem;
-  const since = timeOf(problem.since);
-  const more = all > accounts.length ? ` and ${all - accounts.length} more` : "";
-  const whose = all > 0 ? accounts.join(", ") + more : about === region ? "" : about;
+function ProblemRow({
+  problem,
+  icon,
+  now,
+}: {
+  problem: RegionProblem;
+  icon: ShownState;
+  now: number;
+}): JSX.Element {
+  const { region, about = "", kind, servers, reason, remedy, reported } = problem;
+  const whose = accountsText(problem) || (about === region ? "" : about);
   const facts = [
     servers.some((name) => name !== region) ? `at ${servers.join(" and ")}` : "",
-    since === null ? "" : `for ${duration(Math.max(1_000, now - since))}`,
+    ageText(problem, now),
   ];
   return (
     <li>
-      <StateIcon state={worstOf([problem])} />
+      <StateIcon state={icon} />
       <div>
         <p>
           {region !== "" && <Name text={region} of="region" />}{" "}
@@ -95,7 +102,7 @@ function ProblemRow({ problem, now }: { problem: RegionProblem; now: number }): 
   );
 }
 
-/** `from`: the region whose word it is; null if it is ours. */
+/** Shows a reason text. `from` is the region that reported it; null if it is our own. */
 export function Reason({ text, from }: { text: string; from: string | null }): JSX.Element {
   if (from === null) return <bdi>{text}</bdi>;
   return (
@@ -108,14 +115,12 @@ export function Reason({ text, from }: { text: string; from: string | null }): J
   );
 }
 
-/** A region that is down has a problem in the list already. */
 function Unknown({ status: { regions } }: { status: Statusz }): JSX.Element {
-  const silent = regions.filter(({ report, link }) => report === undefined && link !== "down");
   return (
     <>
-      {[...Map.groupBy(silent, ({ unknown }) => unknown)].map(([why, all]) => (
+      {unreportedRegions(regions).map(({ names, why }) => (
         <p key={why} class="unknown quiet">
-          <bdi>{all.map(({ name }) => name).join(", ")}</bdi>: {why}.
+          <bdi>{names}</bdi>: {why}.
         </p>
       ))}
     </>

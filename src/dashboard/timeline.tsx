@@ -13,7 +13,7 @@ import { Choice, Field, Pager } from "./table.tsx";
 
 const LIMIT = 100;
 
-/** The title and icon of each kind, and the choice that shows it. */
+/** The title and icon of each kind of event, and the filter group to which it belongs. */
 const KINDS: Readonly<Record<EventKind, readonly [title: string, icon: ShownState, group: string]>> = {
   start: ["Started", "up", "servers"],
   active: ["Active server", "changed", "servers"],
@@ -23,7 +23,10 @@ const KINDS: Readonly<Record<EventKind, readonly [title: string, icon: ShownStat
   "reload refused": ["Reload refused", "down", "reloads"],
   problem: ["Problem", "degraded", "problems"],
   "problem ended": ["Problem ended", "up", "problems"],
-  closed: ["Lost", "off", "connections"],
+  notice: ["Notice", "off", "notices"],
+  "notice ended": ["Notice ended", "up", "notices"],
+  loss: ["Lost", "down", "losses"],
+  closed: ["Closed", "off", "connections"],
   mode: ["Interest mode", "changed", "interest modes"],
 };
 

@@ -1,9 +1,10 @@
 // Map for state that peers create, with a maximum number of entries and bytes, ordered by age.
 
-/** Average size of an entry that the byte limit allows for. */
+/** Assumed average size of an entry in bytes. The map's byte limit is its capacity times this size. */
 const USUAL_BYTES = 256;
 
-/** The order is a list of its own: a new iterator of a Map first steps over all deleted entries. */
+/** An entry in a linked list ordered by age. The Map's own order is too slow for finding the oldest entry,
+ *  because each new iterator first steps over all deleted entries. */
 interface Entry<K, V> {
   readonly key: K;
   readonly value: V;
@@ -42,9 +43,12 @@ export class AgedMap<K, V> {
     return this.#entries.get(key)?.value;
   }
 
-  /** Adds or replaces an entry and makes it the newest. */
+  /**
+   * Adds or replaces an entry and makes it the newest. To replace an entry, do not delete it first: a Map
+   * keeps deleted keys in their hash chain until it is rebuilt, so each repetition would be slower.
+   */
   set(key: K, value: V): void {
-    this.delete(key);
+    this.#unlink(key);
     const entry = { key, value, older: this.#newest, newer: null };
     if (this.#newest === null) this.#oldest = entry;
     else this.#newest.newer = entry;
@@ -54,6 +58,11 @@ export class AgedMap<K, V> {
   }
 
   delete(key: K): boolean {
+    return this.#unlink(key) && this.#entries.delete(key);
+  }
+
+  /** Takes the key's entry out of the list, but not out of the Map. Returns false if there is no entry. */
+  #unlink(key: K): boolean {
     const entry = this.#entries.get(key);
     if (entry === undefined) return false;
     const { older, newer } = entry;
@@ -61,10 +70,11 @@ export class AgedMap<K, V> {
     else older.newer = newer;
     if (newer === null) this.#newest = older;
     else newer.older = older;
-    // A dead entry that the collector has not seen yet would keep all later ones.
+    // Clear the links: a deleted entry that is not collected yet would otherwise keep all newer entries
+    // alive.
     entry.older = entry.newer = null;
     this.#bytes -= this.bytesOf(key, entry.value);
-    return this.#entries.delete(key);
+    return true;
   }
 
   /** Removes the oldest entry for as long as `isDue` returns true for it. */
@@ -73,6 +83,7 @@ export class AgedMap<K, V> {
       this.delete(entry.key);
   }
 
+  /** Yields the values in no particular order. */
   *values(): Iterable<V> {
     for (const { value } of this.#entries.values()) yield value;
   }

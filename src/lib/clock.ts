@@ -15,23 +15,22 @@ export interface Clock {
   ahead?(): Millis;
   /** Processor time that this thread has used, in milliseconds. Defaults to 0. */
   cpuMillis?(): Millis;
-  /** Calls `act` once after this time. Returns a function that prevents it. Defaults to the system's
+  /** Calls `act` once after this time. Returns a function that cancels the call. Defaults to the system's
    *  timer. */
   after?(millis: Millis, act: () => void): () => void;
 }
 
-/** Calls `act` once after this time of the clock. Returns a function that prevents it. */
+/** Calls `act` once after `millis` have passed on the clock. Returns a function that cancels the call. */
 export function after(clock: Clock, millis: Millis, act: () => void): () => void {
   if (clock.after !== undefined) return clock.after(millis, act);
   const timer = setTimeout(act, millis);
   return () => clearTimeout(timer);
 }
 
-/**
- * Returns the date, in milliseconds since 1970, of a time of `now`; by default the current date. For display
- * and for comparison with dates. When the wall clock is set, the dates of past times change too, so the
- * difference of two dates is always the duration between them.
- */
+/** Converts a monotonic time, by default the current one, to a date in milliseconds since 1970. Use it for
+ *  display and for comparison with dates. All times are converted with the current offset of the wall clock.
+ *  If the wall clock is adjusted, the dates of past times shift with it, so the difference of two dates is
+ *  still the real duration between them. */
 export function dateOf(clock: Clock, at: Millis = clock.now()): Millis {
   return at + (clock.ahead?.() ?? 0);
 }
@@ -41,12 +40,18 @@ export function dayText(date: Millis): string {
   return new Date(date).toISOString().slice(0, "2026-12-31".length);
 }
 
+/** The second of a date in UTC, such as 2026-12-31T23:59:59. */
+export function secondText(date: Millis): string {
+  return new Date(date).toISOString().slice(0, "2026-12-31T23:59:59".length);
+}
+
 /** Converts a date to the time scale of `now`, based on the current wall clock. */
 export function timeOfDate(clock: Clock, date: Millis): Millis {
   return date - (clock.ahead?.() ?? 0);
 }
 
-/** A smaller difference between the clocks is an error of measurement: they are read one after the other. */
+/** Minimum change of the offset between the two clocks that counts as a jump of the wall clock. Smaller
+ *  changes are measurement noise, because the clocks are read one after the other. */
 const JUMP_MILLIS: Millis = 100;
 
 /** The clocks of the machine. `now` starts at the current date, so that stored times are readable. */
@@ -63,7 +68,8 @@ export class SystemClock implements Clock {
     return (user + system) / 1_000;
   }
 
-  /** Constant between jumps, so that monitoring shows the same date of an event each time. */
+  /** The offset stays constant between jumps of the wall clock, so that monitoring always shows the same date
+   *  for an event. */
   ahead(): Millis {
     const ahead = Date.now() - this.now();
     if (Math.abs(ahead - this.#ahead) > JUMP_MILLIS) this.#ahead = ahead;

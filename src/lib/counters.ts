@@ -8,13 +8,16 @@ export const Count = {
   /** Messages not written because too many bytes were pending, or because they exceed the peer's maximum
    *  size. Includes messages whose line had no room for the names of all queue groups. */
   Dropped: 4,
-  /** Those of them that were too large. */
+  /** The dropped messages whose payload or control line was too large. */
   TooLarge: 5,
-  /** Messages that the peer was not allowed to publish, or that name a subject that it may not get. */
+  /** Messages that the peer was not allowed to publish, or whose reply or headers name a subject that the
+   *  peer may not receive. */
   Refused: 6,
+  /** The refused messages with an invalid subject, reply or queue group. */
+  Invalid: 7,
 } as const;
 
-const COUNT_LENGTH = 7;
+const COUNT_LENGTH = 8;
 
 export function makeCounters(): Float64Array {
   return new Float64Array(COUNT_LENGTH);

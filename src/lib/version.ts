@@ -1,12 +1,24 @@
-// Versions of this product and of the nats-server release that it is compatible with.
+// Versions of this product, of its runtime, and of the nats-server release that it is compatible with.
 
 /** The product's own version. */
-export const PRODUCT_VERSION = "0.5.0";
+export const PRODUCT_VERSION = "0.6.0";
 
-/**
- * The nats-server release whose protocols and monitoring fields this product implements. Tools compare it.
- */
+/** The nats-server release whose protocols and monitoring fields this product implements. NATS tools check it
+ *  to decide which features they can use. */
 export const NATS_VERSION = "2.15.2";
+
+/** The one version of Bun with which all tests have run. */
+export const BUN_VERSION = "1.4.5";
+
+/** Throws an Error that says what to do, unless `running` is BUN_VERSION. This check is needed because Bun
+ *  ignores `engines` in package.json. */
+export function requireTestedBun(running: string): void {
+  if (running === BUN_VERSION) return;
+  throw new Error(
+    `this is Bun ${running}, but Isthmus is tested only with Bun ${BUN_VERSION}; ` +
+      'run "bun install --frozen-lockfile", and then use node_modules/.bin/bun',
+  );
+}
 
 /** Whether version x.y.z, with or without a suffix, is at least `least`; false if it is unreadable. */
 export function isAtLeast(version: string, least: string): boolean {
@@ -19,5 +31,6 @@ export function isAtLeast(version: string, least: string): boolean {
   return true;
 }
 
-/** The header `Server` of monitoring, which tells its endpoints from the same ones of a nats-server. */
+/** Value of the `Server` header in monitoring responses, which distinguishes Isthmus from a nats-server with
+ *  the same endpoints. */
 export const SERVER_HEADER = "isthmus";

@@ -13,7 +13,7 @@ import type { Problem } from "./shapes/servers.ts";
 
 export interface ExplanationLine {
   readonly text: string;
-  /** The same as a row of a table, for a terminal; absent for a heading or a remark. */
+  /** The same content as cells of a table row, for a terminal; absent for a heading or a remark. */
   readonly cells?: readonly string[];
   readonly below?: readonly ExplanationLine[];
 }
@@ -37,10 +37,10 @@ export function explanationOf(found: Explainz): ExplanationLine {
   };
 }
 
-function problemLine({ kind, reason }: Problem): ExplanationLine {
+function problemLine({ kind, notice, reason }: Problem): ExplanationLine {
   const effect =
     kind === "account down" ? "the link to the cluster is down, so its subscribers are missing: " : "";
-  return { text: `problem (${kind}): ${effect}${reason}` };
+  return { text: `${notice ? "notice" : "problem"} (${kind}): ${effect}${reason}` };
 }
 
 function importLine({ type, account, subject }: KeepingImport): ExplanationLine {
@@ -124,7 +124,10 @@ function receiverRow(receiver: ExplainedReceiver): ExplanationLine {
   ]);
 }
 
-/** One sentence for all servers of a region. It is about the one with interest: a standby has none. */
+/**
+ * Returns one sentence for all servers of a region. The sentence describes the server that has interest, if
+ * there is one, because a standby never has any.
+ */
 function regionRow(name: string, gateways: readonly ExplainedRegion[]): ExplanationLine {
   const rank = ({ sends, by, reason }: ExplainedRegion): number =>
     reason === "down" ? -1 : 2 * Number(sends) + Number(by !== undefined);
@@ -143,7 +146,10 @@ function regionRow(name: string, gateways: readonly ExplainedRegion[]): Explanat
   };
 }
 
-/** Names the servers of a region that get the message, or else those that might want it but are missing. */
+/**
+ * Names the region's servers that get the message. If no server gets it, names the servers to which we have
+ * no connection, because they might have interest.
+ */
 function serversText(region: string, gateways: readonly ExplainedRegion[]): string {
   const names = (some: readonly ExplainedRegion[]): string =>
     some.map(({ name }) => (name === region ? "one of its servers" : name)).join(" and ");

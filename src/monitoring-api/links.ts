@@ -1,5 +1,5 @@
-// Combines the gateway and leaf node responses into one list of links. A gateway link consists of an outbound
-// and inbound connections; a leaf node link is a single connection.
+// Combines the gateway and leaf node responses into one list of links. A gateway link consists of one
+// outbound connection and the inbound connections; a leaf node link is a single connection.
 
 import { regionOf } from "../lib/region-name.ts";
 import { many, millisOf, sentText, timeOf } from "./format.ts";
@@ -46,11 +46,10 @@ export interface LinkSummary {
   readonly sent?: CurrentUsage;
   readonly pendingBytes: number;
   readonly suppressed: number;
-  readonly dropped: number;
   readonly reconnects: number;
-  /** Its connection as the endpoint shows it; absent without one. */
+  /** The lane fields of the link's connection, as in the endpoint's response; absent without a connection. */
   readonly lanes?: LaneFields;
-  /** Only of a tunnel: the connections with the region that pass it. */
+  /** Only for a tunnel: the connections to and from the region that pass through it. */
   readonly tunneled?: readonly TunneledConnection[];
   /** Further details as pairs of label and text. */
   readonly facts: readonly (readonly [label: string, text: string])[];
@@ -72,11 +71,11 @@ export const LINK_STATES: Readonly<Record<LinkHealth, string>> = {
   off: "Disabled",
 };
 
-/** The remote is connected, but its connection is not in the requested part of the list. */
+/** The state of a remote that is connected, but whose connection is not listed in the response. */
 const UNSEEN = { state: "up", why: "", since: null, nextAttempt: null } as const;
 
 /** The server's reason for a remote that has not connected yet. */
-const NEVER_TRIED = "Not Connected Yet";
+export const NEVER_TRIED = "Not Connected Yet";
 
 const NO_COUNTS: LinkCounts = { messages: 0, bytes: 0 };
 
@@ -91,7 +90,7 @@ export function linksOf(gatewayz: Gatewayz, leafz: Leafz): LinkSummary[] {
       : tunnelLink(link, outbounds[name]!, gatewayz.tunnel.connections);
   });
   const byRemote = new Map(leafz.leafs.map((leaf) => [leaf.remote, leaf]));
-  // A remote that was never connected leads to the same cluster as others with its URLs.
+  // A remote that has never connected does not know its cluster, so take it from a remote with the same URLs.
   const known = leafz.remotes.filter(({ remote_cluster }) => remote_cluster !== undefined);
   const clusters = new Map(known.map(({ name, remote_cluster }) => [name, remote_cluster]));
   const dialled = leafz.remotes.map((remote) => {
@@ -114,7 +113,7 @@ export function busiestOf(links: readonly LinkSummary[]): LinkSummary | null {
 }
 
 /**
- * Returns the account with the most messages to this gateway. `gatewayz` has its busiest accounts, sorted by
+ * Returns the account with the most messages to this gateway. `gatewayz` must list the accounts sorted by
  * messages. The system account is the last choice.
  */
 export function busiestAccount(gatewayz: Gatewayz, gateway: string, systemAccount: string): string {
@@ -151,14 +150,13 @@ function gatewayLink(
     pendingBytes:
       (out?.connection.pending_bytes ?? 0) + came.reduce((sum, one) => sum + one.pending_bytes, 0),
     suppressed: outbound?.connection.suppressed ?? 0,
-    dropped: out?.connection.dropped ?? 0,
     reconnects: outbound?.reconnects ?? 0,
     ...(outbound === undefined ? {} : { lanes: outbound }),
     facts: facts({
       "On the wire today": outbound && sentText(sent.today),
       "On the wire this month": outbound && sentText(sent.month),
       Server: peer?.server_name,
-      Version: peer?.version,
+      "NATS protocol": peer?.version,
       Connections: `${out === undefined ? 0 : 1} out, ${came.length} in`,
       Learned: outbound?.configured === true ? "from the configuration" : "by gossip",
       TLS: peer === undefined ? undefined : (peer.connection.tls_version ?? "none"),
@@ -167,7 +165,10 @@ function gatewayLink(
   };
 }
 
-/** The link of a tunnel needs no connection to be up: all may pass the other tunnels of the region. */
+/**
+ * Adapts a link for a tunnel. A tunnel's link can be up without any connection, because all connections may
+ * pass through the region's other tunnels.
+ */
 function tunnelLink(
   link: LinkSummary,
   outbound: OutboundGateway,
@@ -176,14 +177,13 @@ function tunnelLink(
   const tunneled = all.filter(({ region }) => region === link.name);
   const outs = tunneled.filter(({ direction }) => direction === "outbound").length;
   const [oldest] = tunneled;
-  const { out_msgs: messages, out_bytes: bytes, dropped } = outbound.connection;
+  const { out_msgs: messages, out_bytes: bytes } = outbound.connection;
   return {
     ...link,
     ...(outbound.state === "connected"
       ? { ...UNSEEN, since: timeOf(oldest?.connection.start) }
       : dialState(outbound)),
     out: { messages, bytes },
-    dropped,
     tunneled,
     facts: facts({
       "On the wire today": sentText(link.sent!.today),
@@ -264,7 +264,6 @@ export function remoteLink(remote: LeafRemoteInfo, leaf: Leaf | undefined): Link
     in: NO_COUNTS,
     pendingBytes: 0,
     suppressed: 0,
-    dropped: 0,
     reconnects: remote.reconnects,
     facts: more,
   };
@@ -288,12 +287,11 @@ function leafLink(leaf: Leaf): LinkSummary {
     in: { messages: leaf.in_msgs, bytes: leaf.in_bytes },
     pendingBytes: leaf.pending_bytes,
     suppressed: 0,
-    dropped: leaf.dropped,
     reconnects: 0,
     lanes: leaf,
     facts: facts({
       Account: leaf.account,
-      Version: leaf.version,
+      "NATS protocol": leaf.version,
       Cluster: leaf.remote_cluster,
       Address: `${leaf.ip}:${leaf.port}`,
       TLS: leaf.tls_version ?? "none",
@@ -306,7 +304,8 @@ function leafLink(leaf: Leaf): LinkSummary {
   };
 }
 
-/** Framing makes short messages longer, so a ratio is shown only if something is saved. */
+/** Describes the compression. The ratio is shown only if it is above 1: S2's framing can make short messages
+ *  longer. */
 export function compressionText({ compression, out_compression_ratio: ratio = 1 }: Leaf): string {
   if (compression === undefined) return "none";
   if (compression === "s2_uncompressed") return "none while the round trip is short";

@@ -6,11 +6,15 @@ import type { OwnRegion } from "./shapes/gatewayz.ts";
 import { sumOfSent } from "./usage.ts";
 
 export interface RegionLink extends LinkSummary {
-  /** One for each server, at least one. The first has the best state, and then the most messages. */
+  /**
+   * The links to the region's servers; never empty. Sorted by state, best first, and then by number of
+   * messages.
+   */
   readonly links: readonly LinkSummary[];
 }
 
-const BEST_FIRST: readonly LinkHealth[] = ["up", "oneway", "down", "connecting"];
+/** A lower rank is a better state. */
+const RANKS: Record<LinkHealth, number> = { up: 0, oneway: 1, standby: 2, down: 3, connecting: 4, off: 5 };
 
 /** Returns one link for each region but our own. It has the state of the region's best server. */
 export function regionLinks(links: readonly LinkSummary[], own: OwnRegion | undefined): RegionLink[] {
@@ -18,9 +22,15 @@ export function regionLinks(links: readonly LinkSummary[], own: OwnRegion | unde
   return [...Map.groupBy(gateways, ({ cluster }) => cluster).values()].map(combined);
 }
 
-/** Returns links to one region or cluster as one link, with the state of the best. */
+/** Groups all links except gateways by their kind and by the cluster to which they lead. */
+export function linksByCluster(links: readonly LinkSummary[]): Map<string, LinkSummary[]> {
+  const others = links.filter(({ kind }) => kind !== "gateway");
+  return Map.groupBy(others, ({ kind, cluster }) => `${kind}:${cluster}`);
+}
+
+/** Combines the links to one region or cluster into one link, which has the best of their states. */
 export function combined(servers: readonly LinkSummary[]): RegionLink {
-  const rank = ({ state }: LinkSummary): number => BEST_FIRST.indexOf(state);
+  const rank = ({ state }: LinkSummary): number => RANKS[state];
   const messages = (link: LinkSummary): number => link.out.messages + link.in.messages;
   const links = servers.toSorted((a, b) => rank(a) - rank(b) || messages(b) - messages(a));
   const sum = (of: (link: LinkSummary) => number): number => links.reduce((all, link) => all + of(link), 0);
@@ -41,9 +51,8 @@ export function combined(servers: readonly LinkSummary[]): RegionLink {
       month: sumOfSent(links.map(({ sent }) => sent?.month)),
     },
     pendingBytes: sum((link) => link.pendingBytes),
-    // A standby wants nothing, so its link counts every message as suppressed.
+    // Not summed: a standby has no interest, so its link counts every message as suppressed.
     suppressed: best.suppressed,
-    dropped: sum((link) => link.dropped),
     reconnects: sum((link) => link.reconnects),
   };
 }

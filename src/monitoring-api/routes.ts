@@ -1,4 +1,4 @@
-// Routes to the other servers of the cluster as links, also to those that are down.
+// Converts the routes to the other servers of the cluster into links, including routes that are down.
 
 import { many, millisOf, timeOf } from "./format.ts";
 import type { LinkSummary } from "./links.ts";
@@ -32,7 +32,6 @@ export function routeLinks({ routes, remotes = [] }: Routez): LinkSummary[] {
         out: NO_COUNTS,
         in: NO_COUNTS,
         pendingBytes: 0,
-        dropped: 0,
         facts: [["Learned", remote.configured ? "from the configuration" : "from another server"]],
       };
     });
@@ -57,9 +56,8 @@ function linkTo(connections: Routez["routes"]): LinkSummary {
     out: { messages: sum(({ out_msgs }) => out_msgs), bytes: sum(({ out_bytes }) => out_bytes) },
     in: { messages: sum(({ in_msgs }) => in_msgs), bytes: sum(({ in_bytes }) => in_bytes) },
     pendingBytes: sum(({ pending_size }) => pending_size),
-    dropped: sum(({ dropped = 0 }) => dropped),
     facts: [
-      ["Version", first.version ?? "unknown"],
+      ["NATS protocol", first.version ?? "unknown"],
       ["Address", `${first.ip}:${first.port}`],
       ["Connections", `${connections.length}`],
       ["TLS", first.tls_version ?? "none"],

@@ -7,28 +7,27 @@ import { ADMIN_ROUTES, type AdminActions } from "./admin-routes.ts";
 import { jsonInSlices } from "./common/answer-text.ts";
 import { QueryError } from "./common/query.ts";
 import type { Sliced } from "./common/slices.ts";
-import { type BudgetClock, SYSTEM_CLOCK, TimeBudget } from "./common/time-budget.ts";
+import { TimeBudget } from "./common/time-budget.ts";
 import { response } from "./response.ts";
 
 /** Maximum size of a request body in bytes: the same as for a configuration file. */
 const BODY_BYTES_MAX = 16 * 1024 * 1024;
 
-/** A stream may pause, and a reload may take long. Bun's types lack this option for Unix sockets, where
- *  `server.timeout()` has no effect. */
+/**
+ * Disables the idle timeout, because a stream may pause and a reload may take long. Bun's types lack this
+ * option for Unix sockets, where `server.timeout()` has no effect.
+ */
 const NO_TIMEOUT: object = { idleTimeout: 0 };
 
 export class AdminServer {
-  readonly #budget: TimeBudget;
+  readonly #budget = new TimeBudget();
   #server: Bun.Server<undefined> | null = null;
 
   constructor(
     private readonly acts: AdminActions,
-    /** Answers all other paths. */
+    /** Handles requests for all paths that are not admin routes. */
     private readonly others: (request: Request, share: TimeBudget) => Response | Promise<Response>,
-    clock: BudgetClock = SYSTEM_CLOCK,
-  ) {
-    this.#budget = new TimeBudget(clock);
-  }
+  ) {}
 
   /** `received` is called with each request first. Throws an Error that names the path and the cause. */
   start(path: string, received: (request: Request) => void): void {
@@ -84,9 +83,9 @@ function* shown(body: Sliced<object>): Sliced<Response> {
 }
 
 function streamed(stream: ReadableStream<Uint8Array>): Response {
-  return new Response(stream, { headers: { "Content-Type": "application/x-ndjson" } });
+  return response(200, stream, "application/x-ndjson");
 }
 
 export function json(status: number, body: object, headers: Record<string, string> = {}): Response {
-  return Response.json(body, { status, headers });
+  return response(status, JSON.stringify(body), "application/json", headers);
 }

@@ -20,6 +20,7 @@ import { ROUTEZ_OPTIONS, routez } from "./endpoints/routez.ts";
 import { SERVERSZ_OPTIONS, serversz } from "./endpoints/serversz.ts";
 import { statusz } from "./endpoints/statusz.ts";
 import { SUBSZ_OPTIONS, subsz } from "./endpoints/subsz.ts";
+import { TRAFFICZ_OPTIONS, trafficz } from "./endpoints/trafficz.ts";
 import {
   debugVars,
   IPQUEUESZ_OPTIONS,
@@ -39,13 +40,13 @@ import { DASHBOARD_PATH } from "./ui.ts";
 interface RequestNames {
   /** Over HTTP, without the base path. */
   readonly path?: string;
-  /** Its link on the index page. */
+  /** The text of the endpoint's link on the index page. */
   readonly title?: string;
   /** An orchestrator restarts the server when a probe fails, so probes are never rejected or delayed. */
   readonly isProbe?: boolean;
-  /** What follows `$SYS.REQ.SERVER.<id>.` and `$SYS.REQ.SERVER.PING.`. */
+  /** The subject suffix after `$SYS.REQ.SERVER.<id>.` and `$SYS.REQ.SERVER.PING.`. */
   readonly server?: string;
-  /** What follows `$SYS.REQ.ACCOUNT.`; `*` stands for an account. */
+  /** The subject suffix after `$SYS.REQ.ACCOUNT.`; `*` stands for an account. */
   readonly account?: string;
 }
 
@@ -58,12 +59,17 @@ interface RequestContext {
 
 export interface MonitorRequest extends RequestNames {
   readonly body: BodyShape;
-  /** Returns a response, an HttpAnswer, or in the system account null for no answer. Throws QueryError or
-   *  RequestError. */
+  /**
+   * Returns a JSON object or an HttpAnswer. For a request in the system account, null means that nothing is
+   * sent. Throws QueryError or RequestError.
+   */
   answer(source: MonitorSource, given: GivenOptions, context: RequestContext): Sliced<object | null>;
 }
 
-/** An answer over HTTP that is not an indented response with status 200. */
+/**
+ * An HTTP response with its own body, content type and status. Other responses are indented JSON with status
+ * 200.
+ */
 export class HttpAnswer {
   constructor(
     readonly body: string | Uint8Array<ArrayBuffer>,
@@ -92,13 +98,14 @@ export const REQUESTS: readonly MonitorRequest[] = [
   row({ path: "/leafz", title: "Leaf nodes", server: "LEAFZ" }, LEAFZ_OPTIONS, leafz),
   row({ path: "/serversz", title: "Servers of the super-cluster" }, SERVERSZ_OPTIONS, serversz),
   row({ path: "/eventz", title: "Events" }, NO_OPTIONS, eventz),
-  // Not indented, which would give each number a line.
+  // The JSON is not indented, because that would put each number on its own line.
   row({ path: "/historyz", title: "Recent traffic" }, HISTORYZ_OPTIONS, function* (source, options) {
     return new HttpAnswer(yield* jsonInSlices(historyz(source, options), 0), JSON_TYPE);
   }),
+  row({ path: "/trafficz", title: "Traffic by subject" }, TRAFFICZ_OPTIONS, trafficz),
   row({ path: "/explainz", title: "Who gets a subject" }, EXPLAINZ_OPTIONS, explainz),
 
-  // These belong to JetStream or the Go runtime, so the answers are empty.
+  // The following endpoints belong to JetStream or the Go runtime, so the answers are empty.
   row({ path: "/jsz", title: "JetStream", server: "JSZ" }, JSZ_OPTIONS, jsz),
   row({ path: "/raftz", title: "Raft" }, NO_OPTIONS, () => new HttpAnswer(NO_RAFT, TEXT, 404)),
   row({ server: "RAFTZ" }, NO_OPTIONS, () => ({})),
@@ -123,7 +130,7 @@ export const REQUESTS: readonly MonitorRequest[] = [
   ofAccount("LEAFZ", LEAFZ_OPTIONS, leafz),
   ofAccount("SUBSZ", SUBSZ_OPTIONS, (source, options) => subsz(source, { ...options, subs: true })),
   ofAccount("INFO", NO_OPTIONS, ({ core }, { account }) => accountDetail(core, account)),
-  // PING has its own row.
+  // `PING.STATZ` also matches this subject, but is answered by its own entry in this table.
   ofAccount("STATZ", ACCSTATZ_OPTIONS, (source, { account, unused }) =>
     account === "PING" ? null : accstatzUnlessEmpty(source, { unused, accounts: [account] }),
   ),
@@ -138,7 +145,7 @@ export function requestAt(path: string): MonitorRequest | undefined {
   return REQUESTS.find((request) => request.path === name);
 }
 
-/** A response with a long list is made in slices; the others are plain functions. */
+/** Builds a response. It is a generator if the response has a long list, and otherwise a plain function. */
 type Show<T> = (
   source: MonitorSource,
   options: T,
@@ -167,7 +174,8 @@ function probe<T>(
   });
 }
 
-/** The account in the subject replaces one in the body: a user may only ask about its own account. */
+/** Declares a request about one account. The account in the subject overrides any account in the body,
+ *  because a user may only ask about its own account. */
 function ofAccount<T>(
   name: string,
   options: Option<T> & BodyShape,
@@ -178,7 +186,10 @@ function ofAccount<T>(
   );
 }
 
-/** In the system account, a server stays silent if it has none of the accounts in use. */
+/**
+ * Returns null, so that the server does not respond, if none of the requested accounts is in use here. With
+ * `unused`, it always responds.
+ */
 function* accstatzUnlessEmpty(
   source: MonitorSource,
   options: { readonly unused: boolean; readonly accounts: readonly string[] },

@@ -6,7 +6,7 @@ import { inUrl } from "./common/options.ts";
 import { QueryError } from "./common/query.ts";
 import { runAtOnce, type Sliced } from "./common/slices.ts";
 import type { MonitorSource } from "./common/source.ts";
-import { type BudgetClock, SYSTEM_CLOCK, TimeBudget } from "./common/time-budget.ts";
+import { type BudgetClock, TimeBudget } from "./common/time-budget.ts";
 import { MonitorListeners, withoutBase } from "./listeners.ts";
 import { HttpAnswer, JSON_TYPE, type MonitorRequest, requestAt } from "./requests.ts";
 import { errorResponse, LongBodies, response } from "./response.ts";
@@ -22,14 +22,13 @@ export class MonitorServer extends MonitorListeners {
 
   constructor(
     private readonly source: MonitorSource,
-    readonly clock: BudgetClock = SYSTEM_CLOCK,
+    clock?: BudgetClock,
   ) {
     super(source.core.world.log);
     this.#budget = new TimeBudget(clock);
   }
 
-  /** Answers a request from a listener of this server, or from another server with its own base path and
-   *  share. */
+  /** Answers a request. The admin socket calls this too, with its own base path and time budget (`share`). */
   answer(request: Request, basePath = this.basePath, share = this.#budget): Response | Promise<Response> {
     const { method, url } = request;
     if (method !== "GET" && method !== "HEAD")

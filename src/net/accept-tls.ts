@@ -19,7 +19,7 @@ import type { ListenerTls } from "./tls/settings.ts";
 
 /** What the listener does with one connection. */
 export interface Accepting extends Pick<TlsHandshake, "failed"> {
-  /** As in Handshake. */
+  /** See TlsHandshake.explainsRefusal. */
   readonly explainsRefusal: boolean;
   /** Begins the session, whose first output is INFO. */
   begin(transport: SessionTransport): void;
@@ -60,7 +60,8 @@ export class TlsAcceptor {
     };
   }
 
-  /** TLS is done: either a session waits for it, or a new session begins now. */
+  /** The TLS handshake is done. Tells the session that waits for it, or begins a session if there is none
+   *  yet. */
   #secured(peer: SecureSocket): void {
     const link = this.#link;
     const certificate = this.context.namesOf(peer);
@@ -111,7 +112,7 @@ export class TlsAcceptor {
     }, waitMillis);
   }
 
-  /** `first`: the bytes that were read already. */
+  /** Runs TLS in memory, because the `first` bytes of the handshake were already read from the socket. */
   #acceptInMemory(first: Uint8Array): void {
     const { driver, accepting } = this;
     const link = this.#link;
@@ -120,7 +121,7 @@ export class TlsAcceptor {
       failed: (why) => accepting.failed(why),
       data: (plain) => {
         link.dataPart(plain);
-        driver.received(link, plain.length);
+        driver.received(link);
       },
       writable: () => {
         link.flush();

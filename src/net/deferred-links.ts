@@ -1,4 +1,5 @@
-// The links whose input waits for a later turn, and the order in which they read it.
+// The links whose input waits for a later turn, and the order in which they read it. link/input-budget.ts
+// explains turns and their time limit.
 
 import type { Millis } from "../lib/clock.ts";
 import { HELD_BYTES_MAX } from "../lib/limits.ts";
@@ -9,24 +10,29 @@ import { INPUT_MILLIS } from "./link/input-budget.ts";
 import type { Link } from "./link/link.ts";
 import { TurnQueue } from "./link/turn-queue.ts";
 
-/** Usual time of a turn for deferred input, for all links together. */
+/** The usual time that one turn spends on deferred input, for all links together. */
 const READ_MILLIS: Millis = 2;
 
-/** With this many links, further unauthenticated ones may not leave much input. A link can hold 512 KiB. */
+/** Once this many links have deferred input, a link that has not logged in is closed if it has more than
+ *  HELD_BYTES_MAX of unread input. This bounds memory: otherwise each such link could hold a whole socket
+ *  read of 512 KiB. */
 const CROWD = 100;
 
-/** Maximum time for which a sender waits for a receiver after one read. Deflate takes half as long for what
- *  one read brings. Longer waits would let one client stop the messages of a whole region. */
+/** Maximum time for which a sender stays paused after one read, while a receiver's output is compressed or
+ *  written; see stall(). Compressing the data of one read with deflate takes half this time. With a longer
+ *  pause, one receiving client could stop the messages of a whole region. */
 const STALL_MILLIS: Millis = 40;
 
 export class DeferredLinks {
   readonly #links = new TurnQueue<Link>();
-  /** By sender. */
+  /** For each paused sender: the receiver that it waits for, and until when. */
   readonly #stalls = new Map<Link, { readonly receiver: Link; readonly until: Millis }>();
 
   constructor(private readonly driver: Driver) {}
 
-  /** Whether no link can read now. Room for a message becomes free in a turn or a tick, so none is missed. */
+  /** Whether no link can read now. Links that are paused for backpressure (`awaitsRoom`) do not count, and
+   *  need no polling: backpressure can end only during a turn or a tick, and the driver checks `isIdle` again
+   *  after each. */
   get isIdle(): boolean {
     for (const link of this.#links) if (!link.awaitsRoom) return false;
     return true;
@@ -42,32 +48,37 @@ export class DeferredLinks {
     this.#links.add(link, link.session?.region ?? null);
   }
 
-  /** Pauses a sender while the output that it caused waits for this thread. It would otherwise outrun the
-   *  compression, and make a slow consumer of a receiver that reads everything at once. A tunnel's socket is
-   *  read for as long as possible: the urgent messages of all accounts can only overtake in the lanes. */
+  /** Pauses a sender while the output that it caused waits for this thread to compress or write it. Otherwise
+   *  the sender would outrun the compression, and even a receiver that reads promptly would become a slow
+   *  consumer. A tunnel's socket is not paused while the receiver's lanes have room, because urgent messages
+   *  can overtake others only once they are in the lanes. */
   stall(sender: Link, receiver: Link): void {
     if (sender.session?.source.hasAllAccounts === true && hasRoomInLanes(receiver)) return;
     const until = this.#stalls.get(sender)?.until ?? this.driver.clock.now() + STALL_MILLIS;
     this.#stalls.set(sender, { receiver, until });
     sender.pauseInput();
-    this.driver.directReader.remove(sender);
     this.#enqueue(sender);
   }
 
-  /** Reads for a short time. `flushMillis` is the time that the output of this turn took. Input gets as much
-   *  if it can: with a thousand receivers, less would mean a system call for every few messages. */
+  /** Processes deferred input for as long as this turn's flush took (`flushMillis`), but for at least
+   *  READ_MILLIS and at most INPUT_MILLIS. The time grows with the flush because each flush costs one system
+   *  call per receiver: with a thousand receivers and little time for input, each call would carry only a few
+   *  messages. */
   read(flushMillis: Millis): void {
     const { clock } = this.driver;
     const millis = Math.min(flushMillis, INPUT_MILLIS);
     const until = clock.now() + Math.max(READ_MILLIS, millis);
     for (const link of [...this.#links]) {
       const now = clock.now();
-      // A few lines of a peer that has logged in do not queue behind the floods of others.
+      // A logged-in peer with only a few lines is read even after the time is up, so that floods from other
+      // peers do not delay it.
       const isShort = link.unreadBytes <= FIRST_CHUNK_BYTES && !link.isUnauthenticated;
       const hasTime = now < until || (isShort && !link.mustWait) || link.session?.isUrgent === true;
-      // A link that awaits room keeps its place, so that the sources of a full link take turns.
+      // A link that is paused for backpressure keeps its place in the queue. So when several links send to
+      // the same full receiver, they take turns as room becomes free.
       const mayRead = hasTime && !link.awaitsRoom && !this.#isStalled(link, now);
-      // A closed link only frees its input, which no budget counts any more.
+      // Drain a closed link even without time left. Draining only frees the link's buffered input, which no
+      // memory limit covers after the close.
       if (link.isClosed || mayRead) this.#drain(link, millis);
     }
   }
@@ -81,19 +92,19 @@ export class DeferredLinks {
 
   #drain(link: Link, millis: Millis): void {
     const { driver } = this;
-    link.drain(() => driver.directReader.hasOtherInput(link), millis);
-    // Now, or the next connection that reads would wait for this output.
+    link.drain(millis);
+    // Flush now. A large output pauses the connection that is reading when it is flushed (see stall()), so a
+    // later flush would pause the wrong connection.
     driver.flushLarge();
     this.#links.served(link);
     if (link.hasDeferredInput) return this.#enqueue(link);
     this.#stalls.delete(link);
     if (link.isClosed) driver.linkClosed(link, "Client Closed");
-    // A link that sent this much probably has more.
-    else driver.directReader.add(link);
   }
 }
 
-/** Whether further events can wait without being dropped. Awaited messages pause their source themselves. */
+/** Whether the receiver's lanes can queue more events without dropping any. Awaited messages are not counted,
+ *  because backpressure pauses their source. */
 function hasRoomInLanes({ session }: Link): boolean {
   if (session === null) return false;
   const { lanes, pendingBytes, pendingMax } = session.egress;

@@ -31,7 +31,7 @@ interface Place {
   readonly port: number;
 }
 
-/** Reports that an address takes no connection. */
+/** Reports that an address does not accept the connection. */
 export type Unreached = (cause: SystemError | string) => void;
 
 export class DialAttempt {
@@ -40,16 +40,17 @@ export class DialAttempt {
   /** Closed if the attempt fails. */
   socket: { terminate(): void } | null = null;
 
-  /** `onFailure` tells the core. */
+  /** `onFailure` reports a failed attempt to the core. */
   constructor(
     private readonly driver: Driver,
     private readonly remote: Dialed,
     private readonly onFailure: (why: string) => void,
   ) {}
 
-  /** Opens a TCP connection and calls `opened`, after the handshake if there is TLS. A silent host costs
-   *  only `timeoutMillis`. The handshake gets that time again, and its own: a peer that gives up first tells
-   *  more about the cause. */
+  /** Opens a TCP connection and calls `opened`, after the handshake if there is TLS. A host that does not
+   *  answer fails the attempt after `timeoutMillis`. The TLS handshake gets `timeoutMillis` plus the TLS
+   *  timeout, so that the peer times out first. The peer's error says more about the cause than our own
+   *  timeout would. */
   connect(
     place: Place,
     tls: DialTls | null,
@@ -63,15 +64,15 @@ export class DialAttempt {
     };
     const late = (why: string): void => this.fail(dialFault(authority(place.host, place.port), why));
     this.tryAddresses(place, timeoutMillis, (hostname, unreached) => {
-      // Without a route, Bun calls connectError before it returns. Our caller cannot take a failure yet, so
-      // it gets that of the promise.
+      // If there is no route to the host, Bun calls connectError before connect() returns. Our caller cannot
+      // handle a failure that early, so that call is ignored, and the rejected promise reports the failure.
       let hasReturned = false;
       const connecting = this.driver.sockets.connect({
         hostname,
         port: place.port,
         ...(tls === null ? {} : { tls: tls.context.client(tls.names) }),
         socket: {
-          ...socketHandlers(this.driver, () => this.fail("connection closed during the handshake")),
+          ...socketHandlers(this.driver, (why = "connection closed during the handshake") => this.fail(why)),
           open: (socket) => {
             this.socket = socket;
             socket.data = new Link(this.driver.clock, socket);
@@ -114,7 +115,7 @@ export class DialAttempt {
         if (this.#isOver) return;
         const { done, value } = left.next();
         if (done === true) return unreached(cause);
-        // Bun reports a failure twice.
+        // Bun reports a failure twice. Ignore the second report, which would otherwise start another address.
         let hasFailed = false;
         open(value, (why) => {
           if (hasFailed) return;

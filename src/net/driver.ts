@@ -14,7 +14,6 @@ import { Descriptors } from "./descriptors.ts";
 import { DueSessions } from "./due-sessions.ts";
 import { dialGateway } from "./gateway-dialer.ts";
 import { LeafDialer } from "./leaf-dialer.ts";
-import { DirectSocketReader, type TurnHost } from "./link/direct-socket-reader.ts";
 import { InputBudget } from "./link/input-budget.ts";
 import type { Link } from "./link/link.ts";
 import { OutputBudget } from "./link/output-budget.ts";
@@ -34,30 +33,35 @@ import { TunnelPorts } from "./tunnel-ports.ts";
 import { dialWebSocket } from "./websocket-dialer.ts";
 import { WebSocketListener, type WebSocketOptions } from "./websocket-listener.ts";
 
-/** If more connections than this have output in a turn, all of it is slow: each write takes 10 to 30 µs. */
+/** If more connections than this have output in a turn, even small flushes are charged to the output budget,
+ *  and may be postponed. A write takes 10 to 30 µs, so writing to all of them at once would make the turn too
+ *  long. */
 const QUICK_LINKS_MAX = 1_024;
-/** So is the rest of it after this time, as under a CPU limit. Heartbeats must not wait for all of it. */
+/** Once a turn has spent this time on flushes, as can happen under a CPU limit, even small flushes are
+ *  charged to the output budget. They can then be postponed, so that heartbeats do not wait for all of
+ *  them. */
 const QUICK_MILLIS: Millis = 30;
 
 /** A connection with this many pending bytes is flushed before the end of the turn: enough for one full
  *  write. */
 const LARGE_OUTPUT_BYTES = 256 * 1024;
 
-/** A turn begins this many logins at hubs. Bun runs their TLS handshakes outside the budgets of a turn, for
- *  milliseconds each. They end as fast as they begin, so this keeps them from delaying heartbeats. */
+/** Maximum number of dials to hubs that begin in one turn. Each TLS handshake takes milliseconds, and Bun
+ *  runs it outside our input and output budgets. Limiting how many dials begin in a turn also limits how many
+ *  handshakes run in one, so that they do not delay heartbeats. */
 const LEAF_DIALS_MAX = 2;
 
 /** An open listener that accepts connections once `use` is called. */
 export type StagedListener = Staged & { readonly port: number };
 
-export class Driver implements TurnHost, TickerHost {
+export class Driver implements TickerHost {
   readonly #links = new Map<Egress, Link>();
   readonly #listeners = new Map<ListenerKind, Listener>();
   #webSocket: WebSocketListener | null = null;
   readonly #systemTls = new TlsContext(SYSTEM_TLS);
   readonly #deferred = new DeferredLinks(this);
   readonly #dueSessions = new DueSessions();
-  /** The connections to hubs that wait for a turn. */
+  /** The requested connections to hubs that have not been dialed yet; see LEAF_DIALS_MAX. */
   readonly #leafDials: LeafDialTarget[] = [];
   readonly inputBudget: InputBudget;
   readonly outputBudget: OutputBudget;
@@ -70,8 +74,8 @@ export class Driver implements TurnHost, TickerHost {
   readonly #ticker: Ticker;
   #turnPlanned = false;
 
-  #core!: ServerCore;
-  directReader!: DirectSocketReader;
+  /** Set right after the constructor, because the core needs this driver as its world. */
+  core!: ServerCore;
 
   constructor(
     readonly clock: Clock,
@@ -83,16 +87,6 @@ export class Driver implements TurnHost, TickerHost {
     this.resumableLinks = new ResumableLinks(this);
     this.#serverLinks = new ServerLinks(sockets, clock);
     this.#ticker = new Ticker(clock, this);
-  }
-
-  get core(): ServerCore {
-    return this.#core;
-  }
-
-  /** Set right after the constructor, because the core needs this driver as its world. */
-  set core(core: ServerCore) {
-    this.#core = core;
-    this.directReader = new DirectSocketReader(core.arena, this.clock, (fd) => this.sockets.openPoll(fd));
   }
 
   /** Applies new TLS settings to new connections, and closes open connections that they would refuse. */
@@ -156,8 +150,8 @@ export class Driver implements TurnHost, TickerHost {
     return all.find((listener) => listener.port === port) ?? null;
   }
 
-  /** Opens the outbound gateway connection that the core requested, and reports to it by dialed or
-   *  dialFailed. */
+  /** Opens the outbound gateway connection that the core requested. Reports the result by calling the core's
+   *  dialed() or dialFailed(). */
   dial(request: DialRequest): void {
     dialGateway(this, request);
   }
@@ -188,8 +182,8 @@ export class Driver implements TurnHost, TickerHost {
     return { context: this.tls.leafs.remotes.get(index) ?? null };
   }
 
-  /** Opens the connection to a hub that the core requested, and reports to it by leafDialed or
-   *  leafDialFailed. */
+  /** Opens the connection to a hub that the core requested. Reports the result by calling the core's
+   *  leafDialed() or leafDialFailed(). */
   dialLeaf(request: LeafDialTarget): void {
     this.#leafDials.push(request);
     this.planTurn();
@@ -212,7 +206,7 @@ export class Driver implements TurnHost, TickerHost {
     return this.#links.get(session.egress)?.tls ?? null;
   }
 
-  /** Starts the core and its timer, which `everyTick` shares. */
+  /** Starts the core and its timer. `everyTick` is called after each regular tick of that timer. */
   start(everyTick: (now: Millis) => void = () => {}): void {
     this.core.start(this.clock.now());
     this.#ticker.start(everyTick);
@@ -224,13 +218,9 @@ export class Driver implements TurnHost, TickerHost {
     this.#ticker.wakeIn(millis);
   }
 
-  /** Like Bun.sleep, but on time also while busy sockets are read. */
-  async sleep(millis: Millis): Promise<void> {
-    const slept = Bun.sleep(millis);
-    const at = this.clock.now() + millis;
-    this.directReader.dueTimes.add(at);
-    await slept;
-    this.directReader.dueTimes.delete(at);
+  /** See Ticker.readUntil. */
+  get readUntil(): Millis {
+    return this.#ticker.readUntil;
   }
 
   tick(now: Millis): void {
@@ -242,7 +232,8 @@ export class Driver implements TurnHost, TickerHost {
   /** See Ticker.tickIfLate(). */
   wake(): void {
     if (!this.#ticker.tickIfLate()) return;
-    // Under a CPU limit, the reads before the next turn can take seconds. Heartbeats must not wait for them.
+    // Flush the tick's heartbeats now. Under a CPU limit, the reads that come before the next regular flush
+    // can take seconds.
     const links = this.core.dirties.list.map((egress) => this.#links.get(egress));
     for (const link of links) if (link?.session?.isUrgent) link.flush();
   }
@@ -263,15 +254,14 @@ export class Driver implements TurnHost, TickerHost {
     while (this.#links.size > 0 && this.clock.now() < until) await Bun.sleep(5);
     this.#ticker.stop();
     for (const link of this.#links.values()) link.close("Server Shutdown");
-    this.directReader.close();
   }
 
-  /** Flushes every connection that has output, in one write each. Plans another turn if there is more work
-   *  already. */
+  /** Flushes every connection that has output, in one write each, and then processes deferred input. If work
+   *  remains, plans another turn and returns true. */
   turn(): boolean {
     const { list } = this.core.dirties;
-    // Output that the flush itself produces (the next slice of a list) waits for the next turn, so that
-    // messages can come in between.
+    // Output that the flush itself produces (the next slice of an interest snapshot) waits for the next turn,
+    // so that messages can come in between.
     const count = list.length;
     const begun = this.clock.now();
     for (let i = 0; i < count; i++) {
@@ -281,12 +271,15 @@ export class Driver implements TurnHost, TickerHost {
       const link = this.#links.get(egress);
       link?.flush(isSlow);
       if (link?.session) this.#dueSessions.add(link.session);
+      // A reload can leave a session with unfinished work although no input has arrived. Queue that work like
+      // deferred input, so that later turns continue it.
+      if (link?.session?.hasUnfinishedLine && !link.hasDeferredInput) this.#deferWork(link);
     }
     if (list.length === count) list.length = 0;
     else list.splice(0, count);
     this.outputBudget.turn();
     this.inputBudget.renew();
-    // Runs after the flush, so that no message waits for it.
+    // Deferred input is read after the flush, so that it does not delay messages that are ready to be sent.
     if (!this.#deferred.isIdle) this.#deferred.read(this.clock.now() - begun);
     this.inputBudget.renew();
     const isCleaning = this.core.cleanup.step();
@@ -296,18 +289,24 @@ export class Driver implements TurnHost, TickerHost {
   }
 
   /** Called after bytes came in over the link. */
-  received(link: Link, bytes: number): void {
-    this.directReader.received(link, bytes);
+  received(link: Link): void {
     if (link.session !== null) this.#dueSessions.add(link.session);
-    if (link.hasDeferredInput) this.deferRead(link);
+    if (link.hasDeferredInput) this.#deferred.add(link);
     this.planTurn();
   }
 
-  deferRead(link: Link): void {
+  /** Call it after a reload, so that a new `max_rate` holds at once. */
+  limitRates(): void {
+    this.#serverLinks.limitRates();
+  }
+
+  #deferWork(link: Link): void {
+    link.pauseInput();
     this.#deferred.add(link);
   }
 
-  /** Flushes connections that have enough output for a full write, while it is in the processor's cache. */
+  /** Flushes connections that have enough output for a full write, while that output is still in the CPU
+   *  cache. */
   flushLarge(leastBytes = LARGE_OUTPUT_BYTES): void {
     const { list } = this.core.dirties;
     let kept = 0;
@@ -315,8 +314,8 @@ export class Driver implements TurnHost, TickerHost {
       const egress = list[i]!;
       const isSmall = egress.pendingBytes < leastBytes;
       const link = isSmall ? undefined : this.#links.get(egress);
-      // Flushing may close the session. It would then process its last received bytes, while another session
-      // may be in the middle of a message.
+      // Skip links with deferred input. Flushing may close their session, which would then process its last
+      // received bytes while another session is in the middle of a message.
       if (isSmall || link?.hasDeferredInput) list[kept++] = egress;
       else {
         egress.dirty = false;
@@ -345,8 +344,8 @@ export class Driver implements TurnHost, TickerHost {
     this.wake();
     for (const request of this.#leafDials.splice(0, LEAF_DIALS_MAX)) this.#dialLeaf(request);
     if (this.#leafDials.length > 0) this.planTurn();
-    if (!this.directReader.isActive) return void this.turn();
-    if (this.directReader.read(this)) this.planTurn();
+    this.turn();
+    this.#ticker.endTurn();
   };
 
   /** Connects a link with its session, whose output is flushed from now on. */
@@ -363,7 +362,7 @@ export class Driver implements TurnHost, TickerHost {
     this.planTurn();
   }
 
-  /** The session is over, and its connection serves another one. */
+  /** Forgets a session whose connection now serves another session. */
   unbind(session: Session): void {
     this.#links.delete(session.egress);
   }
@@ -372,7 +371,6 @@ export class Driver implements TurnHost, TickerHost {
   linkClosed(link: Link, reason: CloseReason): void {
     const { session } = link;
     link.close(reason);
-    this.directReader.remove(link);
     if (session === null || !link.isClosed) return;
     this.#links.delete(session.egress);
     this.planTurn();

@@ -1,13 +1,14 @@
 // Opens an outbound connection to a remote gateway.
 
-import { DIAL_MILLIS } from "../lib/limits.ts";
+import { textOf } from "../lib/bytes.ts";
+import { DIAL_MILLIS, KEPT_TEXT_MAX } from "../lib/limits.ts";
+import { type DialFailure, REFUSED_CERTIFICATE, reasonOfDial } from "../sessions/common/close.ts";
 import type { DialRequest } from "../sessions/gateway/remotes.ts";
 import { DialAttempt } from "./dial-attempt.ts";
 import type { Driver } from "./driver.ts";
-import { fdOf } from "./link/transport.ts";
 import { addressOf, localAddressOf } from "./socket-handlers.ts";
 
-/** Reports the result to the core by dialed or dialFailed, once. */
+/** Reports the result by calling the core's dialed() or dialFailed(), exactly once. */
 export function dialGateway(driver: Driver, request: DialRequest): void {
   const { clock } = driver;
   const core = driver.core.tunnel ?? driver.core;
@@ -17,10 +18,37 @@ export function dialGateway(driver: Driver, request: DialRequest): void {
   attempt.connect(request.url, tls, DIAL_MILLIS, (socket) => {
     attempt.succeed();
     const { data: link } = socket;
-    if (context === null) link.fd = fdOf(socket);
-    else link.tls = context.detailsOf(socket);
+    if (context !== null) link.tls = context.detailsOf(socket);
     link.startResumable = () => driver.resumableLinks.begin(link);
     link.tlsPolicy = () => driver.gatewayTls(request.remote);
     driver.bind(link, core.dialed(request, addressOf(socket), clock.now(), localAddressOf(socket)));
+  });
+}
+
+/** Makes a TLS handshake with a gateway, and closes the connection at its first line. It sends no CONNECT,
+ *  because a second login with our name would replace the connection in use. Resolves to null if both sides
+ *  accept the other's certificate. */
+export function tryGatewayHandshake(driver: Driver, request: DialRequest): Promise<DialFailure | null> {
+  const { context } = driver.gatewayTls(request.remote);
+  if (context === null) return Promise.resolve(null);
+  const tls = { context, names: [request.tlsName, request.url.host] as const };
+  return new Promise((resolve) => {
+    let isSecured = false;
+    // A server that refuses our certificate may close the connection without an alert.
+    const attempt = new DialAttempt(driver, request, (why) =>
+      resolve({ reason: isSecured ? "TLS Handshake Failure" : reasonOfDial(why), why }),
+    );
+    attempt.connect(request.url, tls, DIAL_MILLIS, (socket) => {
+      const { data: link } = socket;
+      isSecured = true;
+      link.tls = context.detailsOf(socket);
+      link.input = (chunk) => {
+        const line = textOf(chunk, 0, Math.min(chunk.length, KEPT_TEXT_MAX)).trimEnd();
+        if (line.startsWith("-ERR") && line.includes(REFUSED_CERTIFICATE)) return attempt.fail(line);
+        attempt.succeed();
+        link.endOutput();
+        resolve(null);
+      };
+    });
   });
 }

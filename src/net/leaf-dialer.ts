@@ -6,7 +6,6 @@ import type { LeafProxy } from "../sessions/leaf/options.ts";
 import { DialAttempt } from "./dial-attempt.ts";
 import type { Driver } from "./driver.ts";
 import type { Link } from "./link/link.ts";
-import { fdOf } from "./link/transport.ts";
 import { connectRequest, ProxyReply, proxyAddress } from "./proxy.ts";
 import type { LeafDialTarget } from "./server-core.ts";
 import { addressOf } from "./socket-handlers.ts";
@@ -19,7 +18,7 @@ export interface LeafDialTls {
   readonly proxy: TlsContext;
 }
 
-/** Reports the result to the core by leafDialed or leafDialFailed, once. */
+/** Reports the result by calling the core's leafDialed() or leafDialFailed(), exactly once. */
 export class LeafDialer {
   readonly #attempt: DialAttempt;
   readonly #names: ServerNames;
@@ -50,7 +49,8 @@ export class LeafDialer {
     this.#attempt.connect(address, tls, proxy.timeoutMillis, (socket) => this.#askProxy(socket, proxy));
   }
 
-  /** Requests a connection to the hub. The session receives only what follows the response. */
+  /** Asks the proxy for a connection to the hub. The session receives only the bytes after the proxy's
+   *  response. */
   #askProxy(socket: Socket<Link>, proxy: LeafProxy): void {
     const { url } = this.request;
     const reply = new ProxyReply();
@@ -84,10 +84,7 @@ export class LeafDialer {
     const { hub } = this.tls;
     const { data: link } = socket;
     if (secure) link.tls = hub.detailsOf(socket);
-    else {
-      link.fd = fdOf(socket);
-      link.startTls = () => this.#startTls(socket);
-    }
+    else link.startTls = () => this.#startTls(socket);
     link.startResumable = () => driver.resumableLinks.begin(link);
     const session = driver.core.leafDialed(request, addressOf(socket), driver.clock.now(), {
       secure,

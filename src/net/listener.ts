@@ -20,7 +20,7 @@ import type { ListenerKind, ListenerTls } from "./tls/settings.ts";
 /** The same text as nats-server. It is sent unencrypted, since TLS has not begun. */
 const THROTTLED = "-ERR 'Connection throttling is active. Please try again later.'\r\n";
 
-/** Time for the peer to read that text, in milliseconds. */
+/** Time for the peer to read the THROTTLED error, in milliseconds. */
 const THROTTLED_LINGER_MILLIS = 1_000;
 
 /** The kinds as log lines name them. */
@@ -118,7 +118,7 @@ export class Listener implements PortOwner {
     link.tlsPolicy = () => this.driver.listenerTls(this.kind);
     link.startResumable = () => this.driver.resumableLinks.begin(link);
     const { context } = this.settings;
-    // A WebSocket gets its session after the HTTP request, and its frames cannot go directly to the parser.
+    // A WebSocket gets its session after the HTTP request.
     if (context === null && this.kind === "websocket") return this.begin(link, address, CLEAR);
     if (context === null) return this.#beginInTurn(link, socket, address);
     const acceptor = new TlsAcceptor(this.driver, socket, context, {
@@ -130,8 +130,8 @@ export class Listener implements PortOwner {
     acceptor.accept(this.settings);
   }
 
-  /** Bun accepts all waiting connections at once. Those that find no time in this turn get their session and
-   *  its INFO in a later one. */
+  /** Begins the session within the output budget, because Bun accepts all waiting connections at once. If the
+   *  budget is used up, the connection gets its session and its INFO in a later turn. */
   #beginInTurn(link: Link, socket: Socket<Link>, address: Address): void {
     const { outputBudget } = this.driver;
     const begin = (): void =>
@@ -139,16 +139,16 @@ export class Listener implements PortOwner {
         if (link.isClosed) return;
         if (link.input !== null) socket.resume();
         link.input = null;
-        link.fd = fdOf(socket);
         this.begin(link, address, CLEAR);
-        // Within the job, so that the write counts too.
+        // Flush inside the job, so that the write is charged to the output budget too.
         link.flush();
       });
     outputBudget.run(begin);
     this.driver.planTurn();
     if (!outputBudget.isQueued(begin)) return;
     socket.pause();
-    // A paused socket may still deliver what its peer sent before it closed.
+    // Even a paused socket may deliver input, if its peer has closed the connection. That input needs a
+    // session, so begin the session at once.
     link.input = (chunk) => {
       outputBudget.run(begin, true);
       link.data(chunk);
@@ -185,7 +185,8 @@ export class Listener implements PortOwner {
     return false;
   }
 
-  /** Checked before a handshake and a session begin, so that a flood of connections costs neither. */
+  /** Checked before a handshake and a session begin, so that a flood of connections causes neither handshakes
+   *  nor sessions. */
   #mayHandshake(link: Link, socket: Socket<Link>): boolean {
     const { clock, core } = this.driver;
     const report = (refused: number): void => {
@@ -240,14 +241,15 @@ export class Listener implements PortOwner {
     );
   }
 
-  /** Servers log an -ERR at any point of their handshake. Clients expect INFO or an HTTP response first. */
+  /** Whether the peers are servers, which can be sent an -ERR for a refused certificate. Servers log an -ERR
+   *  at any point of their handshake. Clients expect INFO or an HTTP response first. */
   get #isForServers(): boolean {
     return this.kind !== "client" && this.kind !== "websocket";
   }
 }
 
-/** With TLS from the first byte, the outer socket only has ciphertext. Without a data handler, Bun does not
- *  copy it. */
+/** Whether TLS begins with the first byte, so that the outer socket only ever receives ciphertext. That
+ *  socket then gets no `data` handler, which saves Bun from copying the ciphertext. */
 function isCiphertextOnly({ context, handshakeFirst }: ListenerTls): boolean {
   return context !== null && handshakeFirst === true;
 }

@@ -1,36 +1,39 @@
-// All resumable links of this process: begins them on the connections of sessions, and gives the next
-// connection of a link to the session that the link belongs to.
+// Registry of the resumable links of this process. Starts a link on a session's connection, and reattaches a
+// reconnecting peer to its session.
 
 import type { Millis } from "../lib/clock.ts";
 import { Kind } from "../sessions/common/kind.ts";
-import type { ResumableRequest } from "../sessions/common/resumable.ts";
+import type { ResumableRequest } from "../sessions/common/resumable-state.ts";
 import type { Session } from "../sessions/common/session.ts";
+import { End, endFrame, Frame, OPEN_BYTES, type Opening, readOpening } from "../wan/resumable/frame.ts";
+import { ThreadLoad } from "../wan/resumable/thread-load.ts";
 import type { Driver } from "./driver.ts";
 import { Link } from "./link/link.ts";
-import { End, endFrame, Frame, OPEN_BYTES, type Opening, readOpening } from "./resumable/frame.ts";
-import { ResumableTransport } from "./resumable/resumable-transport.ts";
-import { ThreadLoad } from "./resumable/thread-load.ts";
+import { ResumableTransport } from "./resumable-transport.ts";
 
 type Accepting = Extract<ResumableRequest, { side: "acceptor" }>;
 type Dialing = Extract<ResumableRequest, { side: "dialer" }>;
 
-/** Maximum number of accepted links that wait for their next connection. Each may hold the whole interest
- *  of a region. */
+/** Maximum number of accepted links that are disconnected and wait to be resumed. Each keeps its session,
+ *  which may hold the whole interest of a region. Above the limit, links are evicted; see excessOf(). */
 const DISCONNECTED_COUNT_MAX = 1_000;
-/** Maximum bytes that they hold together. The largest does not count, so that a single one can use all that
- *  the configuration allows it. Checked at each tick. */
+/** Maximum bytes of unacknowledged and pending output that the disconnected, accepted links hold together.
+ *  The link with the most bytes is not counted, so this limit never evicts a lone link whose buffers are
+ *  configured to be larger. Checked at each tick. */
 const DISCONNECTED_BYTES_MAX = 128 * 1024 * 1024;
 
-/** Maximum number of links of leaf nodes. A hub stops offering them at half as many, but any number of
- *  connections may have the offer by then. A refused leaf node dials again and gets a plain connection. */
+/** Maximum number of resumable links of leaf nodes. A hub already stops offering resumable links at half this
+ *  number. This hard limit is still needed, because any number of connections may have received the offer
+ *  before that. A leaf node that is refused dials again and gets a plain connection. */
 const LEAF_LINKS_MAX = 1_000;
 
 interface Entry {
   readonly transport: ResumableTransport;
   readonly session: Session;
-  /** Between the two. */
+  /** The Link that joins `transport` and `session`. */
   readonly link: Link;
-  /** See ResumableRequest; null if this server dialed. */
+  /** The peer's login; links with the same login are counted together for eviction. null if this server
+   *  dialed the link. */
   readonly login: string | null;
 }
 
@@ -52,7 +55,8 @@ export class ResumableLinks {
     if (isAnyDisconnected) this.#limitDisconnected();
   }
 
-  /** The session of this connection requested a link, and everything before it is sent. */
+  /** Starts the resumable link that the connection's session has requested. Call it only after all earlier
+   *  output has been sent. */
   begin(link: Link): void {
     const session = link.session!;
     const resumable = session.resumable!;
@@ -75,7 +79,7 @@ export class ResumableLinks {
     session.close("Not Resumed", null, true);
   }
 
-  /** The dialer's first frame says which link it is. */
+  /** Waits for the dialer's first frame, which identifies the link. */
   #awaitOpening(link: Link, session: Session, request: Accepting): void {
     let first: Uint8Array = new Uint8Array(0);
     link.input = (chunk) => {
@@ -113,7 +117,9 @@ export class ResumableLinks {
     return leafs.length < LEAF_LINKS_MAX;
   }
 
-  /** Peers choose how many links this server accepts. The configuration limits those that it dials. */
+  /** Evicts disconnected links until their number and their bytes are within the limits. Only accepted links
+   *  are evicted, because peers can open any number of them. The configuration already bounds the number of
+   *  links that this server dials. */
   #limitDisconnected(): void {
     const disconnected = (): Entry[] =>
       [...this.#entries.values()].filter(
@@ -126,7 +132,8 @@ export class ResumableLinks {
       transport.giveUp("too many bytes wait for peers that are disconnected");
   }
 
-  /** The connection belongs to the link of an earlier session now. */
+  /** Ends the new connection's own `session`, which served only for the login. The connection now carries the
+   *  resumed link of the earlier session. */
   #replace(link: Link, session: Session, { link: above, session: earlier }: Entry): void {
     const { clock } = this.driver;
     above.tls = link.tls;
@@ -137,14 +144,15 @@ export class ResumableLinks {
     session.lost("Client Closed", clock.now());
   }
 
-  /** Puts a new link between the connection and its session. */
+  /** Creates a resumable link between the connection and its session. The session moves to a new Link,
+   *  `above`, whose transport is the resumable link. */
   #add(link: Link, session: Session, id: string, owner: string, request: ResumableRequest) {
     const { driver } = this;
     const { clock } = driver;
     const transport = new ResumableTransport(id, owner, request.options, clock, {
       data: (bytes) => {
         above.dataPart(bytes);
-        driver.received(above, bytes.length);
+        driver.received(above);
       },
       writable: () => {
         above.flush();
@@ -192,8 +200,10 @@ function heldBytes({ transport, session }: Entry): number {
   return transport.unconfirmedBytes + session.egress.pendingBytes;
 }
 
-/** Returns the links that must go so that the sizes of the others add up to `max` at most. The login that
- *  holds most loses first, so it cannot push out the links of others: its largest, then its oldest. */
+/** Returns the links to evict so that the sizes of the remaining links add up to `max` at most. Each evicted
+ *  link is taken from the login that then has the largest total size, so that one login cannot cause the
+ *  eviction of other logins' links. Within a login, the largest link is evicted first; of links with equal
+ *  size, the oldest. */
 function excessOf(entries: readonly Entry[], sizeOf: (entry: Entry) => number, max: number): Entry[] {
   const sumOf = (some: readonly Entry[]): number => some.reduce((sum, entry) => sum + sizeOf(entry), 0);
   let over = sumOf(entries) - max;

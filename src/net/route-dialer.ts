@@ -4,7 +4,6 @@ import { DIAL_MILLIS } from "../lib/limits.ts";
 import type { RouteRemote } from "../sessions/route/remotes.ts";
 import { DialAttempt } from "./dial-attempt.ts";
 import type { Driver } from "./driver.ts";
-import { fdOf } from "./link/transport.ts";
 import { addressOf } from "./socket-handlers.ts";
 
 /** Reports the result to `core.routes`, once. */
@@ -17,8 +16,7 @@ export function dialRoute(driver: Driver, remote: RouteRemote): void {
   attempt.connect(url, tls, DIAL_MILLIS, (socket) => {
     attempt.succeed();
     const { data: link } = socket;
-    if (context === null) link.fd = fdOf(socket);
-    else link.tls = context.detailsOf(socket);
+    if (context !== null) link.tls = context.detailsOf(socket);
     link.tlsPolicy = () => driver.routeTls;
     driver.bind(link, core.routes.opened(remote, addressOf(socket), clock.now()));
   });

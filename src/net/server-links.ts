@@ -8,12 +8,12 @@ import type { Sockets } from "./link/sockets.ts";
 import { BBR, TcpConnection, type TcpOptions } from "./link/tcp-connection.ts";
 import { fdOf } from "./link/transport.ts";
 import { UnsentLimit } from "./link/unsent-limit.ts";
-import { ResumableTransport } from "./resumable/resumable-transport.ts";
+import { ResumableTransport } from "./resumable-transport.ts";
 
 const CHECK_MILLIS: Millis = 1_000;
 
 export class ServerLinks {
-  /** Opened for the first link; null: the system has none. */
+  /** Access to socket options, opened for the first link; null if the system does not offer them. */
   #options: TcpOptions | null | undefined;
   /** When each link is checked next. The earliest is first, because all have the same interval. */
   readonly #dueTimes = new Map<Link, Millis>();
@@ -26,7 +26,8 @@ export class ServerLinks {
     private readonly clock: Clock,
   ) {}
 
-  /** Leaves a transport as it is if it has no socket: a resumable link, or a WebSocket that Bun dialed. */
+  /** Tunes the socket of a new link. Some transports have no socket to tune: a resumable link, or a WebSocket
+   *  that Bun dialed. */
   add(link: Link, session: Session): void {
     if (session.kind === Kind.Client) return;
     const now = this.clock.now();
@@ -49,6 +50,12 @@ export class ServerLinks {
       `Links between regions use ${congestionControl}, which is slow if packets are lost: this system does not ` +
         "allow BBR. Load the module tcp_bbr, and add bbr to net.ipv4.tcp_allowed_congestion_control",
     );
+  }
+
+  /** Applies the `max_rate` of a new configuration. */
+  limitRates(): void {
+    for (const link of this.#dueTimes.keys())
+      if (!link.isClosed && link.session !== null) tcpOf(link)?.limitRate(link.session);
   }
 
   tick(now: Millis): void {
@@ -76,6 +83,7 @@ function tcpOf(link: Link): TcpConnection | null {
 function check(link: Link, session: Session, now: Millis): void {
   const resumable = link.transport instanceof ResumableTransport ? link.transport : null;
   const isStuck = tcpOf(link)?.check(session, now) ?? false;
-  // TCP acknowledges the handshake of each new connection, also if the link then gets no further.
+  // Ask the resumable link too. If it reconnects again and again, TCP sees each new handshake as progress,
+  // even though no data of the link is acknowledged.
   session.progress.check(isStuck || (resumable?.isStuck ?? false), session.keepalive.pongs > 0, now);
 }

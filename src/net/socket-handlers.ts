@@ -1,4 +1,4 @@
-// Handlers that all Bun sockets share, and what their types do not show.
+// The event handlers that all Bun sockets share, and helpers that read a socket's addresses.
 
 import type { Socket } from "bun";
 import { BrokenInvariant } from "../lib/assert.ts";
@@ -8,15 +8,20 @@ import type { Address } from "../sessions/common/session.ts";
 import type { Driver } from "./driver.ts";
 import type { Link } from "./link/link.ts";
 
-/** Bun gives each read a new buffer. From this size on it is freed after use: a fast peer would otherwise
- *  leave hundreds of megabytes between two garbage collections. Whoever gets a chunk copies what it keeps. */
+/** Bun allocates a new buffer for each read. Buffers of at least this size are freed right after use, because
+ *  a fast peer would otherwise pile up hundreds of megabytes between two garbage collections. So code that
+ *  receives a chunk must copy any bytes that it keeps. */
 const FREED_BYTES = 64 * 1024;
 
+/** In TLS 1.3, a server refuses the client's certificate after the client has finished its handshake. So the
+ *  alert arrives as an error of an open socket. */
+const CERTIFICATE_ALERT = /_ALERT_(UNKNOWN_CA|\w*CERTIFICATE\w*)/;
+
 /** Handlers for Bun.listen, Bun.connect and upgradeTLS. Each socket has its Link as data. */
-export function socketHandlers(driver: Driver, beforeSession: () => void = () => {}) {
-  const gone = (link: Link, reason: CloseReason): void => {
+export function socketHandlers(driver: Driver, beforeSession: (why?: string) => void = () => {}) {
+  const gone = (link: Link, reason: CloseReason, why?: string): void => {
     driver.linkClosed(link, reason);
-    if (link.session === null) beforeSession();
+    if (link.session === null) beforeSession(why);
   };
   return {
     binaryType: "uint8array" as const,
@@ -25,7 +30,7 @@ export function socketHandlers(driver: Driver, beforeSession: () => void = () =>
       driver.wake();
       link.data(chunk);
       driver.flushLarge();
-      driver.received(link, chunk.length);
+      driver.received(link);
       if (chunk.length >= FREED_BYTES) freeBytes(chunk);
     },
     drain: (socket: Socket<Link>) => {
@@ -35,9 +40,14 @@ export function socketHandlers(driver: Driver, beforeSession: () => void = () =>
     // With an error, the connection was reset or timed out.
     close: (socket: Socket<Link>, error?: Error) => gone(socket.data, error ? "Read Error" : "Client Closed"),
     error: (socket: Socket<Link>, error: Error) => {
-      // Bun also passes exceptions of our own handlers to this one.
+      // Bun also passes exceptions of our own handlers to this handler.
       if (error instanceof BrokenInvariant) throw error;
-      gone(socket.data, "Read Error");
+      const alert = CERTIFICATE_ALERT.exec(error.message)?.[1];
+      if (alert === undefined) return gone(socket.data, "Read Error");
+      const { session } = socket.data;
+      const why = `TLS handshake error: the peer refuses our certificate (${alert.toLowerCase()})`;
+      if (session?.closing === null) session.lastError = why;
+      gone(socket.data, "TLS Handshake Failure", why);
     },
   };
 }

@@ -1,15 +1,16 @@
 // The timer that checks all deadlines. It is the only one that runs several times a second, because each
 // further timer would wake an idle process.
 
-import { after, type Clock, type Millis } from "../lib/clock.ts";
+import { after, type Clock, type Millis, NEVER } from "../lib/clock.ts";
 
 const TICK_MILLIS: Millis = 100;
 
-/** If no tick has run for this time, one runs before any input: the process was stopped, or the machine
- *  slept. */
+/** If no tick has run for this long, the process was probably stopped or the machine slept. A tick then runs
+ *  before any input is processed. */
 const LATE_MILLIS: Millis = 250;
-/** So much of a tick's own time does not make the next one late. Otherwise a server with little CPU time
- *  would run a tick before each read. Both together stay well below REPLACEABLE_MILLIS. */
+/** LATE_MILLIS counts from the end of the last tick, unless that tick took longer than this. If it counted
+ *  from the tick's start, a server with little CPU time would always be late, and would run a tick before
+ *  each read. SLOW_TICK_MILLIS plus LATE_MILLIS must stay well below REPLACEABLE_MILLIS of the election. */
 const SLOW_TICK_MILLIS: Millis = 750;
 
 export interface TickerHost {
@@ -20,22 +21,32 @@ export interface TickerHost {
 }
 
 export class Ticker {
+  /** All input that arrived before this time has been read from the sockets. It advances whenever a timer
+   *  fires. A peer is known to be silent only up to this time, because later bytes may still wait in its
+   *  socket. */
+  readUntil: Millis;
   #cancel = (): void => {};
-  #lateAt: Millis = Number.POSITIVE_INFINITY;
+  #lateAt = NEVER;
+  /** When the last tick of a timer began. */
+  #firedAt: Millis = Number.NEGATIVE_INFINITY;
+  /** When the first socket of this turn was read; NEVER before. */
+  #readsSince = NEVER;
 
   constructor(
     private readonly clock: Clock,
     private readonly host: TickerHost,
-  ) {}
+  ) {
+    this.readUntil = clock.now();
+  }
 
   /** `everyTick` runs after each regular tick. */
   start(everyTick: (now: Millis) => void): void {
+    const dueAt = this.clock.now() + TICK_MILLIS;
     this.#cancel = after(this.clock, TICK_MILLIS, () => {
-      // Planned first, so that the time of this tick does not add to the interval.
+      // Schedule the next tick first, so that the duration of this tick does not add to the interval.
       this.start(everyTick);
-      const now = this.#tick();
-      this.host.turn();
-      everyTick(now);
+      this.#fire(dueAt);
+      everyTick(this.#firedAt);
     });
   }
 
@@ -43,28 +54,43 @@ export class Ticker {
     this.#cancel();
   }
 
-  /** Runs one more tick after this time, which is shorter than the timer's interval. */
+  /** Runs one extra tick after `millis`, for a deadline that comes before the next regular tick. */
   wakeIn(millis: Millis): void {
-    after(this.clock, millis, () => {
-      this.#tick();
-      this.host.turn();
-    });
+    const dueAt = this.clock.now() + millis;
+    after(this.clock, millis, () => this.#fire(dueAt));
   }
 
   /** Call it before bytes are read or flushed. If the process was stopped, another server may have taken over
-   *  from this one, which must notice that before it passes on what has waited. Returns whether a tick has
-   *  run. */
+   *  from this one, and this server must notice that before it forwards stale messages. Returns whether a
+   *  tick has run. */
   tickIfLate(): boolean {
-    if (this.clock.now() <= this.#lateAt) return false;
-    this.#tick();
+    const now = this.clock.now();
+    this.#readsSince = Math.min(this.#readsSince, now);
+    if (now <= this.#lateAt) return false;
+    this.#tick(now);
     return true;
   }
 
-  #tick(): Millis {
+  /** Call it at the end of each turn that has read a socket. */
+  endTurn(): void {
+    this.#readsSince = NEVER;
+  }
+
+  /** Runs a tick, unless one has already run since `dueAt`. The event loop runs all due timers before it
+   *  reads again, and each slow tick asks for another tick. If every timer ran its own tick, the ticks would
+   *  multiply and the sockets would stay unread. */
+  #fire(dueAt: Millis): void {
+    if (this.#firedAt > dueAt) return;
     const now = this.clock.now();
+    this.#firedAt = now;
+    this.readUntil = Math.min(this.#readsSince, now);
+    this.#tick(now);
+    this.host.turn();
+  }
+
+  #tick(now: Millis): void {
     this.#lateAt = now + SLOW_TICK_MILLIS + LATE_MILLIS;
     this.host.tick(now);
     this.#lateAt = Math.min(this.#lateAt, this.clock.now() + LATE_MILLIS);
-    return now;
   }
 }

@@ -13,7 +13,7 @@ import { DialedWebSocket } from "./websocket/transport.ts";
 /** The prefix of Bun's error messages. */
 const PREAMBLE = /^WebSocket connection to '[^']*' failed: /;
 
-/** Reports the result to the core by leafDialed or leafDialFailed, once. */
+/** Reports the result by calling the core's leafDialed() or leafDialFailed(), exactly once. */
 export function dialWebSocket(driver: Driver, request: LeafDialTarget, tls: LeafDialTls): void {
   const { core, clock } = driver;
   const { remote, url } = request;
@@ -73,7 +73,7 @@ function open({ driver, request, tls, attempt }: WebSocketDial, host: string, un
     const chunk = typeof data === "string" ? Buffer.from(data) : new Uint8Array(data);
     link.dataPart(chunk);
     driver.flushLarge();
-    driver.received(link, chunk.length);
+    driver.received(link);
   };
   socket.onerror = (event) => {
     const { message, error } = event as ErrorEvent;

@@ -1,52 +1,59 @@
 // The report in which an Isthmus server tells another one its problems, and which server of its region is
 // active. It is the only field of an INFO line. Specification: docs/develop/protocol/reports.md.
 
-import { printable } from "../lib/printable.ts";
 import { regionOf } from "../lib/region-name.ts";
+import { type Incident, readIncidents } from "./incident.ts";
+import { countOf, listOf, NAME_LENGTH_MAX, textOf, WORD_LENGTH_MAX } from "./report-fields.ts";
 
-/** The field of the first INFO by which a server says that it sends and reads reports. */
+/** The field in a server's first INFO that announces that it sends and reads reports. */
 export const REPORTS_FIELD = "isthmus_reports";
 export const REPORT_FIELD = "isthmus_report";
 
 /** Bounds of one report. The reader cuts off what exceeds them. */
 export const REPORT_PROBLEMS_MAX = 16;
 export const REPORT_NAMES_MAX = 64;
-const WORD_LENGTH_MAX = 40;
-const NAME_LENGTH_MAX = 128;
+export const REPORT_INCIDENTS_MAX = 8;
 const REASON_LENGTH_MAX = 300;
 
 export interface Report {
   /** The gateway name of the server that forwards messages; "" if none does. */
   readonly active: string;
   readonly standbys: number;
-  /** Accounts that should be connected to the cluster, and those that are. */
+  /** Accounts that should be connected to the cluster, and how many of them are connected. */
   readonly accounts: number;
   readonly accountsUp: number;
-  /** Accounts whose interest was sent on this connection, and which were removed since. */
+  /** Accounts whose interest was sent on this connection, but which the sender has since removed or stopped
+   *  sharing. */
   readonly removed: readonly string[];
-  /** The sender shares only listed accounts with the reader, so it may have others. */
+  /** True if the sender shares only listed accounts with the reader, so it may have accounts that the reader
+   *  does not see. */
   readonly listsAccounts?: boolean;
   readonly problems: readonly ProblemGroup[];
-  /** The limits for messages from the reader; null: too many to send. Absent: unchanged, or none at all. */
+  /** How often the sender's certificates have changed since its start; absent for 0. */
+  readonly certificateChanges?: number;
+  /** The sender's allow and deny rules for messages from the reader. Null: too many to send. Absent:
+   *  unchanged since the last report, or there are no rules. */
   readonly rules?: readonly ReportedRule[] | null;
-  /** Of the sender's rules for all regions. Only its peer gets it. */
+  /** Digest of the sender's rules for all regions. Sent only to other servers of the same region. */
   readonly rulesDigest?: string;
+  /** The losses of the sender's region in the last hour, the latest first; absent if there are none. */
+  readonly incidents?: readonly Incident[];
 }
 
 /** One problem, or the same problem of many accounts. Texts that do not apply are "". */
 export interface ProblemGroup {
   readonly kind: string;
   readonly code: string;
-  /** These three are those of the first account. */
+  /** `about`, `reason` and `since` describe the problem of the first account. */
   readonly about: string;
   readonly reason: string;
   readonly since: string;
-  /** The first accounts, and the number of all. */
+  /** The names of the first affected accounts, and the total number of affected accounts. */
   readonly accounts: readonly string[];
   readonly count: number;
 }
 
-/** The account is "" for all accounts that no earlier entry names. */
+/** The rules of one account. The account "" stands for all accounts that no earlier entry names. */
 export type ReportedRule = readonly [account: string, allow: readonly string[], deny: readonly string[]];
 
 export function reportLine(report: Report): string {
@@ -58,7 +65,7 @@ export function reportLine(report: Report): string {
  *  the sender, and `before` its previous report on this connection. */
 export function readReport(value: unknown, gateway: string, before: Report | null): Report {
   const { active, standbys, accounts, accountsUp, removed, problems, rules, rulesDigest } = Object(value);
-  const { listsAccounts } = Object(value);
+  const { listsAccounts, incidents, certificateChanges } = Object(value);
   const activeName = textOf(active, NAME_LENGTH_MAX);
   const known = rules === undefined ? before?.rules : readRules(rules);
   return {
@@ -68,13 +75,16 @@ export function readReport(value: unknown, gateway: string, before: Report | nul
     accountsUp: countOf(accountsUp),
     removed: namesOf(removed),
     ...(listsAccounts === true ? { listsAccounts } : {}),
+    ...(countOf(certificateChanges) > 0 ? { certificateChanges } : {}),
     problems: listOf(problems).slice(0, REPORT_PROBLEMS_MAX).map(readGroup).filter(hasKind),
     ...(known === undefined ? {} : { rules: known }),
     ...(rulesDigest === undefined ? {} : { rulesDigest: textOf(rulesDigest, NAME_LENGTH_MAX) }),
+    ...(incidents === undefined ? {} : { incidents: readIncidents(incidents, REPORT_INCIDENTS_MAX) }),
   };
 }
 
-/** Also applied to our own problems, whose texts quote peers. */
+/** Reads a problem group, and shortens and escapes its texts. Also used for our own problems, whose texts may
+ *  quote peers. */
 export function readGroup(value: unknown): ProblemGroup {
   const { kind, code, about, reason, since, accounts, count } = Object(value);
   const names = namesOf(accounts);
@@ -90,7 +100,8 @@ export function readGroup(value: unknown): ProblemGroup {
   };
 }
 
-/** The length of the line bounds these lists. They are matched against subjects, and never shown. */
+/** Reads the reported rules. They need no limit of their own, because the line length bounds them, and no
+ *  escaping, because they are only matched against subjects and never displayed. */
 function readRules(value: unknown): ReportedRule[] | null {
   if (!Array.isArray(value)) return null;
   const subjects = (list: unknown): string[] => listOf(list).filter((each) => typeof each === "string");
@@ -103,21 +114,7 @@ function hasKind({ kind }: ProblemGroup): boolean {
   return kind !== "";
 }
 
-function listOf(value: unknown): readonly unknown[] {
-  return Array.isArray(value) ? value : [];
-}
-
 function namesOf(value: unknown): string[] {
   const names = listOf(value).slice(0, REPORT_NAMES_MAX);
   return names.map((name) => textOf(name, NAME_LENGTH_MAX)).filter((name) => name !== "");
-}
-
-function textOf(value: unknown, lengthMax: number): string {
-  if (typeof value !== "string") return "";
-  const text = printable(value.slice(0, lengthMax + 1));
-  return (text.length > lengthMax ? `${text.slice(0, lengthMax - 1)}…` : text).toWellFormed();
-}
-
-function countOf(value: unknown): number {
-  return Number.isSafeInteger(value) ? Math.max(0, Number(value)) : 0;
 }

@@ -1,5 +1,7 @@
-// The lower half of the parser, which knows no verbs: input window, incomplete frames, lines, arguments and
-// payloads. It always starts at the beginning of a frame, and keeps only the bytes of an incomplete one.
+// The lower layer of the parser, which knows no verbs. It splits the input into lines, arguments and
+// payloads. Input is parsed in a window, which is normally a buffer that all connections share. Between two
+// chunks, a connection keeps only the bytes of an incomplete frame, and parses that frame again from its
+// start.
 
 import type { Arena } from "../lib/arena.ts";
 import { CR, LF, SP, TAB } from "../lib/ascii.ts";
@@ -14,10 +16,9 @@ const CRLF_BYTES = 2;
 /** A buffer for incomplete frames that is larger than this is freed after use. */
 const REST_KEPT_BYTES = 64 * 1024;
 const NEAR_BYTES = 40;
-/** When more bytes of an incomplete line have arrived, it is read again from its start up to this length. */
+/** An incomplete line below this length is parsed again from its start when more bytes arrive. For a longer
+ *  one, the search for its end resumes where it stopped. */
 const REREAD_BYTES_MAX = 1024;
-/** An incomplete frame of more than this many bytes is assembled in a buffer of its own. */
-const ROOM_REST_BYTES = 128 * 1024;
 
 export abstract class Scanner {
   /** The window: buf[at, end) is not parsed yet. */
@@ -29,11 +30,12 @@ export abstract class Scanner {
   lineMax = SERVER_LINE_BYTES;
   /** Maximum size of a payload in bytes. A larger one is the fault "payload-too-large". */
   payloadMax = 0;
-  /** When set, a message or interest line over these limits is no fault: it is left out, and reported here. A
-   *  line must still fit into the window. */
+  /** When set, a message or interest line over `lineMax` or `payloadMax` is skipped and reported to this
+   *  callback, instead of being a fault. The line must still fit into the window. */
   onSkipped: ((isMessage: boolean) => void) | null = null;
-  /** When set, it is asked after each part of an incomplete message whether to keep it; false leaves it out.
-   *  The frame has its line, and `bytes` is the size of line and payload. */
+  /** When set, this is called after each part of an incomplete message arrives; returning false discards the
+   *  message. During the call, `frame` holds the parsed control line. `bytes` is the size of line and
+   *  payload. */
   keepsMessage: ((bytes: number) => boolean) | null = null;
   /** When set, every message is rejected with this fault before its payload arrives. */
   messageFault: FaultName | null = null;
@@ -69,32 +71,7 @@ export abstract class Scanner {
     this.#refill();
   }
 
-  /**
-   * For callers that read from the transport into the arena: the position where they must put the next bytes,
-   * up to inputBytes of the arena. They must then call arrived() before any other parser runs. -1 means that
-   * they must use feed() instead.
-   */
-  get room(): number {
-    const rest = this.end - this.at;
-    if (this.#chunkAt < this.#chunk.length || this.#need > this.arena.inputBytes || rest > ROOM_REST_BYTES)
-      return -1;
-    if (rest > 0) this.arena.bytes.set(this.buf.subarray(this.at, this.end), 0);
-    return rest;
-  }
-
-  /** Adds `count` bytes that were written at `room`. Call next() until it returns Starved. */
-  arrived(count: number): void {
-    const { bytes } = this.arena;
-    this.#offset += this.at;
-    this.buf = bytes;
-    this.end = this.end - this.at + count;
-    this.at = 0;
-    this.#need = 0;
-    bytes[this.end] = 0; // End mark: it stops every loop over a word.
-    this.#skipPayload();
-  }
-
-  /** Returns the next frame. Its slots are valid until the next call. */
+  /** Returns the next frame. The fields of `frame` are valid until the next call. */
   next(): Op {
     for (;;) {
       const op = this.scan();
@@ -105,7 +82,7 @@ export abstract class Scanner {
     }
   }
 
-  /** An idle connection would otherwise hold on to its last read. */
+  /** Drops the reference to the last chunk, which an idle connection would otherwise keep in memory. */
   #forgetChunk(): void {
     this.#chunk = EMPTY;
     this.#chunkAt = 0;
@@ -127,7 +104,7 @@ export abstract class Scanner {
     return this.end;
   }
 
-  /** Skips the frames before `at`, which other code has parsed. */
+  /** Skips the frames before `at`, which another parser, such as the fast path, has already read. */
   passed(at: number): void {
     this.at = at;
     this.#scannedBytes = 0;
@@ -152,7 +129,7 @@ export abstract class Scanner {
 
   /** Releases all received bytes at the end of the stream, even if the parser is still referenced. */
   drop(): void {
-    // A complete frame may still be in use.
+    // Free the buffer only if it holds an incomplete frame: a complete one may still be in use.
     if (this.#need > 0 || this.#scannedBytes > 0) this.#freeLargeRest();
     this.#chunk = this.buf = this.#rest = EMPTY;
     this.at = this.end = this.#chunkAt = this.#need = this.#scannedBytes = 0;
@@ -248,7 +225,7 @@ export abstract class Scanner {
     const { buf, tokens, lineTo } = this.frame;
     let slot = 0;
     let i = this.frame.lineFrom;
-    // No verb takes more arguments than there are slots.
+    // Arguments that do not fit into `tokens` are ignored; no valid line has that many.
     while (i < lineTo && slot < tokens.length) {
       tokens[slot++] = i;
       while (i < lineTo && !isBlank(buf[i])) i++;
@@ -284,8 +261,9 @@ export abstract class Scanner {
     return Op.Message;
   }
 
-  /** Leaves out the line just parsed, which is over a limit, and continues with the next frame. `size`: that
-   *  of its payload, which is never stored; -1 if it is no message. */
+  /** Skips the line just parsed, which is over a limit, and continues with the next frame; without
+   *  `onSkipped`, reports the fault instead. `size` is the size of the payload to discard; -1 if the line is
+   *  not a message. */
   protected skip(fault: FaultName, size: number): Op {
     if (this.onSkipped === null) return this.broken(fault, this.at);
     this.onSkipped(size >= 0);
@@ -293,7 +271,7 @@ export abstract class Scanner {
     return this.scan();
   }
 
-  /** Moves behind the line just parsed, and behind `size` bytes of payload unless that is -1. */
+  /** Advances past the line just parsed and `size` bytes of payload; -1 means no payload. */
   protected discard(size: number): void {
     this.#need = 0;
     this.at = this.lineEnd;
@@ -301,14 +279,16 @@ export abstract class Scanner {
     this.#skipPayload();
   }
 
-  /** Runs as soon as bytes are in the window, because the fast path would take them for lines. */
+  /** Discards the bytes of a skipped payload. It must run as soon as they are in the window, because the fast
+   *  path would parse them as lines. */
   #skipPayload(): void {
     const bytes = Math.min(this.#skippedBytes, this.end - this.at);
     this.at += bytes;
     this.#skippedBytes -= bytes;
   }
 
-  /** Moves more of the chunk into the window. Returns false at its end, and stores an incomplete frame. */
+  /** Moves more of the chunk into the window. When the chunk is used up, it saves any incomplete frame and
+   *  returns false. */
   #refill(): boolean {
     const left = this.#chunk.length - this.#chunkAt;
     const rest = this.end - this.at;
@@ -335,7 +315,8 @@ export abstract class Scanner {
     return true;
   }
 
-  /** Stores the rest of the window, and as much of the chunk as its frame needs, in a buffer of this peer. */
+  /** Moves the unparsed bytes of the window to this connection's own buffer, and appends as much of the chunk
+   *  as the incomplete frame needs. Returns true if that completes the frame. */
   #keep(rest: number, left: number): boolean {
     const wanted = this.#need === 0 ? left : Math.min(left, this.#need - rest);
     const total = rest + wanted;

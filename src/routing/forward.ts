@@ -1,6 +1,7 @@
 // The slow path: forwards a message to all its receivers. resolve.ts finds them, and delivery.ts writes to
 // them. Most messages take the fast path instead, in src/routing/fast-path.
 
+import { Crossing } from "../border/traffic-meter.ts";
 import { InterestCache } from "../interest/cache.ts";
 import { textOf } from "../lib/bytes.ts";
 import type { Millis } from "../lib/clock.ts";
@@ -33,7 +34,7 @@ import type { RoutingHost } from "./receivers/host.ts";
 import { isForAny, isNamed } from "./receivers/queue-list.ts";
 import { othersWant, plainTarget, type ReplyDestination, ReplyRouter } from "./receivers/reply-router.ts";
 import { Resolver } from "./receivers/resolve.ts";
-import { countOmitted, isUnreachable, type Sender, TargetSet } from "./receivers/targets.ts";
+import { countOmitted, isUnreachable, meterWithheld, type Sender, TargetSet } from "./receivers/targets.ts";
 import { isTraced } from "./trace/trace.ts";
 import { type TracePublisher, Tracer } from "./trace/tracer.ts";
 
@@ -55,7 +56,7 @@ export class Forwarder {
   readonly #border: Border;
   readonly #mapper: SubjectMapper;
   readonly #noReceivers = new TargetSet();
-  /** Delivers the current message. A traced message has another one, which also records each target. */
+  /** Delivers the current message. For a traced message it is replaced by one that records each target. */
   delivery: Delivery;
   readonly replyRouter: ReplyRouter;
   /** Dropped responses: for a cluster that is not connected, or for a leaf node that is gone. */
@@ -75,10 +76,10 @@ export class Forwarder {
     this.#tracer = new Tracer(host);
     this.#mapper = new SubjectMapper(host);
     const { fastPathMemory, generations } = host;
-    // The fast path uses the same random state.
+    // The slow path and the fast path share one random generator for choosing queue group members.
     this.delivery = new Delivery(
       new SeededRandom(host.random.uint32(), fastPathMemory?.randomState),
-      new MessageWriter(host.backpressure),
+      new MessageWriter(host),
       host.clashes,
     );
     this.fastPath =
@@ -88,12 +89,12 @@ export class Forwarder {
     this.#border = new Border(this.replyRouter, host);
   }
 
-  /** Adds the counts of the fast path. Call it before counters are read. */
+  /** Adds the fast path's counts to accounts and servers. Call it before counters are read. */
   flushCounters(): void {
     this.fastPath?.flushCounters();
   }
 
-  /** The same before the deliveries of subscriptions are read, in slices. */
+  /** Like flushCounters(), but also updates the delivery counts of subscriptions, in slices. */
   flushDeliveries(): Iterable<void> {
     return this.fastPath?.flushDeliveries() ?? [];
   }
@@ -117,15 +118,17 @@ export class Forwarder {
       return from.refuseAccount(textOf(buf, frame.accountFrom, frame.accountTo));
     }
     const subjectFrom = frame.subjectFrom + routingPrefixBytes(buf, frame.subjectFrom, frame.subjectTo);
-    if (!from.accepts(account, buf, subjectFrom, frame.subjectTo, frame.size)) {
-      return from.noInterestFor(account, buf, subjectFrom, frame.subjectTo);
-    }
-    const entered = this.#border.enter(frame, from, now);
-    if (entered === null || from.refusesNamed(entered)) return;
+    const isAccepted = from.accepts(account, buf, subjectFrom, frame.subjectTo, frame.size);
+    const entered = isAccepted ? this.#border.enter(frame, from, now) : null;
+    const isDenied = entered === null || from.refusesNamed(entered);
+    const crossing = isDenied ? Crossing.DeniedInbound : Crossing.Received;
+    this.host.meter?.count(crossing, from.gateway, account, frame, 1);
+    if (!isAccepted) from.noInterestFor(account, buf, subjectFrom, frame.subjectTo);
+    if (isDenied) return;
     if (this.host.clashes.stopsReply(entered, from.gateway)) return;
     if (routingPrefixBytes(entered.buf, entered.subjectFrom, entered.subjectTo) > 0)
       return this.routeByPrefix(entered, Source.Gateway, null, now);
-    // A response that has lost its tag or prefix names no queue groups: the region has not looked for any.
+    // The region chose no queue groups for a response with a tag or prefix, so all groups get it.
     const listed = entered.subjectTo - entered.subjectFrom === frame.subjectTo - frame.subjectFrom;
     if (this.#isForPeer(entered)) this.#deliverRest(from, Source.Gateway, entered, now);
     else this.#forward(from, Source.Gateway, entered, listed, now);
@@ -138,7 +141,7 @@ export class Forwarder {
     if (prefixBytesOf(frame) > 0) return this.routeByPrefix(frame, Source.Local, from, now);
     const mapped = this.#mapper.apply(frame);
     if (from.prefixed.count > 0 && this.#restorePrefixAndSend(from, mapped, now)) return;
-    // The leaf node received interest in the mapping's source only: it cannot list the new subject's groups.
+    // A leaf node knows only the mapping's source subject, so it cannot list the new subject's queue groups.
     const listed = mapped === frame || mapped.queuesTo > mapped.queuesFrom;
     this.#forward(from, Source.Local, mapped, listed, now);
   }
@@ -154,17 +157,18 @@ export class Forwarder {
 
   // ---- messages that follow interest ----
 
-  /** @hot Delivers a client's message: on this side, then to regions, then to other accounts. The regions
-   *  are chosen first, because a delivery may end a subscription. Other accounts come last, because they
-   *  may publish further messages. */
+  /** @hot Delivers a client's message: within this region, then to other regions, then to other accounts. The
+   *  regions are chosen before any delivery, because a delivery may end a subscription. Other accounts come
+   *  last, because imports may publish further messages. */
   #publish(from: ClientSession, frame: Frame, now: Millis): void {
     if (from.prefixed.count > 0 && this.#restorePrefixAndSend(from, frame, now)) return;
     const views = viewsOf(this.#views, frame, frame.subjectFrom);
     const set = this.#targets(from, Source.Local, frame);
     countOmitted(set, 1);
+    meterWithheld(this.host.meter, set, frame.account, frame);
     const gateways =
       set.queues.length === 0 ? set.gateways : this.#resolver.gatewaysFor(frame, set, from, false);
-    // A request does not wait for links that are disconnected: it would arrive after the client has given up.
+    // Do not queue a request for disconnected links: it would arrive after the client has given up.
     const wantsStatus = from.noResponders && frame.replyTo > frame.replyFrom;
     const isDisconnected = wantsStatus && set.imports === null && gateways.every(isUnreachable);
     if (isDisconnected && hasOnlyDisconnectedLeafs(set)) return sendNoResponders(this.#resolver, frame, from);
@@ -193,12 +197,12 @@ export class Forwarder {
     if (frame.replyTo > frame.replyFrom) stripReply(views, frame, isLeaf ? from.id : 0, this.host, now);
     if (kind === Kind.GatewayInbound) views.forServers.gateway = from.gateway;
     countOmitted(set, 1);
+    meterWithheld(this.host.meter, set, frame.account, frame);
     const gateways =
       isLeaf && set.queues.length > 0 ? this.#resolver.gatewaysFor(frame, set, from, listed) : set.gateways;
     this.delivery.fanOut(frame, set, views, kind === Kind.GatewayInbound ? null : from, listed, now);
     if (gateways.length > 0) {
-      // During a switchover the hub names only the switchover's group, which stands for all groups of
-      // regions.
+      // In a switchover the hub names only the switchover group, which stands for all remote queue groups.
       const isForAllGroups = this.#namesSwitchoverGroup(frame);
       const prefixes = this.replyRouter.prefixesFor(frame, now);
       this.delivery.toGateways(frame, views.forServers, gateways, prefixes, listed && !isForAllGroups);
@@ -221,7 +225,8 @@ export class Forwarder {
     });
   }
 
-  /** During a switchover both servers get each message. Returns true if the other one forwards it. */
+  /** In a switchover both servers of the region get each message, but only one may forward it. Returns true
+   *  if that is the other server. */
   #isForPeer(frame: Frame): boolean {
     const { switchoverGroups } = this.host;
     return (
@@ -231,9 +236,9 @@ export class Forwarder {
     );
   }
 
-  /** Delivers such a message to those that the other server cannot serve: our internal subscriptions, and
-   *  the queue groups that a region has named only to us. A hub gives each message to its plain subscribers
-   *  too, so those groups do not get one that has any. */
+  /** Delivers a message that the peer forwards (#isForPeer) to the receivers that the peer cannot serve: our
+   *  internal subscriptions, and queue groups that a region has named only to us. The groups are skipped if a
+   *  leaf node has plain interest, because the hub's plain subscribers would get the message twice. */
   #deliverRest(from: PeerSender, source: Source, frame: Frame, now: Millis): void {
     const { account, hash, buf, subjectFrom, subjectTo } = frame;
     const { imports, leafs, queues } = this.lookup(account, source, hash, buf, subjectFrom, subjectTo);
@@ -242,7 +247,7 @@ export class Forwarder {
       this.#forward(from, source, frame, true, now);
   }
 
-  /** Both servers of a switchover are in one queue group. Returns true if the sender chose this one. */
+  /** Both servers of a switchover join one queue group. Returns true if the sender chose this server. */
   #namesSwitchoverGroup(frame: Frame): boolean {
     const { switchoverGroups } = this.host;
     const shared = switchoverGroups.size === 0 ? undefined : switchoverGroups.get(frame.account);
@@ -251,11 +256,13 @@ export class Forwarder {
 
   // ---- responses that follow a routing prefix ----
 
-  /** If the message answers a request that the sender got without its prefix, sends it back with the prefix.
-   *  Returns false if it must follow interest, instead or as well.
+  /** If the message responds to a request whose routing prefix we removed, restores the prefix and sends the
+   *  response to the requester. Returns false if the caller must still route the message by interest, whether
+   *  or not it was sent here.
    *
-   *  A response normally goes nowhere else, because the requester's cluster passes it on. But a peer may name
-   *  any subject as its reply, so it takes only an inbox away from other receivers. */
+   *  A response normally goes only to the requester's cluster, which passes it on. But a peer could divert
+   *  any subject by naming it as a reply, so other subscribers are bypassed only if the subject is an
+   *  inbox. */
   #restorePrefixAndSend(from: LocalSender, frame: Frame, now: Millis): boolean {
     const { account, hash, buf, subjectFrom, subjectTo } = frame;
     const reply = from.prefixed.find(hash, buf, subjectFrom, subjectTo, now);
@@ -271,7 +278,7 @@ export class Forwarder {
     view.subjectBuf = reply.prefixed;
     view.subjectTo = reply.prefixed.length;
     this.#sendTo(frame, view, destination, null, now);
-    // A hub has delivered it in its own cluster already, and the region may send it back here.
+    // The hub has already delivered the response in its cluster, so expect an echo from the region.
     if (from.kind === Kind.Leaf && destination.to === "region") {
       reply.echoesDue++;
       reply.echoesFrom = isExclusive ? null : destination.target.session.gateway;
@@ -321,7 +328,7 @@ export class Forwarder {
   }
 
   /** Delivers a response without its prefix to all subscribers of the reply. That includes other regions,
-   *  because the responder's region has sent it only here. Source: gateway.md §4.5. */
+   *  because the responder's region has sent the response only to us. Source: gateway.md §4.5. */
   #stripPrefixAndDeliver(frame: Frame, now: Millis): void {
     const { buf, account, subjectTo } = frame;
     const start = frame.subjectFrom + prefixBytesOf(frame);
@@ -330,7 +337,7 @@ export class Forwarder {
     const views = viewsOf(this.#views, frame, start);
     if (frame.replyTo > frame.replyFrom) stripReply(views, frame, 0, this.host, now);
     this.delivery.fanOut(frame, set, views, null, false, now);
-    // The request left before a switchover. The active server passes the response on to regions.
+    // If we became a standby after the request left, the hub passes the response to the active server.
     const session = this.host.pair?.standbyHub(account);
     if (session?.maySend(buf, start, subjectTo) === true)
       this.delivery.toLeafs(frame, views.forServers, [plainTarget(session)], null, now);
@@ -341,21 +348,22 @@ export class Forwarder {
 
   // ---- cached receivers ----
 
-  /** Lets go of the closed sessions in the caches. Yields where other work may run. */
+  /** Removes closed sessions from the caches. Yields where other work may run. */
   *releaseClosed(): Generator<void, void> {
     yield* this.cache.releaseOutdated();
     this.#resolver.releaseOutdated();
     yield* this.fastPath?.releaseClosed() ?? [];
   }
 
-  /** @hot Returns the receivers of the message in the frame. It also offers them to the fast path, which
-   *  must happen before the delivery: that may change the interest. */
+  /** @hot Returns the receivers of the message in the frame. It also offers them to the fast path. That must
+   *  happen before the delivery, because a delivery may change the interest. */
   #targets(from: Sender, source: Source, frame: Frame): TargetSet {
     const { account, hash, buf, subjectFrom, subjectTo } = frame;
-    // An untrusted region could name the subjects of events as its inboxes.
+    // Do not learn inboxes from an untrusted region: it could name event subjects as replies, and the lanes
+    // would then treat those events as responses.
     if (frame.replyTo > frame.replyFrom && !from.source.isUntrustedRegion)
       this.host.inboxes.remember(account, buf, frame.replyFrom, frame.replyTo, from.lastActivity);
-    // A mapping of the account drops the message.
+    // An empty subject means that a mapping has dropped the message.
     if (subjectTo === subjectFrom) return this.#noReceivers;
     const known = this.cache.find(account, source, hash, buf, subjectFrom, subjectTo);
     const set = known ?? this.#resolver.resolve(account, source, buf, subjectFrom, subjectTo);

@@ -4,6 +4,7 @@
 import { SharedFilters } from "../accounts/permissions/permission.ts";
 import { Refusals } from "../border/budgets/refusals.ts";
 import { ReplyKeys } from "../border/reply-keys.ts";
+import type { TrafficMeter } from "../border/traffic-meter.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
 import type { Random } from "../lib/random.ts";
 import { regionOf } from "../lib/region-name.ts";
@@ -12,7 +13,6 @@ import { Forwarder } from "../routing/forward.ts";
 import { ImportTable } from "../routing/imports/import-table.ts";
 import { Propagator } from "../routing/propagate.ts";
 import type { RoutingHost } from "../routing/receivers/host.ts";
-import { NameClashes } from "../routing/receivers/name-clashes.ts";
 import { NONE } from "../routing/receivers/targets.ts";
 import type { ClientSession } from "../sessions/client/session.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
@@ -25,14 +25,16 @@ import type { GatewayOutbound } from "../sessions/gateway/outbound.ts";
 import type { DialRequest, GatewayRemotes } from "../sessions/gateway/remotes.ts";
 import type { LeafDialRequest } from "../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../sessions/leaf/session.ts";
+import { ClashWatch } from "../sidecar/clashes/clash-watch.ts";
+import { NameClashes } from "../sidecar/clashes/name-clashes.ts";
 import { Failover, type Pair } from "../sidecar/failover/failover.ts";
+import { Inspector } from "../sidecar/inspector/inspector.ts";
 import { Tunnel } from "../tunnel/tunnel.ts";
 import { Backpressure } from "../wan/backpressure.ts";
 import { LaneQueue } from "../wan/lanes/lane-queue.ts";
 import type { LinkOptions } from "../wan/lanes/options.ts";
 import { ConfiguredUsers } from "./auth/configured-users.ts";
 import { Logins } from "./auth/logins.ts";
-import { ClashWatch } from "./clash-watch.ts";
 import { Clients } from "./clients.ts";
 import { ClosedReceivers } from "./closed-receivers.ts";
 import type { OpenSocket, PeerContext } from "./common/context.ts";
@@ -43,7 +45,6 @@ import { failoverHostOf } from "./failover-host.ts";
 import { Gateways } from "./gateways/gateways.ts";
 import { RulesDigest } from "./gateways/rules-digest.ts";
 import { LameDuck, type LameDuckTimes } from "./lame-duck.ts";
-import { Inspector } from "./leafs/inspector.ts";
 import { Leafs } from "./leafs/leafs.ts";
 import { logLostBytes } from "./lost-bytes.ts";
 import { CoreMemory } from "./memory.ts";
@@ -54,7 +55,7 @@ import { Routes } from "./routes/routes.ts";
 import { PastTraffic, type Totals, totalsOf } from "./statistics/totals.ts";
 import { TunnelStatistics } from "./statistics/tunnel-statistics.ts";
 
-/** The connections of a kind that is not configured. */
+/** The empty set, returned for a kind of connection that is not configured. */
 const NO_SESSIONS: ReadonlySet<never> = Object.freeze(new Set<never>());
 
 export class Core extends CoreMemory implements PeerContext, RoutingHost {
@@ -65,6 +66,7 @@ export class Core extends CoreMemory implements PeerContext, RoutingHost {
   readonly s2Buffers = new S2Buffers();
   readonly refusals = new Refusals();
   readonly backpressure = new Backpressure();
+  meter: TrafficMeter | null = null;
   users: ConfiguredUsers;
   /** null: accounts and users come from the configuration. */
   readonly operator: Operator | null;
@@ -197,7 +199,7 @@ export class Core extends CoreMemory implements PeerContext, RoutingHost {
     attempt(log, () => this.cleanup.step());
   }
 
-  /** In the order of their ticks. */
+  /** The parts that have timers, in the order in which they tick. */
   get #timedParts(): ({ readonly deadline?: Millis; tick(now: Millis): void } | null | undefined)[] {
     const { failover, inspector, clashWatch, pair, operator, system, gateways, routes, lame } = this;
     const duplicates = this.leafs?.duplicates;
@@ -256,7 +258,8 @@ export class Core extends CoreMemory implements PeerContext, RoutingHost {
     }
   }
 
-  /** Closes clients and leaf nodes one by one, then calls `over`. The caller must accept no others. */
+  /** Closes clients and leaf nodes one by one, then calls `over`. The caller must accept no new
+   *  connections. */
   lameDuck(times: LameDuckTimes, now: Millis, over: () => void): void {
     if (this.lame !== null) return;
     this.routes.gossip.announceLameDuck(now);
@@ -301,7 +304,7 @@ export class Core extends CoreMemory implements PeerContext, RoutingHost {
     if (this.hasGateways) this.replyWindow.subscribed(account, buf, from, to, now);
   }
 
-  /** Invalidates cached routes of the account and of the accounts from which it imports. */
+  /** Invalidates the cached receivers of the account and of the accounts from which it imports. */
   stale(account: number): void {
     this.generations.bump(account);
     for (const { exporter } of this.traffic.streamsOf(account) ?? []) this.generations.bump(exporter);
@@ -353,12 +356,12 @@ export class Core extends CoreMemory implements PeerContext, RoutingHost {
     return (this.options.leaf?.listen ?? null) !== null;
   }
 
-  /** A number that no connection and no owner of interest had before. */
+  /** Returns a new id, unique among connections and owners of interest. */
   nextId(): number {
     return ++this.#lastId;
   }
 
-  /** Counts and keeps a new connection. */
+  /** Registers and counts a new connection. */
   opened<S extends Session>(session: S): S {
     this.totalConnections++;
     this.sessions.set(session.id, session);

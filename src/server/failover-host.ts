@@ -1,11 +1,12 @@
-// Gives sidecar/failover what it needs of the server.
+// Gives src/sidecar/failover what it needs of the server.
 
 import type { Forwarder } from "../routing/forward.ts";
+import type { ClashWatch } from "../sidecar/clashes/clash-watch.ts";
 import type { FailoverHost } from "../sidecar/failover/failover.ts";
-import type { ClashWatch } from "./clash-watch.ts";
+import type { Inspector } from "../sidecar/inspector/inspector.ts";
 import type { Clients } from "./clients.ts";
 import type { Gateways } from "./gateways/gateways.ts";
-import type { Inspector } from "./leafs/inspector.ts";
+import type { RulesDigest } from "./gateways/rules-digest.ts";
 import type { Leafs } from "./leafs/leafs.ts";
 import type { CoreOptions, Environment } from "./options.ts";
 
@@ -16,7 +17,8 @@ interface Parts {
   readonly clashWatch: ClashWatch;
   readonly inspector: Inspector;
   readonly clients: Clients;
-  /** Without gateways, only the key of the failover is used. */
+  readonly rulesDigest: RulesDigest;
+  /** null without gateways. The server then uses the failover only for its MAC key, `Failover.key`. */
   readonly gateways: Gateways | null;
   readonly leafs: Leafs | null;
 }
@@ -27,8 +29,10 @@ export function failoverHostOf(core: Parts & FailoverHost["core"]): FailoverHost
     core,
     log: core.world.log,
     wakeIn: (millis) => core.world.wakeIn?.(millis),
+    readUntil: () => core.world.readUntil?.() ?? core.now(),
     name: core.options.gateway?.identity.gateway ?? "",
     isClustered: () => core.options.route != null,
+    rulesDigest: () => core.rulesDigest.of(core.gateways!.options),
     downstream: () => [
       ...core.clients.all,
       ...[...(core.leafs?.all ?? [])].filter((leaf) => !leaf.solicited),

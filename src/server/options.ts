@@ -22,11 +22,11 @@ export interface CoreOptions {
     WriteDeadline & { readonly maxConnections: number };
   /** null: no gateway is configured. */
   readonly gateway: (GatewayOptions & WriteDeadline) | null;
-  /** If there is one, `gateway`, `leaf` and `route` are null. */
+  /** If a tunnel is configured, `gateway`, `leaf` and `route` are null. */
   readonly tunnel?: TunnelOptions | null;
   /** null: no leaf nodes are configured. */
   readonly leaf: (LeafOptions & WriteDeadline) | null;
-  /** For the list of problems; absent: no remote has credentials. */
+  /** The status of the credentials files, for the list of problems; absent: no remote has credentials. */
   readonly credentialsFiles?: readonly CredentialsStatus[];
   /** Absent or null: this server is alone in its cluster. */
   readonly route?: RouteOptions | null;
@@ -36,6 +36,8 @@ export interface CoreOptions {
   readonly cacheSlots: number;
   /** Uses the fast path for simple messages if the machine can run it. */
   readonly fastPath?: boolean;
+  /** false: the traffic between regions is not counted by subject. */
+  readonly countsTraffic?: boolean;
   /** Bytes of memory for output buffers; see lib/limits.ts. */
   readonly arenaBytes?: number;
 }

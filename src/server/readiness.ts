@@ -1,5 +1,5 @@
-// When a new server is ready: when its peer could stop now, and nothing would be lost. Upgrades wait for it.
-// See docs/develop/decisions/0044-readiness.md.
+// Decides when a new server is ready, which means that its peer could stop now without any loss. Upgrades
+// wait for this. See docs/develop/decisions/0044-readiness.md.
 
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { regionOf } from "../lib/region-name.ts";
@@ -8,12 +8,14 @@ import type { LeafRemote } from "../sessions/leaf/remotes.ts";
 import type { Failover, Pair } from "../sidecar/failover/failover.ts";
 import type { Tunnel } from "../tunnel/tunnel.ts";
 import type { GatewayState } from "./gateways/reached-regions.ts";
+import { peerWithOtherRules, type RulesDigest } from "./gateways/rules-digest.ts";
 import type { Leafs } from "./leafs/leafs.ts";
 import type { CoreOptions } from "./options.ts";
 import type { Routes } from "./routes/routes.ts";
 
-/** How long a standby or a box of a cluster must miss nothing. A region counts as reached when the first of
- *  its servers has dialed, and the others need up to 2 s more: a dial that times out, and the next pause. */
+/** How long a standby, or a clustered server with gateways, must have had all its connections before it is
+ *  ready. The wait is needed because a region counts as reached as soon as its first server has dialed us.
+ *  The region's other servers may need up to 2 s more: one dial that times out, and the pause after it. */
 const SETTLE_MILLIS: Millis = 3_000;
 
 const REVIEW_MILLIS: Millis = 100;
@@ -26,12 +28,14 @@ interface Parts {
   readonly routes: Routes;
   readonly tunnel: Tunnel | null;
   readonly gateways: GatewayState | null;
+  readonly rulesDigest: RulesDigest;
   readonly options: Pick<CoreOptions, "credentialsFiles">;
   now(): Millis;
 }
 
 export class Readiness {
-  /** It stays ready: a later outage hits both servers, and must not take both out of a load balancer. */
+  /** Never reset to false. A later outage, such as the loss of the cluster, would affect both servers of the
+   *  region, and a load balancer would then remove both. */
   #isReady = false;
   #completeSince: Millis = NEVER;
   #reviewAt: Millis = 0;
@@ -58,7 +62,8 @@ export class Readiness {
     return this.#isReady ? null : "connected; waiting a moment for all servers of the other regions";
   }
 
-  /** Returns what a new server would wait for in the present state; null for nothing. */
+  /** Returns what this server would have to wait for if it had never been ready; null if nothing is
+   *  missing. */
   missing(): string | null {
     const { pair, tunnel } = this.core;
     if (tunnel !== null && tunnel.cluster.state !== "connected")
@@ -66,10 +71,23 @@ export class Readiness {
     return this.#whyNoCluster() ?? (pair === null ? this.#behindBoxes() : this.#behindPeer(pair));
   }
 
+  /** Returns an explanation if this server is a standby whose rules differ from the active server's; else
+   *  null. Unlike `#isReady`, the result can change back at any time. That is safe because only the standby
+   *  is affected, never both servers. */
+  otherRules(): string | null {
+    const { pair, gateways, rulesDigest } = this.core;
+    if (pair === null || pair.election.role !== "standby") return null;
+    const active = peerWithOtherRules(pair, rulesDigest.of(gateways!.options), this.core.now());
+    const remedy = "give both servers the same rules, and reload them";
+    return active && `its rules for regions differ from those of "${active}", which is active; ${remedy}`;
+  }
+
   #whyNoCluster(): string | null {
     const { pair, failover, options } = this.core;
     const hubs = this.#hubs;
-    // Only the file of an account can be compared with the peer: not a folder, or the file for `inspect`.
+    // An unusable credentials file of one account is not checked here if other accounts have remotes:
+    // #behindPeer() reports it if the peer has that account. An unusable folder or `inspect` file belongs to
+    // no account and cannot be compared with the peer, so it always prevents readiness.
     const unusable = options.credentialsFiles?.find(
       ({ account, fault }) => fault !== null && (account === null || hubs.length === 0),
     );
@@ -77,13 +95,16 @@ export class Readiness {
     if (hubs.length === 0) return null;
     const conflict = failover.conflicts.problem;
     if (conflict !== null) return conflict;
-    // A connection that does not forward counts in a pair, or if it waits for another server on purpose.
+    // A connection that does not forward still counts as connected in two cases: this server is one of a
+    // pair, or another server of our cluster forwards the account by design.
     const isWaiting = failover.hubs.values().some((hub) => pair !== null || hub.conflict?.problem === null);
     const isConnected = isWaiting || hubs.some(({ session }) => session?.ready === true);
     return isConnected ? null : `not connected to the cluster${detail(hubs[0])}`;
   }
 
-  /** A region dials only one box of a cluster, but each box dials every region. */
+  /** Returns a text that names a region to which another server of our cluster is connected and this one is
+   *  not; null if there is none. Only this server's outbound connections are checked. Each server dials every
+   *  region, whereas a region may have made its inbound connections to other servers of our cluster. */
   #behindBoxes(): string | null {
     const { gateways, routes } = this.core;
     if (gateways === null) return null;

@@ -3,11 +3,13 @@
 //
 //   - An inbound connection from a region keeps an account closed until both identities are known and agree.
 //     It sends no interest and accepts no message. The other server does the same, so nothing crosses.
-//   - If the peer has another identity, the account stays out of the cluster, unless a region confirms ours.
-//     That also protects the regions that compare nothing.
+//   - If the peer (the other sidecar of our region) has a different identity, we close the account's
+//     connection to the cluster, unless a region confirms our identity and none confirms the peer's. Closing
+//     it also protects the regions that do not compare identities.
 //
 // The reasons are in docs/develop/decisions/0053-account-identities.md.
 
+import { configuredRules, SubjectRules } from "../border/rules.ts";
 import { NEVER } from "../lib/clock.ts";
 import { arePeers, isOwnRegion, regionOf } from "../lib/region-name.ts";
 import {
@@ -19,9 +21,9 @@ import {
 import type { SessionCore } from "../sessions/common/core.ts";
 import type { IdentityEvents } from "../sessions/gateway/host.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
+import { changeInboundRules } from "../sessions/gateway/inbound-rules.ts";
 import { comparesAccounts, type GatewayOptions } from "../sessions/gateway/options.ts";
 import type { GatewayOutbound } from "../sessions/gateway/outbound.ts";
-import { configuredRules, SubjectRules } from "../sessions/gateway/rules.ts";
 import type { LeafRemoteOptions } from "../sessions/leaf/options.ts";
 import type { LeafRemote } from "../sessions/leaf/remotes.ts";
 import { forwardsAsSpoke, loginOf } from "./cluster-account.ts";
@@ -43,21 +45,24 @@ interface GatewayConnections {
 interface Statement {
   readonly gateway: string;
   readonly identity: AccountIdentity;
-  /** It is a region under an allow list, whose word must not decide between two other servers. */
+  /** The sender is a region under an allow list. Such a region is not trusted to decide which identity is
+   *  right when two other servers disagree. */
   readonly isUntrusted?: boolean;
 }
 
 /** All maps are by account name. */
 export class AccountIdentities implements IdentityEvents {
-  /** The remote whose login gives an account its identity: its first one with credentials. */
+  /** The remote whose login gives an account its identity: the account's first remote with credentials. */
   #remotes = new Map<string, LeafRemoteOptions>();
   readonly #own = new Map<string, AccountIdentity>();
-  /** The last identity with which an account could cross. It outlasts the account, as its state on gateway
-   *  connections does. */
+  /** The last identity under which each account could exchange messages with regions. The entry remains after
+   *  the account is removed, because the account's state on gateway connections remains too. */
   readonly #last = new Map<string, AccountIdentity>();
-  /** Only for accounts that we share, and have or had, so a region cannot make it grow. */
+  /** The identities that each region has sent. They are stored only for shared accounts that we have or had,
+   *  so a region cannot make the map grow. */
   readonly #ofRegions = new WeakMap<GatewayInbound, Map<string, AccountIdentity>>();
-  /** It outlasts the peer: a failover must not let an account in that was kept out. */
+  /** The peer's identities. They are kept after the peer has gone, so that a failover does not admit an
+   *  account that was refused because of them. */
   readonly #ofPeer = new Map<string, Statement>();
 
   constructor(
@@ -90,7 +95,8 @@ export class AccountIdentities implements IdentityEvents {
     const { account, credentials, credentialsFile } = remote;
     const first = this.#remotes.get(account);
     if (first === undefined || credentials === null || !forwardsAsSpoke(remote)) return null;
-    // A login uses the newest content of its file, which the options may not have yet.
+    // Compare the file names first: a login uses the newest content of its file, so the credentials in the
+    // options may be out of date.
     const isSameFile = credentialsFile === first.credentialsFile;
     if (!isSameFile && credentials.clusterAccount !== first.credentials!.clusterAccount) return null;
     this.#set(account, isAccountKey(actual) ? actual : "none");
@@ -119,8 +125,9 @@ export class AccountIdentities implements IdentityEvents {
     for (const session of [...this.gateways.inbounds]) this.#review(session, name, isChanged);
   }
 
-  /** Whether the region has sent interest for our previous identity, which must not reach the new one. On a
-   *  link that is cut, it may be on its way. */
+  /** Whether the region may have sent interest that was meant for the account's previous identity. Messages
+   *  of the new identity must not follow that interest. A disconnected link always counts, because such
+   *  interest may still be in transit on it. */
   #hasForeignInterest(session: GatewayOutbound, name: string): boolean {
     if (session.isRegionPeer || !this.#sends(session, name)) return false;
     const inbound = this.gateways.inbounds.values().find(({ gateway }) => gateway === session.gateway);
@@ -144,8 +151,25 @@ export class AccountIdentities implements IdentityEvents {
     return sendsIdentities && this.#shares(gateway, name);
   }
 
-  #shares(gateway: string, name: string): boolean {
-    const { identity, rules } = this.gateways.options;
+  /** Call it after a reload, which may change the accounts that are shared with a region. Sends the identity
+   *  of each newly shared account. An account that is no longer shared is reported as "removed", so that both
+   *  sides send their identities again if it is shared later. */
+  rulesChanged(before: GatewayOptions): void {
+    for (const session of this.gateways.outbounds) {
+      if (!session.sendsIdentities || session.closing !== null) continue;
+      for (const [name, identity] of this.#own) {
+        const isShared = this.#shares(session.gateway, name);
+        if (isShared !== this.#shares(session.gateway, name, before))
+          session.egress.text(identityLine(name, isShared ? identity : "removed"));
+      }
+    }
+    for (const session of this.gateways.inbounds) {
+      const known = this.#ofRegions.get(session);
+      for (const name of known?.keys() ?? []) if (!this.#shares(session.gateway, name)) known!.delete(name);
+    }
+  }
+
+  #shares(gateway: string, name: string, { identity, rules } = this.gateways.options): boolean {
     return (
       isOwnRegion(identity.gateway, gateway) || configuredRules(rules, gateway)?.accounts?.has(name) !== false
     );
@@ -182,11 +206,12 @@ export class AccountIdentities implements IdentityEvents {
     this.#ofRegions.set(session, known);
     if (identity === "removed") return void known.delete(name);
     const isNew = !known.has(name);
-    // A removed account stays open on this connection, and may return before the region repeats its identity.
+    // Keep identities of removed accounts too: such an account stays open on this connection, and may be
+    // added again before the region repeats its identity.
     const isOurs = this.#own.has(name) || this.#last.has(name);
     if (isNew && !(isOurs && this.#shares(session.gateway, name))) return;
     known.set(name, identity);
-    // That server has ignored our identity if it did not have the account then.
+    // Send our identity again: the remote server may have ignored the first one for lack of the account.
     const back = isNew
       ? this.gateways.outbounds.find(({ gateway }) => gateway === session.gateway)
       : undefined;
@@ -199,8 +224,9 @@ export class AccountIdentities implements IdentityEvents {
     return sendsIdentities && comparesAccounts(this.gateways.options, gateway);
   }
 
-  /** Gateways cannot take an account's interest and messages back, so only a new connection closes it.
-   *  `isChanged`: our identity is another one than before, so an open account needs a new agreement. */
+  /** Opens or closes the account on this connection. The gateway protocol cannot revoke an open account, so
+   *  closing it takes a reconnect. `isChanged`: our identity has changed, so an open account needs a new
+   *  agreement. */
   #review(session: GatewayInbound, name: string, isChanged = false): void {
     if (session.closing !== null || !this.#compares(session) || !this.#own.has(name)) return;
     const theirs = this.#ofRegions.get(session)?.get(name);
@@ -209,32 +235,31 @@ export class AccountIdentities implements IdentityEvents {
     const mustClose = isChanged ? !this.#admits(session, name) : differ(this.#own.get(name), theirs);
     if (mustClose && !state.in.isClosed) return closeForChange(session, name);
     const opens = state.in === UNCONFIRMED && this.#admits(session, name);
-    if (opens) {
-      state.in = session.rules.in(account);
-      state.ruleHits = state.in.noHits;
-    }
-    // Does nothing if the account is closed, or has sent its snapshot.
+    if (opens) changeInboundRules(session, account, session.rules.in(account), "account-added");
+    // Does nothing if the account is closed, or if we have already sent the snapshot of its interest.
     session.switchAccount(account, "account-added");
-    // A switchover has begun while the account was closed.
+    // Catch up with a switchover that began while the account was closed.
     if (opens && state.group !== 0) session.advertiseAs(account, state.group, "add");
   }
 
   // ---- what the other servers say ----
 
-  /** Whether that server of another region has the account, although it may not have sent its interest. */
+  /** Whether the named remote gateway has sent an identity for the account, and so has that account. It may
+   *  not have sent the account's interest yet. */
   isAt(gateway: string, name: string): boolean {
     return this.#regionsOn(name).some((each) => each.gateway === gateway);
   }
 
-  /** Whether that server of another region has another identity for the account. */
+  /** Whether the named remote gateway has a different identity for the account. */
   differsAt(gateway: string, name: string): boolean {
     return this.#regionsOn(name).some(
       (each) => each.gateway === gateway && differ(this.#own.get(name), each.identity),
     );
   }
 
-  /** Whether the peer or a region has this identity for the account, and no region has our present one. An
-   *  untrusted region cannot overrule the others. */
+  /** Whether other servers suggest that the account's identity should be `key`: the peer or a region has
+   *  `key`, and no region has our current identity. The test is made with and without the untrusted regions,
+   *  so that such a region cannot prevent a true result by sending our current identity. */
   isExpected(name: string, key: string): boolean {
     return [this.#witnessesOn(name), this.#regionsOn(name)].some((regions) => {
       const isUsed = regions.some(({ identity }) => identity === this.keyOf(name));
@@ -242,7 +267,8 @@ export class AccountIdentities implements IdentityEvents {
     });
   }
 
-  /** For each account, the first region in which no server has our identity and one has another. */
+  /** Yields, for each account, the first region that disagrees with our identity: one of its servers has a
+   *  different identity, and none of them has ours. */
   *mismatches(): Iterable<{ readonly account: string; readonly about: string; readonly reason: string }> {
     for (const [account, own] of this.#own) {
       if (!isAccountKey(own)) continue;
@@ -263,7 +289,8 @@ export class AccountIdentities implements IdentityEvents {
     return stated.includes(own!) && !stated.includes(peer.identity) ? null : this.#describe(name, peer);
   }
 
-  /** A third party decides which file is wrong. The peer is none: it usually has a copy of our files. */
+  /** Describes a mismatch. A third region, if there is one, decides which credentials file is wrong. The peer
+   *  does not count as a third party, because it usually has a copy of our files. */
   #describe(name: string, other: Statement): string {
     const own = this.#own.get(name);
     const file = loginOf(this.#remotes.get(name)!);

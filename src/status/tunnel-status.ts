@@ -9,14 +9,17 @@ import { partsOfAccountKey } from "../server/statistics/totals.ts";
 import type { DialedSession } from "../tunnel/dialed-session.ts";
 import type { TunnelSession } from "../tunnel/session.ts";
 import type { Tunnel } from "../tunnel/tunnel.ts";
-import { ACCOUNTS_MAX } from "./losses.ts";
 
-/** The name of the nats-server that a socket leads to. A peer has chosen it. */
+/** Maximum number of accounts that an entry of denied messages names. */
+const ACCOUNTS_MAX = 5;
+
+/** The name of the nats-server that a socket leads to. It is peer input, so it is truncated and escaped. */
 export function serverNameOf({ serverName, serverId }: TunnelSession): string {
   return printable((serverName || serverId).slice(0, KEPT_TEXT_MAX));
 }
 
-/** The answers of the region's other tunnels to the last census, by the tunnel's name. */
+/** Returns the region's other tunnels by name, each with its reply to the last census. The census is the
+ *  periodic poll in which a tunnel asks the others which nats-servers use them (tunnel/census.ts). */
 export function otherTunnels({ census, options }: Tunnel): [name: string, answer: DialedSession][] {
   const others = census.tunnels.answers.filter(
     ({ peerTunnel }) => peerTunnel?.dialers != null && peerTunnel.id !== options.identity.serverId,
@@ -25,7 +28,7 @@ export function otherTunnels({ census, options }: Tunnel): [name: string, answer
   return [...byName].sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
-/** This tunnel first, then those that have answered. */
+/** Lists the tunnels of our region: this one first, then those that replied to the last census. */
 export function tunnelsOfRegion(tunnel: Tunnel): RegionTunnel[] {
   const { census, options } = tunnel;
   const entry = (name: string, dialers: ReadonlyMap<string, readonly string[]> | null): RegionTunnel => {
@@ -39,7 +42,7 @@ export function tunnelsOfRegion(tunnel: Tunnel): RegionTunnel[] {
   ];
 }
 
-/** Returns one entry for each region and direction, since the start. */
+/** Returns the messages denied since the start, with one entry for each region and direction. */
 export function deniedMessagesOf({ past, accounts, tunnelStatistics }: Core): DeniedMessages[] {
   const counts: Denied[] = [];
   for (const [key, { refused, refusedJobs: jobs }] of past.accounts) {

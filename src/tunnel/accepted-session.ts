@@ -28,16 +28,17 @@ import type { DialedSession } from "./dialed-session.ts";
 import { greetingField, type Purpose, readPurpose } from "./greeting.ts";
 import { TunnelSession } from "./session.ts";
 
-/** This many times the backlog at which an account's messages pause the connection, any message does. */
+/** Once the link's backlog exceeds the limit for backpressure by this factor, the accepted socket is paused,
+ *  whichever accounts and lanes the waiting messages belong to. */
 const OVERFULL = 1.75;
 
 export class AcceptedSession extends TunnelSession {
   readonly kind = Kind.GatewayInbound;
-  /** The accepted login, and the CONNECT that had it; null before. */
+  /** The accepted login with the fields of its CONNECT; null before the login. */
   login: (GatewayLogin & { readonly fields: Fields; readonly purpose: Purpose | null }) | null = null;
   /** Reserves the region's memory for a large message; null on the cluster's side. */
   arriving: UnfinishedMessage | null = null;
-  readonly handshake: AcceptedHandshake = new AcceptedHandshake(this, STEPS, "AwaitsGreeting", NEVER);
+  readonly handshake: AcceptedHandshake = new AcceptedHandshake(this, STEPS, "AwaitingGreeting", NEVER);
 
   constructor(
     socket: Connection,
@@ -54,7 +55,9 @@ export class AcceptedSession extends TunnelSession {
     return this.connection.dialed;
   }
 
-  /** Interest must be able to wait for a broken link: a nats-server closes a connection that is not read. */
+  /** This socket may buffer up to its full `pendingMax`, so that interest can wait here while the resumable
+   *  link is disconnected. A lower limit would pause the opposite socket, and the nats-server on that socket
+   *  closes a connection that we do not read. */
   get unsortedBytesMax(): number {
     return this.egress.pendingMax;
   }
@@ -68,14 +71,14 @@ export class AcceptedSession extends TunnelSession {
     else if (now >= this.silentAt) this.close("Stale Connection", "Stale Connection");
   }
 
-  /** A nats-server sends messages right behind its INFO, while we may still wait for a decision. */
+  /** Also pauses while a login is being decided: a nats-server sends messages right after its INFO. */
   override get awaitsRoom(): boolean {
-    const isWaiting = this.held?.decide != null || this.arriving?.waits === true || this.#isLinkOverfull;
+    const isWaiting = this.held?.decide != null || this.arriving?.awaitsRoom === true || this.#isLinkOverfull;
     return (this.closing === null && isWaiting) || super.awaitsRoom;
   }
 
-  /** Backpressure leaves some messages alone: those of lossless lanes on a stalled link, and those of many
-   *  accounts with little each. This bounds them. */
+  /** Whether the link's backlog is so large that reading must pause. This bounds what backpressure does not
+   *  limit: lossless lanes on a stalled link, and many accounts that each have a small backlog. */
   get #isLinkOverfull(): boolean {
     const egress = this.opposite?.egress;
     return (
@@ -83,7 +86,8 @@ export class AcceptedSession extends TunnelSession {
     );
   }
 
-  /** Stops reading until resume(). The read that is under way may still bring input. */
+  /** Stops reading until resume(). A socket read that is already under way may still deliver input, which is
+   *  buffered. */
   waitFor(decide: (now: Millis) => void): void {
     this.postpone(decide, this.opposite === null ? HELD_BYTES_MAX : 2 * INPUT_BYTES);
   }
@@ -127,30 +131,34 @@ export class AcceptedSession extends TunnelSession {
   }
 }
 
-type AcceptedStep = "AwaitsGreeting" | "AwaitsConnect" | "Opening" | "AwaitsInfo" | "Done";
+type AcceptedStep = "AwaitingGreeting" | "AwaitingConnect" | "Opening" | "AwaitingInfo" | "Done";
 
-/** Greeted: the other side has sent its INFO, and the peer has got it. Admitted: the login is right. Asked:
- *  so is that of a tunnel that wants no new connection. Open: the resumable link has begun, if there is
- *  one. */
+/** Greeted: the other side's INFO has been passed to the peer. Admitted: the login is valid. Asked: the login
+ *  is valid, and comes from a tunnel that resumes a link or asks for a census. Open: the resumable link has
+ *  begun, if there is one. */
 type AcceptedResult = "Greeted" | "Admitted" | "Asked" | "Open";
 
 /** Only a tunnel sends its CONNECT before it is greeted. */
 const STEPS: HandshakeTable<AcceptedStep, AcceptedResult, ActionOf<AcceptedHandshake>> = {
-  AwaitsGreeting: {
+  AwaitingGreeting: {
     ...BEFORE_LOGIN,
-    CONNECT: ["AwaitsGreeting", "checkLogin"],
-    Greeted: ["AwaitsConnect", "startTimer"],
+    CONNECT: ["AwaitingGreeting", "checkLogin"],
+    Greeted: ["AwaitingConnect", "startTimer"],
     Admitted: ["Closed", "unexpected"],
     Asked: ["Opening", "answer"],
   },
-  AwaitsConnect: {
+  AwaitingConnect: {
     ...BEFORE_LOGIN,
-    CONNECT: ["AwaitsConnect", "checkLogin"],
+    CONNECT: ["AwaitingConnect", "checkLogin"],
     Admitted: ["Opening", "admit"],
     Asked: ["Opening", "answer"],
   },
-  Opening: { Open: ["AwaitsInfo", "passLogin"], Late: ["Closed", "timeOut"] },
-  AwaitsInfo: { CONNECT: ["Closed", "unexpected"], INFO: ["Done", "identify"], Late: ["Closed", "timeOut"] },
+  Opening: { Open: ["AwaitingInfo", "passLogin"], Late: ["Closed", "timeOut"] },
+  AwaitingInfo: {
+    CONNECT: ["Closed", "unexpected"],
+    INFO: ["Done", "identify"],
+    Late: ["Closed", "timeOut"],
+  },
   Done: { CONNECT: ["Closed", "unexpected"], INFO: ["Done", "passInfo"] },
 };
 
@@ -188,7 +196,8 @@ class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, Accepte
     else this.on("Open", now);
   }
 
-  /** Answers a tunnel that has spoken first. */
+  /** Answers a tunnel that resumes a link or asks for a census. Such a tunnel sends its CONNECT without
+   *  waiting for our INFO, so the INFO may still have to be sent. */
   answer(now: Millis): void {
     const { session } = this;
     const { tunnel } = session.connection;

@@ -1,7 +1,8 @@
-// The accounts of one tunneled connection: their rules, their counts, and their interest modes. A tunnel acts
-// on no mode. It follows them for monitoring, by the table that a dialer uses.
+// The accounts of one tunneled connection: their rules, their counts, and their interest modes. A tunnel
+// tracks the modes only for monitoring, with the state table of an outbound gateway connection.
 
 import type { Charge } from "../border/budgets/allowance.ts";
+import type { SubjectRules } from "../border/rules.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { NameTable } from "../lib/intern.ts";
 import { NO_INTEREST_BYTES_MAX } from "../lib/limits.ts";
@@ -12,7 +13,7 @@ import {
   type OutboundEvent,
   type OutboundMode,
 } from "../sessions/gateway/outbound-account.ts";
-import type { SubjectRules } from "../sessions/gateway/rules.ts";
+import type { RulesChange } from "../sessions/gateway/waiting-denied.ts";
 
 /** An estimate of the memory for one account, without its name. */
 const ACCOUNT_BYTES = 400;
@@ -24,20 +25,21 @@ export class TunnelAccount {
   messages = 0;
   /** Payload bytes, including headers. */
   bytes = 0;
-  /** The same with protocol lines, before compression and TLS. */
+  /** Bytes including protocol lines, before compression and TLS. */
   wireBytes = 0;
   /** Messages by the name of the rule that denied them; null if none was denied. */
   denied: Map<string, number> | null = null;
-  /** Those of them that were for a queue group. No other member gets such a message. */
+  /** Number of denied messages that were for a queue group. Such a message is lost: the sending nats-server
+   *  has already chosen this region for it, so no other member of the group gets it. */
   deniedJobs = 0;
   deniedJobAt: Millis = Number.NEGATIVE_INFINITY;
   /** Subscriptions that were ever withheld from the dialer, because a rule denies their subjects. */
   deniedInterest = 0;
 
   constructor(
-    /** Its id; 0 stands for all accounts that had no room in the region's budget. */
+    /** The account's id; 0 stands for all accounts that had no room in the region's budget. */
     readonly account: number,
-    /** For the messages of this connection. */
+    /** The rules that apply to the account's messages on this connection. */
     public rules: SubjectRules,
   ) {}
 
@@ -54,7 +56,8 @@ export class TunnelAccount {
 /** The rules of one region and direction. */
 export interface AccountRules {
   of(account: number): SubjectRules;
-  /** Whether the configuration names the account, so that its rules differ from those of unknown ones. */
+  /** Whether the configuration names the account, so that its rules differ from those of unlisted
+   *  accounts. */
   names(account: number): boolean;
 }
 
@@ -63,7 +66,7 @@ export class TunnelAccounts {
   readonly modes = new ModeHistory();
   #last: TunnelAccount | null = null;
 
-  /** `owner`: whose share of the name table new names use. */
+  /** `owner`: the id of the region whose share of the name table is charged for new names. */
   constructor(
     private readonly names: NameTable,
     private readonly owner: number,
@@ -93,7 +96,7 @@ export class TunnelAccounts {
     return account;
   }
 
-  /** The acceptor has sent this line about the account. */
+  /** Advances the account's interest mode for a line that the accepting nats-server has sent. */
   heard(state: TunnelAccount, event: OutboundEvent, now: Millis): void {
     const [mode, action] = nextOutbound(state.mode, event) ?? [state.mode, "none"];
     if (action === "snapshot") state.transitions.began(causeOfStart(state.mode), now);
@@ -101,12 +104,19 @@ export class TunnelAccounts {
     this.modes.enter(state.account, state, mode, now);
   }
 
-  setRules(rules: AccountRules): void {
+  /** Replaces the rules. Returns each account whose rules have changed, with its old and new rules. */
+  setRules(rules: AccountRules): Map<TunnelAccount, RulesChange> {
+    const changes = new Map<TunnelAccount, RulesChange>();
     this.rules = rules;
-    for (const state of this.all.values()) state.rules = rules.of(state.account);
+    for (const state of this.all.values()) {
+      const [before, after] = [state.rules, rules.of(state.account)];
+      if (!after.isLike(before)) changes.set(state, { before, after });
+      state.rules = after;
+    }
+    return changes;
   }
 
-  /** The connection has ended. */
+  /** Releases all accounts. Call it when the connection has ended. */
   clear(): void {
     for (const id of this.all.keys()) if (id !== 0) this.names.release(id);
     this.all.clear();

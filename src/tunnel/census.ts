@@ -1,28 +1,31 @@
 // Finds the nats-servers of our cluster that reach a region without the tunnels. Each server has exactly one
-// connection to each region, through any tunnel. So this tunnel asks the others of its region for their
-// dialers, and a running server that none of them has goes around.
+// connection to each region, through any tunnel. So this tunnel asks the other tunnels of its region which
+// servers are connected to them. One such round of requests is a *census*. A running server that no tunnel
+// lists is bypassing the tunnels.
 
 import { loginFor } from "../accounts/passwords.ts";
 import type { Millis } from "../lib/clock.ts";
+import { Lasting } from "../lib/lasting.ts";
 import { KEPT_TEXT_MAX, REGION_URL_MAX } from "../lib/limits.ts";
 import { printable } from "../lib/printable.ts";
+import type { DialFailure } from "../sessions/common/close.ts";
 import type { ServerUrl } from "../sessions/dialing/server-url.ts";
 import { lineOf } from "./addresses.ts";
-import { Dial, type DialFailure } from "./dial.ts";
+import { Dial } from "./dial.ts";
 import type { DialedSession } from "./dialed-session.ts";
 import { TUNNEL_FIELD } from "./greeting.ts";
 import type { TunnelSession } from "./session.ts";
 import type { Tunnel } from "./tunnel.ts";
 
-/** Interval between two counts. A server must be missing in two successive ones. */
+/** Interval between two censuses. A server is reported only if it is missing in two successive ones. */
 const COUNT_MILLIS: Millis = 5_000;
 
-/** A probe leaves two lines in the log of a nats-server. So our cluster is asked which servers it has only
- *  this often, and when one seems to be missing. */
+/** Interval at which we probe our cluster to list its servers. It is long, because each probe leaves two
+ *  lines in the log of a nats-server. The list is refreshed sooner if a server seems to be missing. */
 const LIST_MILLIS: Millis = 600_000;
 const RECHECK_MILLIS: Millis = 60_000;
 
-/** How often one count dials a tunnel that does not answer with its dialers. */
+/** Maximum number of times that one census dials a tunnel which answers without its list of servers. */
 const ATTEMPTS_MAX = 3;
 
 export interface Bypass {
@@ -39,17 +42,18 @@ interface Answers {
 }
 
 export class Census {
-  /** The nats-servers that go around the tunnels, as of the last count. */
+  /** The nats-servers that bypass the tunnels, as of the last census. */
   bypasses: readonly Bypass[] = [];
-  /** The tunnels of this region at the last count, this one included; none if they were not asked. */
+  /** The answers of this region's tunnels, including this one, in the last census; empty if none was
+   *  asked. */
   tunnels: Answers = { answers: [], failures: [] };
   deadline: Millis;
   /** The names of our cluster's servers, by id. */
   #servers = new Map<string, string>();
   #listedAt: Millis = Number.NEGATIVE_INFINITY;
-  /** Since when each server and region is missing, by their ids and names. */
-  #missingSince = new Map<string, Millis>();
-  /** The ids of the servers that used a tunnel at the last count. */
+  /** The pairs of server and region for which no tunnel lists a connection. */
+  readonly #absences = new Lasting<Omit<Bypass, "since">>();
+  /** The ids of the servers that used a tunnel at the last census. */
   #lastDialers = new Set<string>();
 
   constructor(
@@ -59,7 +63,7 @@ export class Census {
     this.deadline = now + COUNT_MILLIS;
   }
 
-  /** The socket leads to a server of our cluster. */
+  /** Records the id and name of the server of our cluster to which this socket leads. */
   seen({ serverId, serverName }: TunnelSession, servers = this.#servers): void {
     if (servers.size >= REGION_URL_MAX || serverId.length > KEPT_TEXT_MAX) return;
     servers.set(serverId, printable(serverName.slice(0, KEPT_TEXT_MAX)) || serverId);
@@ -90,7 +94,7 @@ export class Census {
     this.#askAll(this.tunnel.options.clusterUrls, null, ({ answers }, now) => {
       const servers = new Map<string, string>();
       for (const answer of answers) this.seen(answer, servers);
-      // The ids of servers that are not in `gateway.tunnel.urls` are known while they are connected.
+      // Add the connected servers too, because some may not be listed in `gateway.tunnel.urls`.
       for (const { direction, accepted, ready } of this.tunnel.connections)
         if (direction === "outbound" && ready) this.seen(accepted, servers);
       this.#servers = servers;
@@ -118,12 +122,15 @@ export class Census {
     this.#askAll(options.ownUrls, lineFor, (tunnels, at) => {
       this.tunnels = tunnels;
       const lists = tunnels.answers.flatMap(({ peerTunnel }) => peerTunnel?.dialers ?? []);
-      // A tunnel that does not answer may have the missing servers.
+      // Evaluate only if all tunnels have answered: a silent one may have the servers that seem to be
+      // missing.
       this.#counted(lists.length === options.ownUrls.length ? [...lists, this.ownDialers()] : null, at);
     });
   }
 
-  /** The tunnels of this region accept the login of its nats-servers. Our own password may be a hash. */
+  /** Returns the login for asking the other tunnels. Our configured password may be a hash, which cannot be
+   *  used to log in. So we prefer the login of a connected nats-server, which all tunnels of the region
+   *  accept. */
   #login(): Pick<ServerUrl, "user" | "password"> {
     const { connections, options } = this.tunnel;
     const own = connections.values().find(({ direction, ready }) => direction === "outbound" && ready);
@@ -131,8 +138,8 @@ export class Census {
     return asked === undefined ? options : { user: asked.user, password: asked.pass };
   }
 
-  /** Returns the servers that none of these tunnels has, with the region. Regions that are down are left
-   *  out. */
+  /** Returns each pair of server and region for which none of these tunnels has a connection. Regions that
+   *  are down are left out. */
   #missing(tunnels: readonly ReadonlyMap<string, readonly string[]>[]): [id: string, region: string][] {
     const up = [...this.tunnel.regions.values()].filter(
       ({ state, refusal }) => state === "connected" && !refusal,
@@ -145,18 +152,19 @@ export class Census {
     });
   }
 
-  /** `tunnels`: the dialers of each; null if they are not all known. */
+  /** Evaluates a census. `tunnels`: each tunnel's server ids by region; null if some are unknown. */
   #counted(tunnels: readonly ReadonlyMap<string, readonly string[]>[] | null, now: Millis): void {
-    const before = this.#missingSince;
-    const missing = (tunnels === null ? [] : this.#missing(tunnels)).map(([id, region]) => {
-      const key = `${id} ${region}`;
-      return { key, server: this.#servers.get(id)!, region, since: before.get(key) ?? now };
-    });
-    this.#missingSince = new Map(missing.map(({ key, since }) => [key, since]));
-    // A missing server counts once it has answered a later probe. Otherwise it may just have stopped.
-    this.bypasses = missing.filter(({ since }) => since < this.#listedAt);
+    const missing = tunnels === null ? [] : this.#missing(tunnels);
+    this.#absences.check(
+      missing.map(([id, region]) => [`${id} ${region}`, { server: this.#servers.get(id)!, region }]),
+      now,
+    );
+    // Report a missing server only if it has answered a probe since it went missing. Otherwise it may just
+    // have stopped.
+    const proven = this.#absences.all.filter(({ since }) => since < this.#listedAt);
+    this.bypasses = proven.map(({ value, since }) => ({ ...value, since }));
     const isUnproven = this.bypasses.length < missing.length;
-    // A missing server may have come back with another id.
+    // A new server id may be a missing server that has restarted, so it triggers a new list of servers.
     const dialers = (tunnels ?? []).flatMap((each) => [...each.values()].flat());
     const hasNewDialer = dialers.some((id) => !this.#lastDialers.has(id));
     this.#lastDialers = new Set(dialers);
@@ -179,7 +187,7 @@ export class Census {
     const ask = (url: ServerUrl, attempt: number): void => {
       const greeted = (session: DialedSession, now: Millis): void => {
         session.close("Client Closed");
-        // A tunnel that gets our CONNECT late has greeted us like a nats-server.
+        // If our CONNECT arrived late, the tunnel took us for a nats-server and sent no list. Ask again.
         const isLate = lineFor !== null && session.peerTunnel?.dialers === null;
         if (isLate && attempt < ATTEMPTS_MAX) return ask(url, attempt + 1);
         answers.push(session);

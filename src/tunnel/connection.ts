@@ -9,29 +9,28 @@ import { type Millis, NEVER } from "../lib/clock.ts";
 import { type Fields, text } from "../protocol/documents.ts";
 import { REPORTS_FIELD } from "../protocol/report.ts";
 import { resumableField } from "../protocol/resumable-field.ts";
-import type { CloseReason } from "../sessions/common/close.ts";
+import type { CloseReason, DialFailure } from "../sessions/common/close.ts";
 import type { Connection } from "../sessions/common/session.ts";
 import { offersResumable, urlKey } from "../sessions/gateway/options.ts";
 import { AcceptedSession } from "./accepted-session.ts";
 import { infoWith, urlsTowards } from "./addresses.ts";
 import type { TunnelRefusal } from "./admission.ts";
 import type { Destination } from "./destination.ts";
-import type { DialFailure } from "./dial.ts";
 import type { DialedSession } from "./dialed-session.ts";
 import { greetingField } from "./greeting.ts";
 import { Relay } from "./relay.ts";
 import type { TunnelSession } from "./session.ts";
 import type { Tunnel } from "./tunnel.ts";
 
-/** Time before the other side is dialed. A tunnel that resumes a link has sent its CONNECT by then, and the
- *  check of a load balancer has left. Neither should reach a nats-server. */
+/** Delay before the other side is dialed. It gives a tunnel that resumes a link time to send its CONNECT, and
+ *  a load balancer's health check time to disconnect. Neither should cause a connection to a nats-server. */
 export const DIAL_DELAY_MILLIS: Millis = 20;
 
 /** Maximum time for which a connection waits for one of the login slots. */
 const SLOT_WAIT_MILLIS: Millis = 5_000;
 
-/** When one socket has closed, the other has this time to send what waits. The peer, whose PINGs get no
- *  answer any more, has closed the connection by then. */
+/** When one socket has closed, the other has this time to send its pending output. Waiting longer is useless:
+ *  the peer's PINGs are no longer answered, so it will have closed the connection. */
 const DRAIN_MILLIS: Millis = 60_000;
 
 export class TunnelConnection {
@@ -44,6 +43,8 @@ export class TunnelConnection {
   region: string;
   /** The dialer has sent its INFO, so messages may pass. */
   ready = false;
+  /** The socket that has closed first; null while both are open. */
+  closedBy: TunnelSession | null = null;
   #dialsAt: Millis;
   #cancelDial: (() => void) | null = null;
   #closedAt: Millis = NEVER;
@@ -105,7 +106,7 @@ export class TunnelConnection {
     return { ...greetingField(options), ...resumable, [REPORTS_FIELD]: true };
   }
 
-  /** The peer may not have logged in yet, so it learns the key but no address. */
+  /** Closes because no URL answers. The peer may not have logged in, so the error names no address. */
   #unreached({ why }: DialFailure): void {
     const { accepted, destination, tunnel } = this;
     const { serverName } = tunnel.options.identity;
@@ -113,7 +114,7 @@ export class TunnelConnection {
     accepted.close("Destination Down", `tunnel "${serverName}" reaches no URL in ${destination.key}`);
   }
 
-  /** The peer is a tunnel that resumes a link or asks for a census. */
+  /** Gives up the dialed socket: a tunnel that resumes a link or asks for a census needs none. */
   dropOpposite(): void {
     const { dialed } = this;
     this.#stopDialing();
@@ -128,7 +129,7 @@ export class TunnelConnection {
     this.accepted.refuse(reason, why, answer);
   }
 
-  /** The dialer's login is right. */
+  /** Sets up the relay, once the dialer's login is accepted. */
   admitted(): void {
     const { tunnel, accepted, direction } = this;
     if (direction === "inbound") this.region = accepted.login!.asked.gateway;
@@ -148,9 +149,11 @@ export class TunnelConnection {
     this.relay!.passInfo(info, this.dialed!, now);
   }
 
-  /** A nats-server has dialed us by itself. If its region has tunnels, it learns their URLs in place of ours.
-   *  A server that advertises those tunnels is configured to use them, and is sent there at once. Any other
-   *  one is still to be restarted, and stays. */
+  /** Handles a nats-server of another region that has dialed us without a tunnel of its own, and returns
+   *  whether it stays connected. If its region has tunnels, we send the server the URLs of those tunnels in
+   *  place of our own URLs. If the server advertises one of those tunnels as its own address, it is already
+   *  configured for them, so we disconnect it and it redials through them. Any other server stays connected,
+   *  because it has not been restarted with the new configuration yet. */
   #keepsDirectDialer(info: Fields): boolean {
     const { accepted } = this;
     const { urlsOfItsTunnels, urls } = this.tunnel.regions.get(this.region)!;
@@ -162,7 +165,7 @@ export class TunnelConnection {
     return false;
   }
 
-  /** The acceptor has taken the login. */
+  /** The accepting side has accepted the login. */
   confirmed(): void {
     const { accepted, direction, region } = this;
     const dialed = this.dialed!;
@@ -178,18 +181,19 @@ export class TunnelConnection {
 
   // ---- the end ----
 
-  /** One socket closes. The other one sends what waits, and closes too. */
+  /** Called when one socket closes. The other socket sends its pending output, and closes too. */
   closing(first: TunnelSession): void {
     if (this.#closedAt !== NEVER) return;
     const now = this.tunnel.host.now();
     const { accepted, dialed, relay } = this;
     const { opposite, closing, lastError, peerError } = first;
     this.#closedAt = now;
+    this.closedBy = first;
     this.#stopDialing();
-    // A tunnel refuses a login before the resumable link has begun.
+    // Before the resumable link has begun, only an -ERR from the peer means that the login was refused.
     const isRefused = dialed?.isOpen ? lastError !== "" : peerError !== null;
     if (first === dialed && !dialed.confirmed && isRefused) this.destination.refused(dialed, now);
-    // Nothing of a peer passes before its login.
+    // Log the peer's error text but do not pass it on, because the peer has not logged in.
     if (first === accepted && relay === null && peerError !== null) {
       this.#logRejection(peerError);
       return opposite?.close(closing!);
@@ -198,7 +202,8 @@ export class TunnelConnection {
     opposite?.close(closing!, isOurs ? `tunnel: ${lastError || closing}` : peerError);
   }
 
-  /** A nats-server answers our INFO with -ERR if it has dialed this port for another region. */
+  /** Logs the -ERR with which a nats-server has answered our INFO. It does that if it expected a different
+   *  region on this port. */
   #logRejection(text: string): void {
     const { accepted, direction, destination, region } = this;
     const key = direction === "inbound" ? "gateway.listen" : `gateway.gateways[${region}].tunnel_port`;
@@ -212,7 +217,7 @@ export class TunnelConnection {
     this.#cancelDial = null;
   }
 
-  /** Closes both sockets, and drops what waits. */
+  /** Closes both sockets, and drops their pending output. */
   abort(reason: CloseReason): void {
     for (const session of [this.accepted, this.dialed]) {
       session?.close(reason);

@@ -1,35 +1,38 @@
-// Where a tunnel dials: another region, or its own cluster. Chooses the URL for each connection, and knows
-// whether the destination answers. While it does not, it is probed.
+// Where a tunnel dials: another region, or its own cluster. Chooses the URL for each connection, tracks
+// whether the destination is reachable, and probes it while it is not.
 
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { REDIAL_MILLIS } from "../lib/limits.ts";
 import { shuffled } from "../lib/random.ts";
+import type { DialFailure } from "../sessions/common/close.ts";
 import { pauseFactor } from "../sessions/dialing/outage.ts";
 import { ResumableRemote } from "../sessions/dialing/resumable-remotes.ts";
 import type { ServerUrl } from "../sessions/dialing/server-url.ts";
 import { urlKey } from "../sessions/gateway/options.ts";
 import type { Side } from "./addresses.ts";
-import { Dial, type DialEvents, type DialFailure } from "./dial.ts";
+import { Dial, type DialEvents } from "./dial.ts";
 import type { DialedSession } from "./dialed-session.ts";
 import { LoginSlots } from "./login-slots.ts";
 import type { Tunnel } from "./tunnel.ts";
 
-/** For this time after a failure, a URL is tried last. */
+/** A URL that has failed is tried last for this long. */
 const AVOIDED_MILLIS: Millis = 30_000;
 
-/** A dial that fails within this time was refused, and costs little to repeat. Its URL is not avoided: in a
- *  rolling restart, connections would go to the servers that restart next, and break again. */
+/** A dial that fails within this time was refused, and costs little to repeat. Its URL is not tried last.
+ *  During a rolling restart, the server at that URL is back soon. Avoiding it would move the connections to
+ *  the servers that restart next, where they would break again. */
 const REFUSED_MILLIS: Millis = 500;
 
-/** `state` is "connected" while the last attempt has reached it, with or without an open connection. */
+/** `state` is "connected" if the last dial reached the destination, even if no connection is open now. */
 export class Destination extends ResumableRemote<never> {
-  /** Where the nats-servers of that region reach us through their own tunnels; none if it has no tunnels. */
+  /** If the destination region has tunnels: the URLs of those tunnels that the region's nats-servers dial to
+   *  reach our region. Otherwise empty. */
   urlsOfItsTunnels: readonly string[] = [];
-  /** Why the last login there was refused; null if it was accepted. */
+  /** Why the last login at the destination was refused; null if it was accepted. */
   refusal: (DialFailure & { readonly since: Millis; readonly lastAt: Millis }) | null = null;
   readonly loginSlots = new LoginSlots();
   #urls: readonly ServerUrl[] = [];
-  /** By `urlKey`. */
+  /** When each URL last failed, by `urlKey`. */
   readonly #failedAt = new Map<string, Millis>();
   /** The sockets that are being opened, or belong to a connection, and their URLs. */
   readonly #uses = new Map<Dial, string>();
@@ -48,18 +51,18 @@ export class Destination extends ResumableRemote<never> {
     return this.#urls;
   }
 
-  /** Other URLs are probed at the next tick. */
+  /** If the URLs have changed, they are probed at the next tick. */
   set urls(urls: readonly ServerUrl[]) {
     if (urls.map(urlKey).join() !== this.#urls.map(urlKey).join()) this.nextAt = 0;
     this.#urls = urls;
   }
 
-  /** The key with its URLs. */
+  /** The configuration key that lists the destination's URLs. */
   get key(): string {
     return this.side === "cluster" ? "gateway.tunnel.urls" : `gateway.gateways[${this.name}].urls`;
   }
 
-  /** What the log calls it. */
+  /** The destination's name in log lines. */
   get words(): string {
     return `${this.side === "cluster" ? "cluster" : "gateway"} "${this.name}"`;
   }
@@ -74,7 +77,8 @@ export class Destination extends ResumableRemote<never> {
       this.release(dial);
       if (failure.reason !== "Dial Failed" || at - dialedAt >= REFUSED_MILLIS) this.avoid(dial.url, at);
       dialedAt = at;
-      // Among the URLs may be the old port of a nats-server, whose failure says the least.
+      // Report the most informative failure. "Dial Failed" says the least: the URL may just be a port that a
+      // nats-server no longer uses.
       if (kept === null || kept.reason === "Dial Failed") kept = failure;
       if (left.length > 0) return dialNext();
       this.#unreached(kept, at);
@@ -154,7 +158,7 @@ export class Destination extends ResumableRemote<never> {
       this.tunnel.host.world.log.error(line, { kind: "gateway", peer: this.name, reason });
       this.history.pushOver({ at: now, what: "dial failed", why: this.lastError });
     }
-    // A wrong name or certificate usually lasts until a configuration changes.
+    // Retry more slowly: a wrong gateway name usually lasts until a configuration changes.
     const slower = reason === "Wrong Gateway" ? pauseFactor(this.outage.attempts) : 1;
     this.enter("waiting", now + REDIAL_MILLIS * slower);
     this.tunnel.reviewPort(this);

@@ -1,9 +1,9 @@
-// One attempt to reach a URL of a region or of our cluster. It ends once: with the peer's first INFO if that
-// is from the right place, or with the reason why not.
+// One attempt to reach a URL of a region or of our cluster. It reports exactly one result: the peer's first
+// INFO, if that comes from the expected gateway, or else the reason for the failure.
 
 import type { Millis } from "../lib/clock.ts";
 import { text } from "../protocol/documents.ts";
-import { type DownReason, reasonOfDial } from "../sessions/common/close.ts";
+import { type DialFailure, reasonOfDial } from "../sessions/common/close.ts";
 import type { Outage } from "../sessions/dialing/outage.ts";
 import type { ServerUrl } from "../sessions/dialing/server-url.ts";
 import { tlsNameOf } from "../sessions/dialing/tls-name.ts";
@@ -11,12 +11,6 @@ import { urlKey } from "../sessions/gateway/options.ts";
 import type { DialRequest } from "../sessions/gateway/remotes.ts";
 import type { Destination } from "./destination.ts";
 import type { DialedSession } from "./dialed-session.ts";
-
-export interface DialFailure {
-  readonly reason: DownReason;
-  /** A readable text that names the URL. */
-  readonly why: string;
-}
 
 export interface DialEvents {
   /** The receiver owns the session from now on, and must close it. */
@@ -31,7 +25,8 @@ export class Dial implements DialRequest {
   #session: DialedSession | null = null;
   #isOver = false;
 
-  /** Dials at once. `firstLine`: a CONNECT for a tunnel, which then greets without dialing its cluster. */
+  /** Dials at once. `firstLine` is a CONNECT to send before the peer's INFO. A tunnel that gets it sends its
+   *  INFO without dialing its own cluster. */
   constructor(
     readonly destination: Destination,
     readonly url: ServerUrl,
@@ -44,7 +39,7 @@ export class Dial implements DialRequest {
     destination.tunnel.host.world.dial(this);
   }
 
-  /** No event follows. */
+  /** Aborts the attempt. Neither greeted() nor failed() is called afterwards. */
   cancel(): void {
     if (this.#isOver) return;
     this.#isOver = true;
@@ -58,7 +53,7 @@ export class Dial implements DialRequest {
     else if (this.firstLine !== null) session.egress.text(this.firstLine);
   }
 
-  /** `why` is the text of the network code. */
+  /** The socket could not be opened. `why` is the error text from the network layer. */
   notOpened(why: string, now: Millis): void {
     const reason = reasonOfDial(why);
     const hint = reason === "TLS Handshake Failure" ? `${urlKey(this.url)}: ${why} (see gateway.tls)` : why;

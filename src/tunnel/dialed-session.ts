@@ -13,11 +13,11 @@ import { REPORT_FIELD, type Report, readReport } from "../protocol/report.ts";
 import { resumableField } from "../protocol/resumable-field.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
 import { Kind } from "../sessions/common/kind.ts";
-import { isPlain, type ResumableOptions } from "../sessions/common/resumable.ts";
 import type { Address, Connection } from "../sessions/common/session.ts";
 import type { GatewayLogin } from "../sessions/gateway/admission.ts";
 import { optionsOf } from "../sessions/gateway/options.ts";
 import { type ActionOf, Handshake, type HandshakeTable } from "../sessions/inter-server/handshake.ts";
+import { isPlain, type ResumableOptions } from "../wan/resumable/options.ts";
 import type { AcceptedSession } from "./accepted-session.ts";
 import { lineOf } from "./addresses.ts";
 import type { TunnelConnection } from "./connection.ts";
@@ -26,13 +26,15 @@ import { type Purpose, readGreeting, TUNNEL_FIELD, type TunnelGreeting } from ".
 import { Resumption } from "./resumption.ts";
 import { TunnelSession } from "./session.ts";
 
-/** Maximum time until the first INFO. A nats-server sends it at once. A tunnel first dials its cluster, where
- *  a server may be silent. */
+/** Maximum time until the peer's first INFO. A nats-server sends it at once. A tunnel across the WAN gets
+ *  more time, because it must first dial its own cluster, and may wait there for a server that does not
+ *  answer. */
 const GREETING_MILLIS = { cluster: 2_000, wan: 8_000 } as const;
 
 export class DialedSession extends TunnelSession {
   readonly kind = Kind.GatewayOutbound;
-  /** Further messages wait at their sender, where urgent ones can still overtake. */
+  /** The opposite socket is paused while more bytes than this are pending outside the lanes. Messages then
+   *  wait at their sender, which can still prioritize them. */
   readonly unsortedBytesMax = 4 * 1024 * 1024;
   /** The number of messages that the socket is known to have taken. It grows to `#markedMessages` when the
    *  output is sent up to `#markedPosition`. */
@@ -47,9 +49,9 @@ export class DialedSession extends TunnelSession {
   peerTunnel: TunnelGreeting | null = null;
   /** The last report of the peer; null before the first one. Only monitoring may read it. */
   report: Report | null = null;
-  /** The dialer's lines may be written. */
+  /** True once the handshake allows the dialing nats-server's lines to be written to this socket. */
   isOpen = false;
-  /** The peer has accepted the login: it has sent something other than -ERR since. */
+  /** True once the peer has accepted the login, which it shows by sending any line other than -ERR. */
   confirmed = false;
   /** Dials again while the resumable link has no socket; null without such a link. */
   resumption: Resumption | null = null;
@@ -65,14 +67,14 @@ export class DialedSession extends TunnelSession {
     super(socket, tunnel.options, tunnel.host, side);
     this.reader.messageFault = "message-from-acceptor";
     this.reader.lineMax = 4 * UNKNOWN_LINE_BYTES;
-    this.#handshake = new DialedHandshake(this, STEPS, "AwaitsInfo", socket.now + GREETING_MILLIS[side]);
+    this.#handshake = new DialedHandshake(this, STEPS, "AwaitingInfo", socket.now + GREETING_MILLIS[side]);
   }
 
   get opposite(): AcceptedSession | null {
     return this.connection?.accepted ?? null;
   }
 
-  /** The same for all sockets that lead to one process. */
+  /** Identifies the peer process: it is equal for all sockets that lead to that process. */
   get peerId(): string {
     return this.peerTunnel?.id ?? this.serverId;
   }
@@ -92,7 +94,7 @@ export class DialedSession extends TunnelSession {
   logIn({ asked, fields }: GatewayLogin & { readonly fields: Fields }, now: Millis): void {
     const { url, destination } = this.dial;
     const { options } = destination.tunnel;
-    // The login of one region is not that of our cluster.
+    // Replace the credentials if the URL has its own, or if the peer used a login specific to its region.
     const isReplaced = url.user !== null || (options.logins.has(asked.gateway) && options.user !== null);
     const [user, pass] = loginFor(url, options);
     const isOffered = this.side === "wan" && gatewayInfo(this.greeting!).resumableVersion > 0;
@@ -109,7 +111,7 @@ export class DialedSession extends TunnelSession {
     this.continueLink(null);
   }
 
-  /** The rest of this socket is the resumable link of `earlier`; null: a new link. */
+  /** Switches this socket to resumable framing. It continues the link of `earlier`, or a new one if null. */
   continueLink(earlier: DialedSession | null): void {
     const options = (): ResumableOptions => this.#resumableOptions();
     this.requestResumable({ side: "dialer", id: makeLinkId(this.core.random), earlier, options });
@@ -120,7 +122,7 @@ export class DialedSession extends TunnelSession {
     return optionsOf(tunnel.options.resumable, name);
   }
 
-  /** The reader reports a message as a fault. */
+  /** Never called: the reader reports a message on this socket as a fault. */
   protected onMessage(): void {}
 
   protected onLine(op: Op, now: Millis): void {
@@ -157,8 +159,8 @@ export class DialedSession extends TunnelSession {
     this.#markedMessages = written;
   }
 
-  /** After the end of a socket to our cluster, which has no lanes to count them: an upper bound of the
-   *  messages that it has not taken. */
+  /** An upper bound of the messages that the socket had not taken when it ended. It is needed only for
+   *  sockets to our cluster: on a WAN socket, the lanes count the lost messages. */
   get untakenMessages(): number {
     return this.lostBytes === 0 ? 0 : this.counters[Count.OutMessages]! - this.#takenMessages;
   }
@@ -175,7 +177,7 @@ export class DialedSession extends TunnelSession {
   }
 }
 
-type DialedStep = "AwaitsInfo" | "AwaitsLogin" | "AwaitsAnswer" | "Done";
+type DialedStep = "AwaitingInfo" | "AwaitingLogin" | "AwaitingAnswer" | "Done";
 
 /** Open: the CONNECT is written, and the resumable link has begun if there is one. Answered: any line but
  *  -ERR, since the protocol does not confirm a login. */
@@ -188,9 +190,9 @@ const TOO_EARLY = {
 } as const;
 
 const STEPS: HandshakeTable<DialedStep, DialedResult, ActionOf<DialedHandshake>> = {
-  AwaitsInfo: { ...TOO_EARLY, INFO: ["AwaitsLogin", "greeted"], Late: ["Closed", "timeOut"] },
-  AwaitsLogin: { ...TOO_EARLY, INFO: ["AwaitsLogin", "none"], Open: ["AwaitsAnswer", "open"] },
-  AwaitsAnswer: { Answered: ["Done", "confirm"] },
+  AwaitingInfo: { ...TOO_EARLY, INFO: ["AwaitingLogin", "greeted"], Late: ["Closed", "timeOut"] },
+  AwaitingLogin: { ...TOO_EARLY, INFO: ["AwaitingLogin", "none"], Open: ["AwaitingAnswer", "open"] },
+  AwaitingAnswer: { Answered: ["Done", "confirm"] },
   Done: { CONNECT: ["Closed", "unexpected"], INFO: ["Done", "passInfo"] },
 };
 

@@ -1,9 +1,9 @@
-// Keeps the interest in denied subjects from the dialer. Without that, a queue group in a denied region would
-// get jobs that then vanish in the tunnel.
+// Withholds interest in denied subjects from the dialing nats-server. Without that, a queue group in a denied
+// region would be chosen for messages that are then dropped in the tunnel.
 //
 // A gateway sends its interest only once. So the filter remembers what a reload may have to correct: the
-// lines that it has withheld, and the queue groups that it has passed. Plain interest that a new rule denies
-// stays with the dialer, whose messages are then denied here.
+// lines that it has withheld, and the queue groups that it has passed. Plain interest that has passed is not
+// remembered. If a new rule denies it, the dialer keeps sending those messages, and this tunnel drops them.
 
 import type { Charge } from "../border/budgets/allowance.ts";
 import { latin1TextOf } from "../lib/bytes.ts";
@@ -19,12 +19,12 @@ interface Entry {
 }
 
 export class InterestFilter {
-  /** False if a line was not remembered, because the region's budget had no room. */
-  isComplete = true;
-  /** By `account subject` or `account subject queue`, a character for each byte. */
+  /** The accounts with a line that was not remembered, because the region's budget had no room. */
+  readonly forgotten = new Set<TunnelAccount>();
+  /** The key is `account subject` or `account subject queue`, decoded as Latin-1. */
   readonly #entries = new Map<string, Entry>();
 
-  constructor(private readonly tables: Charge) {}
+  constructor(private readonly charge: Charge) {}
 
   /** Returns whether the RS+ in the frame passes. */
   added(account: TunnelAccount, frame: Frame): boolean {
@@ -32,7 +32,7 @@ export class InterestFilter {
     if (!isWithheld && frame.queuesTo === frame.queuesFrom) return true;
     const key = keyOf(frame);
     if (this.#entries.has(key)) return !isWithheld;
-    if (!this.tables.take(ENTRY_BYTES + key.length)) this.isComplete = false;
+    if (!this.charge.take(ENTRY_BYTES + key.length)) this.forgotten.add(account);
     else {
       this.#entries.set(key, { account, isWithheld });
       if (isWithheld) account.deniedInterest++;
@@ -50,7 +50,8 @@ export class InterestFilter {
     return !entry.isWithheld;
   }
 
-  /** Call it when the accounts have other rules. Returns the lines that the dialer must get. */
+  /** Call it after the rules have changed. Returns the RS+ and RS- lines that correct the dialer's
+   *  interest. */
   review(): Uint8Array {
     const lines: string[] = [];
     for (const [key, entry] of this.#entries) {
@@ -69,11 +70,12 @@ export class InterestFilter {
 
   #forget(key: string): void {
     this.#entries.delete(key);
-    this.tables.add(-ENTRY_BYTES - key.length);
+    this.charge.add(-ENTRY_BYTES - key.length);
   }
 
   clear(): void {
     this.#entries.clear();
+    this.charge.clear();
   }
 }
 

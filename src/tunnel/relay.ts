@@ -1,17 +1,19 @@
 // Passes the lines of a connection whose dialer has logged in: messages from the accepted socket to the
-// dialed one, and interest the other way. Rules filter both, and each INFO gets other addresses.
+// dialed one, and interest the other way. Rules filter both, and the addresses in each INFO are rewritten.
 
 import { Charge } from "../border/budgets/allowance.ts";
 import type { RegionBudget } from "../border/budgets/region-budget.ts";
+import { configuredRules, OPEN_RULES, rulesOf } from "../border/rules.ts";
+import { Crossing } from "../border/traffic-meter.ts";
 import type { Millis } from "../lib/clock.ts";
 import { Count } from "../lib/counters.ts";
 import { commandAccount, type Fields, gatewayInfo } from "../protocol/documents.ts";
 import type { Frame } from "../protocol/frame.ts";
 import { Op } from "../protocol/op.ts";
 import { behindPrefixes } from "../protocol/subject/reserved.ts";
-import { configuredRules, OPEN_RULES, rulesOf } from "../sessions/gateway/rules.ts";
+import { denyWaiting } from "../sessions/gateway/waiting-denied.ts";
 import type { AcceptedSession } from "./accepted-session.ts";
-import { type AccountRules, TunnelAccounts } from "./accounts.ts";
+import { type AccountRules, type TunnelAccount, TunnelAccounts } from "./accounts.ts";
 import { hasNoAddresses, infoWith, urlsTowards } from "./addresses.ts";
 import type { TunnelConnection } from "./connection.ts";
 import { copyLine, copyMessage } from "./copy.ts";
@@ -20,9 +22,14 @@ import type { TunnelHost } from "./host.ts";
 import { InterestFilter } from "./interest-filter.ts";
 import type { TunnelSession } from "./session.ts";
 
+const CROSSINGS = {
+  outbound: { passed: Crossing.Written, denied: Crossing.DeniedOutbound },
+  inbound: { passed: Crossing.Received, denied: Crossing.DeniedInbound },
+} as const;
+
 export class Relay {
   readonly accounts: TunnelAccounts;
-  /** What the dialer learns as the URLs of our region, in place of the configured ones; null for those. */
+  /** If set, the dialer is told these URLs for our region instead of the configured ones. */
   redirection: readonly string[] | null = null;
   readonly #host: TunnelHost;
   readonly #tables: Charge;
@@ -36,11 +43,12 @@ export class Relay {
   ) {
     this.#host = connection.tunnel.host;
     this.#tables = new Charge(budget.tables);
-    this.#interest = new InterestFilter(this.#tables);
+    this.#interest = new InterestFilter(new Charge(budget.withheld));
     this.accounts = new TunnelAccounts(this.#host.accounts, budget.id, this.#tables, this.#rules());
   }
 
-  /** No rule applies to the system account: without it there would be no super-cluster. */
+  /** Returns the rules for this connection. The system account is exempt, because a super-cluster cannot work
+   *  without its messages. */
   #rules(): AccountRules {
     const { tunnel, region, direction } = this.connection;
     const { accounts } = this.#host;
@@ -53,12 +61,21 @@ export class Relay {
     };
   }
 
-  /** Applies the current rules. Returns false if only a new connection can correct the dialer's interest. */
-  reviewRules(): boolean {
-    this.accounts.setRules(this.#rules());
+  /** Applies the current rules, also to the messages that wait for the region. Returns false if only a new
+   *  connection can correct the dialer's interest. */
+  reviewRules(now: Millis): boolean {
+    const { accounts, accepted } = this;
+    const changes = accounts.setRules(this.#rules());
+    if (changes.size === 0) return true;
+    const stateOf = (id: number): TunnelAccount => accounts.all.get(id) ?? accounts.all.get(0)!;
+    denyWaiting(
+      this.dialed.egress,
+      (id) => changes.get(stateOf(id)),
+      (frame, rule) => stateOf(frame.account).countDenied(rule, frame.queuesTo > frame.queuesFrom, now),
+    );
     const lines = this.#interest.review();
-    if (lines.length > 0) this.accepted.egress.bytes(lines);
-    return this.#interest.isComplete;
+    if (lines.length > 0 && accepted.closing === null) accepted.egress.bytes(lines);
+    return this.#interest.forgotten.isDisjointFrom(changes);
   }
 
   /** @hot */
@@ -67,11 +84,12 @@ export class Relay {
     const { buf, subjectFrom, subjectTo, replyFrom, replyTo, size } = frame;
     const account = this.accounts.of(frame.account, buf, frame.accountFrom, frame.accountTo);
     const { rules } = account;
-    if (!rules.isOpen) {
-      const own = rules.denyingRule(buf, subjectFrom, subjectTo);
-      const rule = own >= 0 ? own : rules.ruleAgainstNamed(frame);
-      if (rule >= 0) return account.countDenied(rule, frame.queuesTo > frame.queuesFrom, now);
-    }
+    const own = rules.isOpen ? -1 : rules.denyingRule(buf, subjectFrom, subjectTo);
+    const rule = own >= 0 ? own : rules.ruleAgainstNamed(frame);
+    const { region, direction } = this.connection;
+    const crossing = CROSSINGS[direction][rule >= 0 ? "denied" : "passed"];
+    this.#host.meter?.count(crossing, region, account.account, frame, 1);
+    if (rule >= 0) return account.countDenied(rule, frame.queuesTo > frame.queuesFrom, now);
     account.messages++;
     account.bytes += size;
     account.wireBytes += copyMessage(frame, dialed.egress);
@@ -91,7 +109,8 @@ export class Relay {
     if (to.closing === null) copyLine(op, this.#host.frame, to.egress);
   }
 
-  /** Passes a line of the acceptor other than INFO. */
+  /** Passes a line from the accepting nats-server to the dialing one. An INFO goes through passInfo()
+   *  instead. */
   passAnswer(op: Op, now: Millis): void {
     const { accounts } = this;
     const { frame } = this.#host;
@@ -108,8 +127,8 @@ export class Relay {
     this.passLine(op, this.accepted);
   }
 
-  /** Passes the INFO in the frame, whose fields these are. Gossip about a region without an entry is left
-   *  out: the nats-server would dial that region by itself. */
+  /** Passes on the INFO in the frame; `fields` is its parsed content. Gossip about a region without an entry
+   *  is left out: the nats-server would dial that region directly. */
   passInfo(fields: Fields, to: TunnelSession, now: Millis): void {
     const { tunnel } = this.connection;
     const { gateway, command, commandPayload } = gatewayInfo(fields);
@@ -123,7 +142,7 @@ export class Relay {
     else if (!isOwn) tunnel.unlisted.note(gateway, "", now);
   }
 
-  /** The connection has ended, and monitoring has its counts. */
+  /** Frees the relay's state. Call it after the connection has ended and monitoring has taken its counts. */
   clear(): void {
     this.accounts.clear();
     this.#interest.clear();

@@ -1,24 +1,27 @@
-// Finds the next socket for a resumable link that has lost its own. Only the same process can continue the
-// link, so its URL is dialed again and again. If that fails while another tunnel of the region answers, the
-// network works and the process is gone. The connection then ends at once, and the nats-server dials anew.
+// Finds the next socket for a resumable link whose socket has failed. Only the peer's process can continue
+// the link, so that peer's URL is dialed repeatedly. If these dials fail while another tunnel of the region
+// answers, the network must be working, so the peer's process is gone. The connection then ends at once, and
+// the nats-server dials anew.
 
 import { type Millis, NEVER } from "../lib/clock.ts";
-import { reasonOfError } from "../sessions/common/close.ts";
+import { type DialFailure, reasonOfError } from "../sessions/common/close.ts";
 import { urlKey } from "../sessions/gateway/options.ts";
-import { Dial, type DialFailure } from "./dial.ts";
+import { Dial } from "./dial.ts";
 import type { DialedSession } from "./dialed-session.ts";
 
 /** Pause between two rounds. */
 const PAUSE_MILLIS: Millis = 150;
 
-/** The link's own URL and one other, dialed at the same moment so that both meet the same network. */
+/** One attempt to resume. It dials the link's own URL and one other URL at the same moment, so that both see
+ *  the same network conditions. */
 interface Round {
   readonly dials: Dial[];
   /** How the link's own URL has failed; null while it has not. */
   own: "refused" | "silent" | null;
-  /** The round before found it silent, and another tunnel answering. */
+  /** In the previous round, the link's own URL was silent while another tunnel answered. */
   readonly isSecondTry: boolean;
-  /** The name of the other tunnel once it has answered; false once it has failed, or if there is none. */
+  /** The result of dialing the other URL: the tunnel's name if it answered; false if the dial failed or there
+   *  is no other URL; null while the dial is pending. */
   other: string | false | null;
 }
 
@@ -91,7 +94,7 @@ export class Resumption {
   #answered(round: Round, next: DialedSession, isOwn: boolean, now: Millis): void {
     if (next.peerId === this.session.peerId) {
       this.cancel();
-      // If this socket ends before the link has taken it, nothing else would begin the next round.
+      // A fallback: if this socket ends before the link has taken it over, nothing else starts a new round.
       this.deadline = now + 100 * PAUSE_MILLIS;
       return next.continueLink(this.session);
     }
@@ -109,7 +112,8 @@ export class Resumption {
       this.deadline = now + PAUSE_MILLIS;
       return;
     }
-    // A dial times out before TCP sends its SYN again, and one lost packet must not cost the link.
+    // Try once more. A dial times out before TCP retransmits its SYN, so the silence may be a single lost
+    // packet, which must not end the link.
     if (own === "silent" && !isSecondTry) return this.#beginRound(true);
     destination.avoid(url, now);
     this.#giveUp(`${urlKey(url)} does not answer, but "${other}" does`);

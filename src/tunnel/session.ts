@@ -11,16 +11,18 @@ import type { Side } from "./addresses.ts";
 import type { TunnelHost } from "./host.ts";
 import type { TunnelOptions } from "./options.ts";
 
-/** So many messages or interest lines count as one line towards the limit of a turn: they are only copied. */
+/** This many messages or interest lines count as one line towards the limit of lines per event loop turn,
+ *  because copying them is cheap. */
 const COPIED_LINES = 256;
 
-/** The two nats-servers notice a dead peer by their own PINGs, at least four a minute. A tunnel sends none,
- *  and ends a connection after this silence, in case both servers are gone. */
+/** A tunnel closes a connection that has been silent for this long, in case both nats-servers are gone. It
+ *  sends no PINGs itself: the nats-servers detect a dead peer with their own PINGs, at least four a
+ *  minute. */
 const SILENT_MILLIS: Millis = 300_000;
 
 export abstract class TunnelSession extends ProtocolSession {
   readonly label = "gid";
-  /** The nats-server that this socket leads to, by its INFO; "" before. */
+  /** The nats-server that this socket leads to, from its INFO; "" until the INFO arrives. */
   serverId = "";
   serverName = "";
   version = "";
@@ -28,7 +30,8 @@ export abstract class TunnelSession extends ProtocolSession {
   peerError: string | null = null;
   /** The other socket of the connection; null while there is none. */
   abstract readonly opposite: TunnelSession | null;
-  /** The other socket is not read while more bytes than this wait for this one outside the lanes. */
+  /** The opposite socket is paused while more bytes than this are pending for this socket outside the
+   *  lanes. */
   abstract readonly unsortedBytesMax: number;
 
   constructor(
@@ -44,8 +47,9 @@ export abstract class TunnelSession extends ProtocolSession {
     return this.side === "wan";
   }
 
-  /** A link has a connection for each nats-server. Several with BBR keep its buffer overflowing, and urgent
-   *  messages wait behind their retransmissions. So a tunnel keeps the system's congestion control. */
+  /** A tunnel keeps the system's congestion control instead of BBR. Each nats-server has its own connection
+   *  over the WAN link, and several BBR connections would keep overflowing the link's buffer. Urgent messages
+   *  would then wait behind the retransmissions. */
   override get prefersBbr(): boolean {
     return false;
   }
@@ -72,10 +76,10 @@ export abstract class TunnelSession extends ProtocolSession {
     }
   }
 
-  /** A tunnel answers no line by itself, and `awaitsRoom` bounds what it passes on. */
+  /** Does nothing: a tunnel generates no replies of its own, and `awaitsRoom` bounds what it passes on. */
   override enforcePendingMax(): void {}
 
-  /** When an open connection has been silent for too long. */
+  /** The time at which the connection is closed as stale, unless the peer sends something before. */
   protected get silentAt(): Millis {
     return aliveAt(this, this.core.now()) + SILENT_MILLIS;
   }
@@ -87,9 +91,11 @@ export abstract class TunnelSession extends ProtocolSession {
     this.close(reasonOfError(text) ?? "Client Closed");
   }
 
-  /** A PING or PONG of the peer passes. The other socket's round trip is measured on the way. */
+  /** Notes a PING or PONG that passes through, to measure the round trip time of each socket. */
   protected notePing(op: Op, now: Millis): void {
     if (op === Op.Pong) this.keepalive.pong(now);
-    if (op === Op.Ping) this.opposite?.keepalive.sent();
+    if (op !== Op.Ping) return;
+    this.opposite?.keepalive.asked();
+    this.opposite?.keepalive.sent();
   }
 }

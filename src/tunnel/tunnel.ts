@@ -5,6 +5,7 @@
 // files.
 
 import { isDeepStrictEqual } from "node:util";
+import { configuredRules } from "../border/rules.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { REGION_CONNECTIONS_MAX } from "../lib/limits.ts";
 import type { Address, Session } from "../sessions/common/session.ts";
@@ -13,7 +14,6 @@ import { ownerOf } from "../sessions/gateway/admission.ts";
 import { optionsOf, pendingMaxOf } from "../sessions/gateway/options.ts";
 import { type BudgetUser, RegionBudgets } from "../sessions/gateway/region-budgets.ts";
 import type { DialRequest } from "../sessions/gateway/remotes.ts";
-import { configuredRules } from "../sessions/gateway/rules.ts";
 import type { LinkOptions } from "../wan/lanes/options.ts";
 import { refusalAt } from "./admission.ts";
 import { Census } from "./census.ts";
@@ -27,7 +27,8 @@ import type { TunnelOptions } from "./options.ts";
 import { RateShares } from "./rate-shares.ts";
 import { Sightings } from "./sightings.ts";
 
-/** A refused region dials each second. One that gossip has named is named again with each new connection. */
+/** How long an unlisted region is remembered. A refused region dials again each second, but gossip names a
+ *  region again only with each new connection. */
 const UNLISTED_MILLIS = { refused: 30_000, gossip: 3_600_000 } as const;
 
 /** An estimate of the memory of two idle sessions. */
@@ -37,9 +38,10 @@ export class Tunnel {
   readonly cluster: Destination;
   /** The other regions, by name. */
   readonly regions = new Map<string, Destination>();
-  /** From the accept until both sockets have ended. */
+  /** All connections, from the accept until both of their sockets have ended. */
   readonly connections = new Set<TunnelConnection>();
-  /** Regions without an entry. The detail is "refused" for one that has connected, and "" for gossip. */
+  /** Regions without an entry in `gateway.gateways`. The detail is "refused" if the region tried to connect,
+   *  and "" if only gossip named it. */
   readonly unlisted: Sightings;
   readonly census: Census;
   readonly budgets: RegionBudgets;
@@ -86,8 +88,8 @@ export class Tunnel {
     return host.opened(connection.accepted);
   }
 
-  /** New connections dial sooner than the usual tick comes. They share one timer, since each tick visits all
-   *  connections. */
+  /** Requests an early tick, because a new connection must dial before the next regular one. All new
+   *  connections share one timer, since each tick visits every connection. */
   #planTick(now: Millis): void {
     if (now < this.#wakesAt) return;
     this.#wakesAt = now + DIAL_DELAY_MILLIS;
@@ -100,6 +102,7 @@ export class Tunnel {
     const { name, side } = dial.destination;
     const link = side === "wan" ? this.#linkTo(name) : undefined;
     const socket = this.host.connection({ remote, now }, pendingMaxOf(this.options, name), link, true);
+    if (socket.egress.lanes !== null) socket.egress.lanes.dropMeter.gateway = name;
     const session = new DialedSession(socket, dial, local);
     this.#dialed.add(session);
     if (this.#isStarted) dial.opened(session);
@@ -163,14 +166,15 @@ export class Tunnel {
     this.#rateShares.divide(rateMax, outputs, now);
   }
 
-  /** The connections that are ready, also while their last messages are sent. */
+  /** The connections that are ready, including those that are closing and still send their last messages. */
   connectionsOf(region: string, direction: TunnelConnection["direction"]): TunnelConnection[] {
     const all = [...this.connections];
     return all.filter((each) => each.ready && each.region === region && each.direction === direction);
   }
 
-  /** What a region makes us hold: the input from its side, and the interest that it does not read. The
-   *  backlog of our own messages has the limits of its lanes. */
+  /** Yields the memory that each connection charges to its region's budget, such as input from the region,
+   *  and interest that the region has not read yet. Our own messages that wait in lanes are not charged,
+   *  because the lanes have their own limits. */
   *#budgetUsers(): Iterable<BudgetUser> {
     for (const { relay, region, wan, accepted, dialed } of this.connections) {
       if (relay === null || wan!.ended) continue;
@@ -182,8 +186,8 @@ export class Tunnel {
     }
   }
 
-  /** Applies new options. Only the connections of a removed region close, and those whose login is refused
-   *  now. */
+  /** Applies new options. A connection is closed only if its region was removed, if its login is now refused,
+   *  or if new rules need interest that the relay has not kept. */
   reconfigure(options: TunnelOptions): void {
     const before = this.options;
     this.options = options;
@@ -207,7 +211,7 @@ export class Tunnel {
       region.urls = urls;
       this.reviewPort(region);
     }
-    // Their rules must be found however many accounts a peer invents.
+    // Intern the configured accounts now, so that their rules apply even if a peer fills the name table.
     const listed = [options.rules.others, ...options.rules.remotes.values()].map((rules) => rules?.accounts);
     for (const name of [options.systemAccount, ...listed.flatMap((each) => [...(each?.keys() ?? [])])])
       host.accounts.intern(name);
@@ -221,10 +225,13 @@ export class Tunnel {
       dialed.egress.pendingMax = pendingMaxOf(options, region);
       dialed.egress.lanes!.configure(this.#linkTo(region));
     }
-    const { login } = accepted;
-    if (relay === null || login === null || accepted.closing !== null) return;
+    if (relay === null) return;
     const [old, next] = [before, options].map(({ rules }) => configuredRules(rules, region));
-    if (!isDeepStrictEqual(old, next) && !relay.reviewRules()) return accepted.close("Configuration Changed");
+    // Apply new rules to a closing connection too, because it still sends its waiting messages.
+    if (!isDeepStrictEqual(old, next) && !relay.reviewRules(this.host.now()))
+      accepted.close("Configuration Changed");
+    const { login } = accepted;
+    if (login === null || accepted.closing !== null) return;
     const { password } = before.logins.get(login.asked.gateway) ?? before;
     this.host.logins.passwords.repeat(accepted, before.verifyAndMap ? null : password, (check) => {
       const refusal = refusalAt(connection, login, check);
@@ -235,21 +242,22 @@ export class Tunnel {
 
   // ---- called by connections and destinations ----
 
-  /** A nats-server takes its next URL at once only if a port refuses it. So the port of a region is closed
-   *  while the region does not answer. */
+  /** Closes the region's `tunnel_port` while the region is unreachable, and reopens it afterwards. A refused
+   *  connection is the only thing that makes a nats-server try its next URL at once. */
   reviewPort({ name, side, outage }: Destination): void {
     const port = side === "wan" ? this.options.ports.get(name) : undefined;
     if (port !== undefined) this.host.world.setAccepting?.(port, outage.attempts === 0);
   }
 
-  /** Whether one of our own dials has this address as its end of the socket. A census may ask this tunnel. */
+  /** Whether this is the local address of a socket that we have dialed, which means that the tunnel has
+   *  dialed itself. The dials of a census do not count, because a census asks this tunnel too. */
   hasDialedFrom({ ip, port }: Address): boolean {
     const own = this.#dialed.values().find(({ local }) => local.port === port && local.ip === ip);
     return own?.dial.firstLine === null;
   }
 
-  /** A nats-server has one connection to a region. The backlog of its earlier one would arrive behind newer
-   *  messages, so it is dropped. */
+  /** Aborts an earlier, broken connection of the same nats-server, whose backlog would arrive after newer
+   *  messages. Also enforces the limit on a region's connections. */
   identified(connection: TunnelConnection): void {
     const { accepted, region, direction } = connection;
     const others = this.connectionsOf(region, direction).filter((other) => other !== connection);
@@ -262,7 +270,7 @@ export class Tunnel {
     accepted.refuse("Maximum Connections Exceeded", `maximum connections exceeded for "${region}"`);
   }
 
-  /** A socket has ended that never had messages, and is not counted. */
+  /** Removes an ended session that never passed messages, without counting it in the statistics. */
   forget(session: Session): void {
     this.host.sessions.delete(session.id);
     if (session instanceof DialedSession) this.#dialed.delete(session);

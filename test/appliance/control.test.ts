@@ -1,15 +1,22 @@
-// A changed password is used although the first reload fails, or has read the old one.
+// A changed password is used by itself, also if the first reload fails, or has read the old one.
 
 import { afterEach, beforeEach, expect, test } from "bun:test";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Control } from "../../src/appliance/control.ts";
+import { loadConfiguration } from "../../src/config/load.ts";
 import type { Loaded } from "../../src/config/read/read.ts";
 import { Log } from "../../src/lib/log.ts";
 import { until } from "../lab/wait.ts";
 
-const IDLE = { requireRunning: () => {}, planOf: () => [], lameDuck: () => {}, reopenLog: () => false };
+const IDLE = {
+  core: null,
+  requireRunning: () => {},
+  planOf: () => [],
+  lameDuck: () => {},
+  reopenLog: () => false,
+};
 
 let dir: string;
 beforeEach(() => {
@@ -56,4 +63,49 @@ test("a password that changes during a load causes another reload", async () => 
   await control.reload();
   await until("it is read again", () => loads === 2, 15_000);
   control.watchSecrets({ secretFiles: [] as readonly string[] } as Loaded);
+}, 60_000);
+
+test("edits of the configuration are not applied with a changed password, nor in its way", async () => {
+  const [file, included, secret] = [join(dir, "a.conf"), join(dir, "b.conf"), join(dir, "password")];
+  const text = `include b.conf\nauthorization { user: a, password_file: "${secret}" }\n`;
+  writeFileSync(file, text);
+  writeFileSync(included, "max_payload: 1024");
+  writeFileSync(secret, "old");
+  const applied: Loaded[] = [];
+  const reload = async (next: Loaded) => {
+    applied.push(next);
+    return { changes: [] };
+  };
+  const log = new Log({ write: () => {} }, { now: () => 0 });
+  const load = async (instead: object) => loadConfiguration(file, { environment: {}, ...instead });
+  const control = new Control({ ...IDLE, log, reload }, load);
+  const first = await load({});
+  control.watchSecrets(first);
+  writeFileSync(file, `${text}max_connections: [`);
+  writeFileSync(included, "max_payload: 2048");
+  writeFileSync(secret, "a new one");
+  await until("it is used", () => applied.length > 0, 40_000);
+  control.watchSecrets({ ...first, secretFiles: [] });
+  expect(JSON.stringify(applied[0]!.settings)).toBe(
+    JSON.stringify(first.settings).replace('"old"', '"a new one"'),
+  );
+}, 60_000);
+
+test("a renewed password does not hide that the last reload has failed", async () => {
+  const file = join(dir, "password");
+  writeFileSync(file, "old");
+  const loaded = { secretFiles: [file], texts: new Map() } as unknown as Loaded;
+  let reloads = 0;
+  const reload = async () => {
+    if (++reloads === 1) throw new Error("server_name cannot be changed by a reload");
+    return { changes: [] };
+  };
+  const log = new Log({ write: () => {} }, { now: () => 0 });
+  // The refused configuration names no secret file.
+  const control = new Control({ ...IDLE, log, reload }, async () => ({ ...loaded, secretFiles: [] }));
+  control.watchSecrets(loaded);
+  await control.reload();
+  writeFileSync(file, "a new one");
+  await until("it is used", () => reloads === 2, 40_000);
+  expect(control.reloadFailed).toBe(true);
 }, 60_000);

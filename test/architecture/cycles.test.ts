@@ -18,6 +18,12 @@ test("no files import each other, except for types", () => {
   expect(cyclesOf(values.map(({ path, file }) => [path, file]))).toEqual([]);
 });
 
+test("no files of config/blocks import each other, not even types", () => {
+  const blocks = imports.filter(({ path }) => path.startsWith("src/config/blocks/"));
+  expect(blocks.length).toBeGreaterThan(100);
+  expect(cyclesOf(blocks.map(({ path, file }) => [path, file]))).toEqual([]);
+});
+
 test("no part of the server imports the core", () => {
   const users = imports.filter(({ file }) => file === "src/server/core.ts").map(({ path }) => path);
   expect(users).toContain("src/appliance/appliance.ts");

@@ -13,14 +13,15 @@ const PACKAGES: Record<string, readonly string[]> = {
   bun: ["net"],
   "bun:ffi": ["net"],
   "node:crypto": ["load", "net", "appliance", "config", "lib", "accounts"],
+  "node:fs/promises": ["appliance"],
   "node:fs": ["load", "net", "appliance", "config", "cli"],
   "node:os": ["monitoring", "appliance"],
   "node:path": ["appliance", "config"],
   "node:stream": ["net"],
   "node:net": ["demo", "net", "accounts"],
   "node:tls": ["net"],
-  "node:zlib": ["net"],
-  "node:util": ["lib", "cli", "config", "server", "tunnel", "net", "appliance"],
+  "node:zlib": ["net", "wan"],
+  "node:util": ["lib", "cli", "config", "server", "tunnel", "sidecar", "net", "status", "appliance", "wan"],
   preact: ["dashboard"],
   "preact/hooks": ["dashboard"],
   uplot: ["dashboard"],
@@ -61,6 +62,11 @@ test("the rest of src imports two files of failover", () => {
     "src/sidecar/failover/failover.ts",
     "src/sidecar/failover/status.ts",
   ]);
+});
+
+test("sessions/common has at most 20 files", () => {
+  // What only some kinds of sessions use belongs in another folder of sessions.
+  expect(filesOf("src/sessions/common").length).toBeLessThanOrEqual(20);
 });
 
 test("what runs in the browser imports nothing of the server, and the server nothing of it", () => {

@@ -43,7 +43,7 @@ test("a row says what was lost, that the rate was not kept, and that the generat
   const middle = { title: "Isthmus", isNats: false, command: [], importer: [], keys: {} };
   const nats = { ...sample, middleMicros: [10_000, 15_000] };
   const systems = [figuresOf(MIXES["events-2k"], middle, [sample], [nats])];
-  const results = [{ variant: "TLS", mix: "events", systems }];
+  const results = [{ variant: "TLS", hasTls: true, mix: "events", systems }];
   expect(textOf(results, { rounds: 1, millis: 1_000 }, true)).toMatch(
     /\| 10\.0 \[.*\| 2\.50 \[.*\| LOST 3, only 50 % of the rate, generator full \|/,
   );

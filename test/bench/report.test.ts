@@ -10,6 +10,7 @@ import { lineChart } from "../../bench/report/svg.ts";
 
 const ROW: SummaryRow = {
   name: "events",
+  hasTls: true,
   perSecond: { isthmus: 2_500_000, nats: 41_000 },
   p99Micros: { isthmus: 1_500, nats: 12_000 },
   cpuMicros: { isthmus: 10, nats: 25 },
@@ -195,9 +196,14 @@ test("a plot of one point or of equal values has no infinite coordinates", () =>
 
 test("the screen and the page have the same figures, and mark a rate that the load has limited", () => {
   const report = wholeOf({ summary: [{ title: "Path", rows: [ROW] }] });
-  const cells = ["events", "*2.50M", "41.0k", "1.50", "12.0", "10.0", "25.0", "2.50"];
+  const cells = ["events", "yes", "*2.50M", "41.0k", "1.50", "12.0", "10.0", "25.0", "2.50"];
   expect(summaryText(report).replaceAll(/ +/g, " ")).toContain(`Path\n ${cells.join(" ")}\n`);
   expect(pageOf(report)).toContain(cells.map((cell) => `<td>${cell}</td>`).join(""));
+});
+
+test("a row without TLS says so", () => {
+  const report = wholeOf({ summary: [{ title: "Path", rows: [{ ...ROW, hasTls: false }] }] });
+  expect(summaryText(report)).toMatch(/ TLS .*\nPath\n +events +no /);
 });
 
 test("both warn if other programs were busy", () => {

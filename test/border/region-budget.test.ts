@@ -7,14 +7,14 @@ import {
   DEFAULT_BUDGET,
   UNTRUSTED_BUDGET,
 } from "../../src/border/budgets/region-budget.ts";
+import type { RemoteRuleOptions } from "../../src/border/rules.ts";
 import { readConfiguration } from "../../src/config/read/read.ts";
 import { Count } from "../../src/lib/counters.ts";
 import { hash6 } from "../../src/lib/digest.ts";
 import { INPUT_PAUSE_MILLIS, REPLY_MAPPING_MILLIS, SERVER_PAYLOAD_BYTES } from "../../src/lib/limits.ts";
-import { ownReport } from "../../src/monitoring/problems/own-report.ts";
-import { problemsOf } from "../../src/monitoring/problems/problems.ts";
 import { SubjectHeaders } from "../../src/protocol/subject-headers.ts";
-import type { RemoteRuleOptions } from "../../src/sessions/gateway/rules.ts";
+import { ownReport } from "../../src/status/problems/own-report.ts";
+import { problemsOf } from "../../src/status/problems/problems.ts";
 import { complete, start, TestServer, url } from "../support/test-server.ts";
 
 const MIB = 1024 * 1024;
@@ -366,18 +366,16 @@ describe("interest", () => {
 describe("an account that this server does not have", () => {
   const naming = (name: string) => [start("us", name), `RS+ ${name} a`, `RS+ ${name} a q 1`, `A- ${name}`];
 
-  test("leaves nothing behind if the rules close it", () => {
-    const server = serverOf({}, allowing("public.>"));
+  test("takes no room from others if the rules close it, and is forgotten without a report", () => {
+    const server = serverOf({ memoryBytes: MIB }, allowing("public.>"));
     const us = wanting(server, "us");
-    const { accounts, queues, store } = server.core;
+    const { accounts, store } = server.core;
     const before = accounts.count;
     us.send(...times(100, (at) => naming(`X${at}`)).flat(), "RS+ ACC public.a");
-    expect([accounts.count, queues.count, store.rows(), [...us.session.accounts.keys()].length]).toEqual([
-      before,
-      0,
-      1,
-      1,
-    ]);
+    const { tables, withheld } = us.session.memory.budget;
+    expect([tables.used, store.rows()]).toEqual([0, 1]);
+    expect(withheld.used).toBeLessThanOrEqual(withheld.max);
+    expect(accounts.count - before).toBeWithin(10, 30);
     expect(reasons(server)).toEqual([]);
   });
 

@@ -2,8 +2,8 @@
 // by the tag in its reply.
 
 import { describe, expect, test } from "bun:test";
+import type { DirectionRules } from "../../src/border/rules.ts";
 import { hash6 } from "../../src/lib/digest.ts";
-import type { DirectionRules } from "../../src/sessions/gateway/rules.ts";
 import { complete, MAPPED, readable, start, TestServer } from "../support/test-server.ts";
 
 const rule = (allow: string[] | null, deny: string[] = []) => [{ name: "rule", permission: { allow, deny } }];
@@ -184,17 +184,6 @@ test("a region cannot claim a consumer whose subjects its rules keep from it", (
   hub.send("LS+ $JS.ACK.S.C.*.*.*.*.*");
   toB.send("RS+ $G $JS.ACK.S.C.*.*.*.*.*");
   expect(server.core.clashes.accounts.size).toBe(0);
-});
-
-test("a reload that adds an allow list to one direction renews the connections of both", () => {
-  const { server, toB, fromB } = border({});
-  const { options } = server.core;
-  const others = { in: [], out: PUBLIC.out, accounts: null, accountsName: "" };
-  server.core.reconfigure({
-    ...options,
-    gateway: { ...options.gateway!, rules: { others, remotes: new Map() } },
-  });
-  expect([toB.session.closing, fromB.session.closing]).not.toContain(null);
 });
 
 test("the cluster gets only the allowed parts of a region's wider patterns", () => {

@@ -2,8 +2,8 @@
 
 import { expect, test } from "bun:test";
 import { UNTRUSTED_BUDGET } from "../../src/border/budgets/region-budget.ts";
-import { openFrame } from "../../src/net/resumable/frame.ts";
-import { PLAIN_LINK } from "../../src/sessions/common/resumable.ts";
+import { openFrame } from "../../src/wan/resumable/frame.ts";
+import { PLAIN_LINK } from "../../src/wan/resumable/options.ts";
 import { DrivenServer, MemorySocket } from "../net/driven-server.ts";
 import { url } from "../support/test-server.ts";
 

@@ -50,6 +50,8 @@ test.each<[string, string, string[], Record<string, string>]>([
   ["explain", "A b --reply r --from=leaf --size 5", ["A", "b"], { reply: "r", from: "leaf", size: "5" }],
   ["explain", "A -- -b", ["A", "-b"], {}],
   ["top", "--once=0 --url http://h:1/base", [], { once: "false", url: "http://h:1/base" }],
+  ["top", "--url http://a --url http://b", [], { url: "http://b" }],
+  ["traffic", "--url http://a --all --url http://b", [], { all: "true", url: "http://a http://b" }],
   ["log-level", "", [], {}],
   ["log-level", "debug --admin=/a.sock", ["debug"], { admin: "/a.sock" }],
 ])("the arguments of %p: %p", (name, line, words, flags) => {
@@ -95,6 +97,8 @@ describe("mistakes", () => {
     ["explain a b --from moon", 'invalid value "moon"; write --from <client|leaf|gateway>'],
     ["top --url h:1", 'invalid value "h:1"; write --url <http://host:port>'],
     ["top --url http://h --admin s", "--admin and --url cannot be combined"],
+    ["traffic --period week", 'invalid value "week"; write --period <minute|hour|day>'],
+    ["traffic --all --limit 3", "--all and --limit cannot be combined"],
     ["top --__proto__ x", "unknown flag --__proto__; see --help"],
   ])("%p", async (line, message) => {
     const stderr = `isthmus ${split(line)[0]}: ${message}\n`;

@@ -3,8 +3,8 @@
 import { expect, test } from "bun:test";
 import { screenOf } from "../../src/cli/screen.ts";
 import { statusLines } from "../../src/cli/status.ts";
-import { REMEDIES } from "../../src/monitoring/problems/kinds.ts";
 import type { RegionProblem, RegionStatus } from "../../src/monitoring-api/shapes/statusz.ts";
+import { REMEDIES } from "../../src/status/problems/kinds.ts";
 
 const SCREEN = screenOf({});
 const report = { active: "west/1", standbys: 1, accounts: 3, accounts_up: 1 };
@@ -76,6 +76,17 @@ test("many problems stay on one screen, each kind in each region first, and --al
     for (const region of ["west", "east"]) expect(lines.join("\n")).toContain(`${kind} in ${region}`);
   expect(lines.join("\n")).toMatch(/^99\d more, which isthmus status --all shows:\n {2}\w/m);
   expect(linesOf(problems, REGIONS, true).filter((line) => line.includes(": #"))).toHaveLength(1_000);
+});
+
+test("notices come after all problems, and are the first to leave a full screen", () => {
+  const notices = Array.from({ length: 20 }, (_, at) => ({ ...PROBLEM, region: "east", kind: `kind ${at}` }));
+  const problems = [PROBLEM, { ...PROBLEM }];
+  const found = { now: PROBLEM.since!, server_name: "e", version: "1", regions: REGIONS, problems, notices };
+  const lines = statusLines(found, SCREEN);
+  expect(lines[0]).toStartWith("2 problems, 20 notices, ");
+  const titles = lines.filter((line) => line.endsWith("EU, US")).map((line) => line.split(" ")[0]);
+  expect(titles.slice(0, 3)).toEqual(["account", "account", "notice:"]);
+  expect(lines.length).toBeLessThanOrEqual(23);
 });
 
 test("another region's text stays within 80 columns, is escaped, and cannot pose as a remedy", () => {

@@ -64,10 +64,12 @@ test("an empty file opens only a client listener on loopback", () => {
       filesMax: null,
     },
     fastPath: true,
+    countsTraffic: true,
     matchCostMax: 32_768,
     pidFile: null,
     admin: null,
     portsFileDir: null,
+    stateDir: null,
     lameDuck: { durationMillis: 120_000, gracePeriodMillis: 10_000 },
   });
 });

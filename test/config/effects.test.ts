@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { coreOptions } from "../../src/appliance/core-options.ts";
-import { TlsContexts } from "../../src/appliance/tls-contexts.ts";
+import { TlsContexts } from "../../src/appliance/secrets/tls-contexts.ts";
 import type { Configuration } from "../../src/config/blocks/config.ts";
 import { formatDiagnostic } from "../../src/config/schema/diagnostic.ts";
 import type { TlsContext } from "../../src/net/tls/context.ts";
@@ -44,6 +44,7 @@ const SEEN_ELSEWHERE: readonly (readonly [keys: RegExp, file: string, name: stri
   ],
   [/^admin\./, "test/cli/admin.test.ts", "has the mode that is configured"],
   [/^pid_file$|^ports_file_dir$/, "test/cli/life.test.ts", "contain process id and listen addresses"],
+  [/^state_dir$/, "test/dashboard/losses.test.ts", "a restart forgets neither"],
   [/^lame_duck_/, "test/server/lame-duck.test.ts", "connections stay open for the grace period"],
 ];
 

@@ -93,6 +93,11 @@ table("own-cluster-unlisted", [
 
 table("oneself", [
   [
+    "gateway: {name: a, gateways: [{name: a, url: nats://h, deny: [x]}, {name: b, url: nats://i}]}",
+    "1:31 gateway.gateways[0]: warning: a is this server's own region, so its rules stop nothing here",
+    "gateway: {name: a, gateways: [{name: a, url: nats://h}, {name: b, url: nats://i, deny: [x]}]}",
+  ],
+  [
     "gateway: {name: a, gateways: [{name: a, url: nats://h}]}",
     "1:30 gateway.gateways: warning: the only entry is a itself",
     "gateway: {name: a, gateways: [{name: a, url: nats://h}, {name: b, url: nats://i}]}",

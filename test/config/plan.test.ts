@@ -134,7 +134,7 @@ test("each line says what happens to connections", () => {
   expect(changesOf(after).map(planLine)).toEqual([
     "changed server_name: this needs a restart",
     "changed max_connections: this applies to new connections",
-    "added   gateway.gateways[b].accounts: this applies at once and reconnects the regions with this rule",
+    "added   gateway.gateways[b].accounts: this applies at once",
     "removed gateway.gateways[c]: this applies at once and closes the connections to the region",
   ]);
 });

@@ -126,6 +126,7 @@ describeInBrowser("the dashboard", () => {
       await card("virginia").getByText(`nats-server ${version}`).waitFor();
       await card("singapore").getByText(`Isthmus ${PRODUCT_VERSION}`).waitFor();
       await card("singapore").getByRole("link").click();
+      await page.getByRole("link", { name: "Details of the link" }).click();
       const server = page.getByRole("table", { name: "Servers" }).getByRole("row").nth(1);
       await server.getByText("singapore1").waitFor();
       await server.getByText("running").waitFor();

@@ -5,13 +5,19 @@ import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from 
 import type { Browser, BrowserContextOptions, Page } from "playwright-core";
 import { MonitorServer } from "../../src/monitoring/server.ts";
 import type { Gatewayz } from "../../src/monitoring-api/shapes/gatewayz.ts";
-import { describeInBrowser, launchBrowser, openPage, type Watched } from "../lab/tools/browser.ts";
+import {
+  describeInBrowser,
+  launchBrowser,
+  openPage,
+  PHONE,
+  tooWide,
+  type Watched,
+} from "../lab/tools/browser.ts";
 import { dialing, MonitoredInstance } from "../monitoring/support.ts";
 
 setDefaultTimeout(60_000);
 
-const TABS = ["map", "links", "timeline", "leafs", "clients", "interest"];
-const PHONE = { viewport: { width: 360, height: 740 } };
+const TABS = ["map", "traffic", "links", "timeline", "leafs", "clients", "interest"];
 
 let server: MonitorServer | null = null;
 
@@ -60,12 +66,6 @@ describeInBrowser("the page", () => {
   };
   const focused = (page: Page): Promise<string> =>
     page.evaluate("document.activeElement.textContent.trim().slice(0, 40)");
-  /** The elements that are wider than the screen or cut off by its edge. */
-  const tooWide = (page: Page): Promise<string[]> =>
-    page.evaluate(`[...document.querySelectorAll("body, #app *:not(svg *)")]
-      .filter((element) => !element.closest(".skip, .visually-hidden, thead"))
-      .filter((element) => element.getBoundingClientRect().right > document.documentElement.clientWidth)
-      .map((element) => element.outerHTML.slice(0, 80))`);
 
   test("supports keyboard navigation: skip link, arrow keys for tabs, Enter for cards", async () => {
     const { page, complaints } = await open(peopled());
@@ -79,9 +79,9 @@ describeInBrowser("the page", () => {
     expect(await focused(page)).toContain("Region");
     await page.keyboard.press("Enter");
     await page.locator(".link-head").getByText("EAST").waitFor();
-    await page.getByRole("tab", { name: "Links" }).focus();
+    await page.getByRole("tab", { name: "Traffic" }).focus();
     for (const [key, tab] of [
-      ["ArrowRight", "Timeline"],
+      ["ArrowRight", "Links"],
       ["End", "Interest"],
       ["ArrowRight", "Map"],
       ["ArrowLeft", "Interest"],

@@ -130,7 +130,7 @@ export class Regions {
   }
 }
 
-/** The rate varies around the given one, as with real users. */
+/** The rate varies around the given one, as with real users. A `*` in the subject becomes a random id. */
 export function speak(client: NatsConnection, subject: string, bytes: number, perSecond: number): Timer {
   let owed = 0;
   let last = performance.now();
@@ -139,7 +139,12 @@ export function speak(client: NatsConnection, subject: string, bytes: number, pe
     const wave = 1 + 0.35 * Math.sin(now / 23_000 + perSecond) + 0.15 * Math.sin(now / 6_100);
     owed += ((now - last) / 1_000) * perSecond * wave;
     last = now;
-    for (; owed >= 1; owed--) if (!client.isClosed()) client.publish(subject, orderOf(bytes));
+    for (; owed >= 1; owed--)
+      if (!client.isClosed())
+        client.publish(
+          subject.replace("*", () => `${seededInteger(1e7)}`),
+          orderOf(bytes),
+        );
   }, 100);
 }
 

@@ -1,4 +1,5 @@
-// `bun test/dashboard/screenshots.ts`: takes the screenshots in docs/images from running sidecars.
+// `bun test/dashboard/screenshots.ts`: takes the screenshots in docs/images from running sidecars. Arguments
+// name the images to take, such as traffic-light; the default is all.
 
 import { join } from "node:path";
 import { findChromium, launchBrowser, openPage } from "../lab/tools/browser.ts";
@@ -10,31 +11,40 @@ import { speak } from "./regions.ts";
 import { clientsAt, sidecarsUp, yields } from "./sidecars.ts";
 
 const IMAGES = join(REPO_ROOT, "docs/images");
+const WANTED = process.argv.slice(2);
 const BYTES_MAX = 200_000;
 
 /** Time before the screenshots in milliseconds: the small charts of the map show five minutes. */
 const WARM_MILLIS = Number(process.env["WARM_MILLIS"] ?? 300_000);
 
-/** The sender, the receiver and the messages a second of each flow. */
+/** The sender, the receiver, the subject, the bytes and the messages a second of each flow. */
 const TALKS = [
-  ["frankfurt-nats", "singapore-nats", 420],
-  ["singapore-nats", "frankfurt-nats", 170],
-  ["frankfurt-nats", "virginia", 130],
-  ["virginia", "frankfurt-nats", 290],
+  ["frankfurt-nats", "singapore-nats", "orders.*.created", 420, 240],
+  ["frankfurt-nats", "singapore-nats", "stock.changed", 120, 150],
+  ["frankfurt-nats", "singapore-nats", "catalog.snapshot", 24_000, 2],
+  ["frankfurt-nats", "singapore-nats", "orders.export.customers", 900, 1],
+  ["singapore-nats", "frankfurt-nats", "shipments.*.scanned", 220, 150],
+  ["singapore-nats", "frankfurt-nats", "payments.settled", 640, 20],
+  ["frankfurt-nats", "virginia", "prices.changed", 220, 130],
+  ["virginia", "frankfurt-nats", "returns.*.opened", 220, 290],
 ] as const;
 
 if (findChromium() === undefined) throw new Error("there is no Chromium; run: bun test/lab/tools/fetch.ts");
-const world = await sidecarsUp(["BILLING", "SENSORS"]);
+const world = await sidecarsUp(["BILLING", "SENSORS"], {
+  deny: ["orders.export.>"],
+  link: { price_per_gb: 0.09 },
+});
 const browser = await launchBrowser();
 try {
-  for (const [from, to, perSecond] of TALKS) {
+  for (const [from, to, pattern, bytes, perSecond] of TALKS) {
     const [sender, receiver] = await clientsAt(world, from, to);
-    receiver!.subscribe(`orders.${from}.${to}`, { callback: () => {} });
-    speak(sender!, `orders.${from}.${to}`, 220, perSecond);
+    receiver!.subscribe(pattern.replace(/\..*/, ".>"), { callback: () => {} });
+    speak(sender!, pattern, bytes, perSecond);
   }
   await Bun.sleep(WARM_MILLIS);
   await take("map-light", "map", 990);
   await take("map-dark", "map", 990, "dark");
+  await take("traffic-light", "traffic/singapore", 800);
   await until("the standby takes over", () => yields("frankfurt/1"), 60_000);
   await Bun.sleep(10_000);
   await world.member("frankfurt/2").kill();
@@ -53,10 +63,11 @@ try {
 process.exit(0);
 
 async function take(name: string, tab: string, height: number, colorScheme: "light" | "dark" = "light") {
+  if (WANTED.length > 0 && !WANTED.includes(name)) return;
   const url = `${world.member("frankfurt/1").monitorUrl}/ui/#/${tab}`;
   const viewport = { width: 1_200, height };
   const { page } = await openPage(browser, url, { viewport, colorScheme, reducedMotion: "reduce" });
-  await page.locator(".chart canvas, .event").first().waitFor();
+  await page.locator(".chart canvas, .event, .share").first().waitFor();
   await page.waitForLoadState("networkidle");
   const { length } = await page.screenshot({ path: join(IMAGES, `${name}.png`) });
   await page.context().close();

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { Browser } from "playwright-core";
 import type { Eventz, Historyz } from "../../src/monitoring-api/shapes/history.ts";
 import type { Statusz } from "../../src/monitoring-api/shapes/statusz.ts";
+import { findingsOf } from "../../src/monitoring-api/status.ts";
 import { guardProcesses } from "../lab/process.ts";
 import { describeInBrowser, launchBrowser, openPage, type Watched } from "../lab/tools/browser.ts";
 import { withLogin } from "../lab/topology/sidecars.ts";
@@ -51,7 +52,7 @@ describeInBrowser("the dashboard", () => {
       world = await sidecarsUp(Array.from({ length: 10 }, (_, i) => `T${100 + i}`));
       const [here, there] = await clientsAt(world, "frankfurt-nats", "singapore-nats");
       const isIdle = async () => {
-        expect((await ask<Statusz>("statusz")).problems).toEqual([]);
+        expect(findingsOf(await ask<Statusz>("statusz"))).toEqual([]);
         return true;
       };
       await until("all is connected", isIdle, WAIT_MILLIS);
@@ -109,10 +110,10 @@ describeInBrowser("the dashboard", () => {
         const isShown = problems.every(({ region, reason, remedy }, i) =>
           [region, reason, remedy].every((text) => texts[i]?.includes(text)),
         );
-        return (
-          isShown && (await page.getByRole("status").first().textContent()) === `${texts.length} problems`
-        );
+        const summary = await page.getByRole("status").first().textContent();
+        return isShown && summary!.startsWith(`${texts.length} problems, `) && /\d notices?$/.test(summary!);
       });
+      await page.getByRole("list", { name: "Notices" }).getByText("there is no standby").waitFor();
       await rows.filter({ hasText: "T105" }).getByText(/Auth/).waitFor();
       await page.getByText("virginia: nats-servers send no report").waitFor();
     });
@@ -124,8 +125,17 @@ describeInBrowser("the dashboard", () => {
       expect(await card("singapore").locator(".badge").textContent()).toBe("Degraded");
       const row = watched.page
         .locator(".problems li")
-        .filter({ hasText: /singapore account down: .* and 7 more/ });
+        .filter({ hasText: /singapore account down: 12 accounts: / });
       expect(await row.first().textContent()).toMatch(/singapore says:\s+not connected/);
+    });
+
+    test("shows the subjects that have crossed to a region after a click on its card", async () => {
+      const { page } = watched;
+      await card("singapore").getByRole("link").click();
+      await page.getByLabel("Period").selectOption("hour");
+      await page.getByLabel("Account").fill("ORDERS");
+      // The count of a burst is estimated from a sample.
+      await page.getByRole("row", { name: /^burst to singapore ORDERS (1[89]|2[01])(\.\d)? k/ }).waitFor();
     });
 
     test("shows a switchover, a failover and each reload as one event with its cause", async () => {

@@ -1,14 +1,16 @@
 // Two regions with two sidecars each, and a region of nats-servers.
 
 import { regionOf } from "../../src/lib/region-name.ts";
-import { socketOf } from "../lab/topology/sidecars.ts";
+import type { JsonObject } from "../lab/member.ts";
+import { socketOf, withGateways } from "../lab/topology/sidecars.ts";
 import { World } from "../lab/topology/world.ts";
 import { reaches } from "../lab/traffic/messages.ts";
 
 const SERVERS = ["frankfurt/1", "frankfurt/2", "singapore/1", "singapore/2"];
 
-/** In each region the first server is active. `more`: accounts beside ORDERS and SYS. */
-export async function sidecarsUp(more: readonly string[]): Promise<World> {
+/** In each region the first server is active. `more`: accounts beside ORDERS and SYS. `singapore`: keys
+ *  for the entry of that region in frankfurt. */
+export async function sidecarsUp(more: readonly string[], singapore?: JsonObject): Promise<World> {
   const accounts = ["ORDERS", "SYS", ...more];
   const common = { accounts, top: { system_account: "SYS" } };
   const gateways = ["frankfurt", "singapore", "virginia"];
@@ -26,10 +28,17 @@ export async function sidecarsUp(more: readonly string[]): Promise<World> {
       SERVERS.map((from) => ({ from, to: `${regionOf(from)}-nats`, account })),
     ),
   });
-  return world.orClose(startStandbys(world));
+  return world.orClose(startStandbys(world, singapore));
 }
 
-async function startStandbys(world: World): Promise<void> {
+async function startStandbys(world: World, singapore?: JsonObject): Promise<void> {
+  if (singapore !== undefined) {
+    const change = withGateways((all) =>
+      all.map((each) => (each["name"] === "singapore" ? { ...each, ...singapore } : each)),
+    );
+    await world.member("frankfurt/1").reload(change);
+    await world.member("frankfurt/2").edit(change);
+  }
   const [here, there] = await clientsAt(world, "frankfurt-nats", "singapore-nats");
   await reaches(here!, there!, 60_000);
   await world.startAll([world.member("frankfurt/2"), world.member("singapore/2")]);

@@ -31,7 +31,13 @@ describeInBrowser("the dashboard", () => {
       await shows(".figures div", /Saved.* kB\d+ % by compression/);
       await shows(".figures div", /Denied by rule7/);
       await shows('[aria-label="Connections"] tr', /east-2west-\dconnected/);
-      expect(await page.getByRole("tab").allTextContents()).toEqual(["Map", "Links", "Timeline", "Explain"]);
+      const tabs = await page.getByRole("tab").allTextContents();
+      expect(tabs).toEqual(["Map", "Traffic", "Links", "Timeline", "Explain"]);
+
+      await page.locator(".card.is-up").getByRole("link").click();
+      await page.getByLabel("Period").selectOption("hour");
+      await shows('[aria-label="Sent"] tr', /orders\.eu to westAPP2 k/);
+      await shows('[aria-label="Denied by a rule"] tr', /secret\.eu to westAPP7/);
 
       await page.getByRole("tab", { name: "Links" }).click();
       await shows('[aria-label="Lanes"] tr', "jetstream-api");

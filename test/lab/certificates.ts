@@ -1,6 +1,7 @@
 // Certificates for tests with TLS, signed by one test authority. They are created for each run, so that no
 // expired certificate is left in the repository.
 
+import { appendFileSync, copyFileSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { JsonObject } from "./member.ts";
 
@@ -64,6 +65,21 @@ export class Authority {
       extensions,
     );
     return { cert_file: file("pem"), key_file: file("key"), ca_file: this.certificate, timeout: 5 };
+  }
+
+  /** The same with a ca_file that no other holder has. */
+  ownFiles(holder: string, certified?: Certified): JsonObject {
+    const ca_file = join(this.#dir, `${this.#name}-${holder}.ca`);
+    copyFileSync(this.certificate, ca_file);
+    return { ...this.tls(holder, certified), ca_file };
+  }
+
+  /** Overwrites the certificate and key of a tls block, and adds this authority to its ca_file. */
+  renew(block: JsonObject, certified?: Certified): void {
+    const fresh = this.tls("renewed", certified);
+    for (const key of ["cert_file", "key_file"]) copyFileSync(fresh[key] as string, block[key] as string);
+    const [caFile, own] = [block["ca_file"] as string, readFileSync(this.certificate, "utf8")];
+    if (!readFileSync(caFile, "utf8").includes(own)) appendFileSync(caFile, own);
   }
 }
 

@@ -100,7 +100,8 @@ export class Stage {
       "nats-server": `exec ${findNatsServer("2.15")?.path} "$@"`,
       nsc: `exec ${findNsc()} --all-dirs ${this.dir}/nsc "$@"`,
       scp: `exec cp $(echo "$*" | sed -E '${FOLDERS}; s#root@([^:]*):#${this.dir}/\\1/#')`,
-      ssh: `at=${this.dir}/\${1#root@}; shift; mkdir -p $at; cd $at; exec sh -c "$(echo "$*" | sed -E '${FOLDERS}')"`,
+      ssh: `at=${this.dir}/\${1#root@}; shift; mkdir -p $at; cd $at
+exec sh -c "$(printf '%s\\n' "$*" | sed -E '${FOLDERS}')"`,
       systemctl: `for last; do :; done; touch ${HERE}-$last`,
       // This machine has no user for the service.
       chown: "exit 0",

@@ -1,8 +1,8 @@
 // Peers that fall silent without closing their connections, in virtual time.
 
 import { expect, test } from "bun:test";
-import { STOPPING_KINDS } from "../../src/monitoring/problems/kinds.ts";
-import { problemsOf } from "../../src/monitoring/problems/problems.ts";
+import { problemsOf } from "../../src/status/problems/problems.ts";
+import { severityOf } from "../../src/status/problems/severity.ts";
 import { TestServer } from "../support/test-server.ts";
 
 const kindsAt = ({ core }: TestServer): string[] => problemsOf(core).map(({ kind }) => kind);
@@ -41,7 +41,13 @@ test("an accepted leaf node without progress is a problem only if it is heard fr
   stall(edge);
   expect(kindsAt(server)).toEqual([]);
   edge.send("PING");
-  expect(kindsAt(server).map((kind) => [kind, STOPPING_KINDS.has(kind)])).toEqual([
+  const circumstances = {
+    isAtStandby: false,
+    isAboutActive: false,
+    isFirstAttempt: false,
+    lastedMillis: null,
+  };
+  expect(kindsAt(server).map((kind) => [kind, severityOf(kind, circumstances) === "critical"])).toEqual([
     ["leaf node stalled", false],
   ]);
   stall(hub);

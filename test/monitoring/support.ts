@@ -11,12 +11,9 @@ import { OtherServers } from "../../src/monitoring/common/other-servers.ts";
 import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import type { MonitorSource } from "../../src/monitoring/common/source.ts";
 import { History } from "../../src/monitoring/history/history.ts";
-import { PROBLEM_CHECK_MILLIS } from "../../src/monitoring/problems/log.ts";
-import { problemsOf } from "../../src/monitoring/problems/problems.ts";
 import { Core } from "../../src/server/core.ts";
 import type { CoreOptions } from "../../src/server/options.ts";
 import type { ClientSession } from "../../src/sessions/client/session.ts";
-import { PLAIN_LINK } from "../../src/sessions/common/resumable.ts";
 import type { Session } from "../../src/sessions/common/session.ts";
 import type { SessionTransport } from "../../src/sessions/common/transport.ts";
 import type { GatewayInbound } from "../../src/sessions/gateway/inbound.ts";
@@ -25,7 +22,11 @@ import type { DialRequest } from "../../src/sessions/gateway/remotes.ts";
 import type { LeafListenOptions, LeafRemoteOptions } from "../../src/sessions/leaf/options.ts";
 import type { LeafDialRequest } from "../../src/sessions/leaf/remotes.ts";
 import type { LeafSession } from "../../src/sessions/leaf/session.ts";
+import { Incidents } from "../../src/status/incidents/incidents.ts";
+import { PROBLEM_CHECK_MILLIS } from "../../src/status/problems/log.ts";
+import { problemsOf } from "../../src/status/problems/problems.ts";
 import { ONE_LANE } from "../../src/wan/lanes/options.ts";
+import { PLAIN_LINK } from "../../src/wan/resumable/options.ts";
 import { configuration } from "../config/support.ts";
 
 export const START: Millis = Date.UTC(2026, 0, 2, 3, 4, 5, 678);
@@ -199,6 +200,7 @@ export class MonitoredInstance {
   readonly dials: DialRequest[] = [];
   readonly leafDials: LeafDialRequest[] = [];
   readonly history: History;
+  readonly incidents: Incidents;
   readonly source: MonitorSource;
   notReady: string | null = null;
   #port = 40_000;
@@ -215,7 +217,9 @@ export class MonitoredInstance {
       passwordMatches: (given, wanted) => given === wanted,
     });
     this.history = new History(this.core);
+    this.incidents = new Incidents(this.core);
     this.source = {
+      incidents: this.incidents.log,
       core: this.core,
       history: this.history,
       servers: new OtherServers(SERVER_ID),

@@ -1,9 +1,9 @@
 // /varz, /subsz, /healthz, /accountz, and the endpoints for features that Isthmus doesn't have.
 
 import { describe, expect, test } from "bun:test";
+import { dateText } from "../../src/lib/go-time.ts";
 import { CLOSED_MAX } from "../../src/lib/limits.ts";
 import { PRODUCT_VERSION } from "../../src/lib/version.ts";
-import { dateText } from "../../src/monitoring/common/format.ts";
 import { inUrl } from "../../src/monitoring/common/options.ts";
 import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import { ACCOUNTZ_OPTIONS, accountz } from "../../src/monitoring/endpoints/accountz.ts";
@@ -276,7 +276,7 @@ describe("/healthz", () => {
             kind: "region down",
             about: "WEST",
             reason: "not connected to WEST: connection refused",
-            remedy: "check that its servers run, and the network, certificates and login between the regions",
+            remedy: expect.stringContaining("nothing accepts connections there"),
             code: "Dial Failed",
             since: began,
           },
@@ -305,7 +305,7 @@ describe("/healthz", () => {
       ...name,
       account: "SHOP",
       reason: "not connected to hub.example:7422: connection refused",
-      remedy: "check that the nats-servers run and respond, and their certificate and this account's login",
+      remedy: expect.stringContaining("nothing accepts connections there"),
       code: "Dial Failed",
       since: dateText(instance.now),
     };

@@ -152,7 +152,7 @@ export const MUTATIONS: readonly Mutation[] = [
     what: "a stream that moves goes before all accounts",
     file: "src/tunnel/lanes.ts",
     from: "subjects: CATCH_UP",
-    to: "subjects: CATCH_UP, priority: API_PRIORITY",
+    to: "subjects: CATCH_UP, priority: RAFT_PRIORITY + 1",
     tests: ["test/interop/tunnel/full-link.test.ts", "stream of SHOP"],
   },
   {

@@ -35,8 +35,8 @@ export const RULE_MUTATIONS: readonly (Mutation & { readonly rule: number })[] =
     rule: 4,
     what: "a stall counts as silence",
     file: "src/sidecar/failover/election.ts",
-    from: "Math.min(now - this.#steppedAt, STEP_MILLIS_MAX)",
-    to: "now - this.#steppedAt",
+    from: "Math.min(readUntil - this.#readUntil, STEP_MILLIS_MAX)",
+    to: "readUntil - this.#readUntil",
   },
   {
     rule: 4,
@@ -90,7 +90,7 @@ export const RULE_MUTATIONS: readonly (Mutation & { readonly rule: number })[] =
   {
     rule: 10,
     what: "interest crosses between peers",
-    file: "src/sessions/gateway/rules.ts",
+    file: "src/border/rules.ts",
     from: "new RemoteRules(OWN_REGION,",
     to: "new RemoteRules(null,",
   },

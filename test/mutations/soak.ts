@@ -11,7 +11,7 @@ export interface SoakMutation extends Mutation {
 
 /** Changes what a resumable link does with the first chunk that arrives on a later connection. */
 const afterResumption = (code: string) => ({
-  file: "src/net/resumable/resumable-transport.ts",
+  file: "src/net/resumable-transport.ts",
   from: "if (plain !== null) this.events.data(plain);",
   to: `const isFirst = (this.seen ??= this.#link) !== this.#link; this.seen = this.#link; ${code}`,
   options: ["--hours=0.003", "--only=leaf node of Isthmus is reset"],
@@ -65,5 +65,11 @@ export const SOAK_MUTATIONS: readonly SoakMutation[] = [
     to: "count.messages += this.messages % 10 === 0 ? 0 : messages;",
     options: ["--hours=0", "--only=full link"],
     finding: /and the servers counted/,
+  },
+  {
+    what: "lost between tunnels: a resumed link skips its first chunk",
+    ...afterResumption("if (!isFirst) this.events.data(plain);"),
+    options: ["--tunnels", "--hours=0.003", "--only=between tunnels is reset"],
+    finding: /messages from .* were lost,/,
   },
 ];

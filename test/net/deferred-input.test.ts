@@ -61,11 +61,13 @@ test("long input is read in steps while the socket is paused", () => {
   let turns = 0;
   let before = 0;
   for (; link.hasDeferredInput; turns++) {
-    link.drain(() => true);
+    link.drain();
     expect(rows() - before).toBeLessThan(1_000);
     before = rows();
   }
   expect(turns).toBeGreaterThan(10);
+  // With far fewer lines in a turn, the turns would cost more than the lines.
+  expect(turns).toBeLessThan(50);
   expect([rows(), said]).toEqual([10_000, ["pause", "resume"]]);
 });
 
@@ -76,7 +78,7 @@ test("data received despite the pause is read after the deferred input", () => {
     const next = [1_000, 9_999, 20_000, bytes.length].find((to) => to > cut);
     link.data(bytes.subarray(cut, next));
   }
-  while (link.hasDeferredInput) link.drain(() => true);
+  while (link.hasDeferredInput) link.drain();
   expect([rows(), said]).toEqual([2_000, ["pause", "resume"]]);
 });
 
@@ -85,7 +87,7 @@ test("deferred input is a copy, so the caller can reuse its buffer", () => {
   const bytes = list(5_000);
   link.data(bytes);
   bytes.fill(0);
-  while (link.hasDeferredInput) link.drain(() => true);
+  while (link.hasDeferredInput) link.drain();
   expect(rows()).toBe(5_000);
 });
 
@@ -95,7 +97,7 @@ test("a closed connection reads only a limited amount of its deferred input", ()
   link.close("Client Closed");
   const before = rows();
   expect(before).toBeLessThan(100_000);
-  link.drain(() => false);
+  link.drain();
   expect([link.hasDeferredInput, rows()]).toEqual([false, before]);
 });
 
@@ -150,7 +152,7 @@ describe.each([
     link.data(bytes.subarray(cut));
     expect(rows() - first).toBeLessThan(300);
     for (let before = rows(); link.hasDeferredInput; before = rows()) {
-      link.drain(() => true);
+      link.drain();
       expect(rows() - before).toBeLessThan(3_000);
     }
     expect([rows() - first, said.at(-1)]).toEqual([10_000, "resume"]);
@@ -163,7 +165,7 @@ describe.each([
     link.close("Client Closed");
     let most = 0;
     while (link.hasDeferredInput) {
-      link.drain(() => true);
+      link.drain();
       most = Math.max(most, rows() - first);
     }
     expect(most).toBeGreaterThan(8_000);

@@ -4,9 +4,9 @@ import { Driver } from "../../src/net/driver.ts";
 import { Link } from "../../src/net/link/link.ts";
 import { SYSTEM_SOCKETS } from "../../src/net/link/sockets.ts";
 import type { Transport } from "../../src/net/link/transport.ts";
-import { Frame, openFrame } from "../../src/net/resumable/frame.ts";
 import type { Session } from "../../src/sessions/common/session.ts";
 import { CLEAR } from "../../src/sessions/common/transport.ts";
+import { Frame, openFrame } from "../../src/wan/resumable/frame.ts";
 import { connectOf, infoOf, TestServer, type TestServerOptions } from "../support/test-server.ts";
 import { ALL_CLEAR } from "./fake-core.ts";
 
@@ -34,7 +34,7 @@ export class MemorySocket implements Transport {
     const chunk = new Uint8Array(Buffer.concat(parts.map((part) => Buffer.from(part))));
     this.link.data(chunk);
     this.driver.flushLarge();
-    this.driver.received(this.link, chunk.length);
+    this.driver.received(this.link);
   }
 
   cut(): void {

@@ -2,7 +2,6 @@
 // advances by the work itself, so nothing here depends on the machine.
 
 import { expect, spyOn, test } from "bun:test";
-import { DirectSocketReader } from "../../src/net/link/direct-socket-reader.ts";
 import { TurnQueue } from "../../src/net/link/turn-queue.ts";
 import { Cluster } from "../../src/sidecar/failover/cluster.ts";
 import type { Election } from "../../src/sidecar/failover/election.ts";
@@ -96,33 +95,6 @@ test("a slow line on each connection of a region takes no longer turns than all 
   });
   expect(ofOne).toBeLessThanOrEqual(10);
   expect(ofMany).toBeLessThanOrEqual(10);
-});
-
-test("so do connections that are read directly, and each gets its turn", () => {
-  const hub = new RegionServer();
-  const sockets = hub.region("B", CONNECTIONS);
-  const read = hub.slowLines(sockets);
-  const { arena } = hub.server.core;
-  const ready = new Set(sockets.keys());
-  let round: number[] = [];
-  const linesAtRounds: number[] = [];
-  const reader = new DirectSocketReader(arena, hub.driver.clock, () => ({
-    add: () => true,
-    remove() {},
-    close() {},
-    wait() {
-      linesAtRounds.push(read.lines);
-      round = [...ready];
-      return round.length;
-    },
-    ready: (at) => round[at]!,
-    read: (fd) => (ready.delete(fd) ? Buffer.from(MESSAGE).copy(arena.bytes) : 0),
-  }));
-  hub.driver.directReader = reader;
-  for (const [fd, { link }] of sockets.entries()) reader.add(Object.assign(link, { fd }));
-  while (reader.read(hub.driver));
-  expect(read.lines).toBe(CONNECTIONS);
-  expect(Math.max(...linesAtRounds.slice(1).map((lines, i) => lines - linesAtRounds[i]!))).toBe(5);
 });
 
 test("a region with one connection gets as much time as one with many", () => {

@@ -52,7 +52,7 @@ function linksWith(algorithm: string, isLongDistance = true) {
       links.tick(now);
     }
   };
-  return { progress: progress!, state, keepalive, logged, lanes, egress, rates, pass, options };
+  return { progress: progress!, state, keepalive, logged, lanes, egress, rates, pass, options, links };
 }
 
 const SOUND = { acknowledgedBytes: 200_000, sentBytes: 200_000 };
@@ -133,6 +133,13 @@ test("max_rate limits links between regions, and not those of a sidecar to its c
     return rates;
   });
   expect(limited).toEqual([[65_536, 65_536], []]);
+});
+
+test("the max_rate of a reload holds before the next check of the link", () => {
+  const { lanes, rates, links } = linksWith("bbr");
+  lanes.rateMax = 65_536;
+  links.limitRates();
+  expect(rates).toEqual([65_536, 65_536]);
 });
 
 test("max_rate is refused for a sidecar that has no other leaf node connections than to its cluster", () => {

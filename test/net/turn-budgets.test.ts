@@ -3,11 +3,10 @@
 
 import { expect, spyOn, test } from "bun:test";
 import { constants, inflateRawSync } from "node:zlib";
-import { DirectSocketReader } from "../../src/net/link/direct-socket-reader.ts";
-import { acknowledgeFrame, Frame } from "../../src/net/resumable/frame.ts";
 import { AcceptedWebSocket } from "../../src/net/websocket/transport.ts";
 import { S2Decoder } from "../../src/protocol/s2/s2-decoder.ts";
 import { S2Encoder } from "../../src/protocol/s2/s2-encoder.ts";
+import { acknowledgeFrame, Frame } from "../../src/wan/resumable/frame.ts";
 import { complete, connectOf, start } from "../support/test-server.ts";
 import { DrivenServer, MemorySocket } from "./driven-server.ts";
 
@@ -167,6 +166,15 @@ test("however many connections have deferred input, each reads one slow line bey
   expect(other.take()).toBe("PONG\r\nPONG\r\n");
 });
 
+test("heartbeats that have queued up are read together, although the turn has no time left", () => {
+  const hub = new SlowServer();
+  const [busy, urgent] = [hub.slowLines(hub.client()), hub.slowLines(hub.client())];
+  urgent.session.isUrgent = true;
+  busy.send("PING\r\n".repeat(300));
+  urgent.send("PING\r\n".repeat(4));
+  expect([busy.isPaused, urgent.isPaused]).toEqual([true, false]);
+});
+
 test("logins wait for a turn that has time, and their resumable links miss nothing", () => {
   const hub = new SlowServer();
   const leafs = Array.from({ length: 60 }, () => hub.slowLines(hub.leaf()));
@@ -245,25 +253,4 @@ test("the interest of a gateway shares the input time of a turn, also where it i
   const lines = `${start("B", "ACC")}\r\nRS+ ACC a\r\n`.repeat(40);
   expect(hub.longestTurn(() => socket.send(lines, "PING\r\n"))).toBe(10);
   expect([walks.mock.calls.length, socket.take()]).toEqual([40, "PONG\r\n"]);
-});
-
-test("a gateway that is read directly gets later turns for the rest of its lines", () => {
-  const hub = new SlowServer();
-  const socket = hub.slowLines(new MemorySocket(hub.driver, hub.server.outbound("B").session));
-  const { arena } = hub.server.core;
-  const reads = [`${"RS+ ACC a q 1\r\n".repeat(30)}PING\r\n`];
-  const reader = new DirectSocketReader(arena, hub.driver.clock, () => ({
-    add: () => true,
-    remove() {},
-    close() {},
-    wait: () => reads.length,
-    ready: () => socket.link.fd,
-    read: () => Buffer.from(reads.pop()!).copy(arena.bytes),
-  }));
-  hub.driver.directReader = reader;
-  socket.link.fd = 3;
-  reader.add(socket.link);
-  reader.read(hub.driver);
-  hub.settle();
-  expect(socket.take()).toBe("PONG\r\n");
 });

@@ -1,5 +1,5 @@
 // Which alerts each failure fires, as Prometheus evaluates the rules. interop/failover/monitoring.test.ts
-// gives them the metrics of real servers, and monitoring/reports.test.ts decides what is critical.
+// gives them the metrics of real servers, and status/reports.test.ts decides what is critical.
 
 import { expect, test } from "bun:test";
 import { regionOf } from "../../src/lib/region-name.ts";
@@ -13,6 +13,8 @@ interface Situation {
   readonly stopped?: readonly string[];
   /** Region, kind and severity; each server lists all. */
   readonly problems?: readonly (readonly string[])[];
+  /** The regions with a loss in the last hour. */
+  readonly losing?: readonly string[];
   /** Further lines, by server. */
   readonly more?: Scrapes;
 }
@@ -25,6 +27,7 @@ function scrapes(situation: Situation): Scrapes {
     active = ["east/1", "west/1"],
     stopped = [],
     problems = [],
+    losing = [],
     more = {},
   } = situation;
   const textOf = (name: string): string => {
@@ -36,7 +39,8 @@ function scrapes(situation: Situation): Scrapes {
       `isthmus_region_active{gateway="${name}",region="${own}"} ${Number(active.includes(name))}`,
       `isthmus_region_standbys{region="${own}"} ${standbys.length}`,
       `isthmus_region_changes_total{region="${own}",reason="gone"} 0`,
-      `isthmus_gateway_dropped_messages_total{gateway="${far}/2",region="${far}",cause="max_age"} 0`,
+      `isthmus_loss_incidents{region="${own}"} ${Number(losing.includes(own))}`,
+      ...(losing.includes(far) ? [`isthmus_loss_incidents{region="${far}"} 1`] : []),
       ...servers
         .filter((other) => other !== name)
         .map((other) => {
@@ -53,7 +57,6 @@ function scrapes(situation: Situation): Scrapes {
   return Object.fromEntries(servers.map((name) => [name, stopped.includes(name) ? "" : textOf(name)]));
 }
 
-const DROPS = 'isthmus_gateway_dropped_messages_total{gateway="east/2",region="east",cause="max_age"} 7';
 const TOOK_OVER = 'isthmus_region_changes_total{region="east",reason="gone"} 1';
 const NO_STANDBY = [
   ["east", "no standby", "warning"],
@@ -63,11 +66,7 @@ const NO_STANDBY = [
 const FAILURES: [string, Situation, string[]][] = [
   ["nothing", {}, []],
   ["a region with one server", { servers: ["east/1", "west/1"] }, []],
-  [
-    "a stopped standby",
-    { stopped: ["east/2"], problems: NO_STANDBY, more: { "west/1": DROPS } },
-    ["warning IsthmusProblem east"],
-  ],
+  ["a stopped standby", { stopped: ["east/2"], problems: NO_STANDBY }, ["warning IsthmusProblem east"]],
   [
     "a third server stopped",
     { servers: [...SERVERS, "east/3"], stopped: ["east/3"] },
@@ -85,7 +84,7 @@ const FAILURES: [string, Situation, string[]][] = [
   ],
   [
     "a stopped region",
-    { stopped: ["west/1", "west/2"], problems: [["east", "region down", "critical"]] },
+    { stopped: ["west/1", "west/2"], losing: ["east"], problems: [["east", "region down", "critical"]] },
     ["critical IsthmusNoActiveServer west", "critical IsthmusOutage east"],
   ],
   [
@@ -93,7 +92,7 @@ const FAILURES: [string, Situation, string[]][] = [
     { active: ["west/1"], problems: [["east", "account down", "critical"], ...NO_STANDBY] },
     ["critical IsthmusOutage east"],
   ],
-  ["a slow link", { more: { "west/1": DROPS } }, ["warning IsthmusGatewayDrops east"]],
+  ["a loss whose cause has ended", { losing: ["west"] }, ["warning IsthmusMessagesLost west"]],
 ];
 
 describeUnless(whyNo("promtool", PROMTOOL), "the alerts, until all is well again", () => {

@@ -101,7 +101,8 @@ describeUnless(whyNo("helm", helm), "the chart", () => {
   });
 
   test("Kubernetes knows every field", () => {
-    const manifests = manifestsOf(rendered({ serviceMonitor: { enabled: true } }));
+    const withCertManager = { config: { gateway: { tls: { secretName: "" } } } };
+    const manifests = manifestsOf(rendered({ serviceMonitor: { enabled: true }, ...withCertManager }));
     const typed = manifests.filter(({ kind }) => !OPERATED.includes(kind));
     expect(manifests.length - typed.length).toBe(OPERATED.length);
     const lines = typed.map((manifest) => {
@@ -138,7 +139,7 @@ describeUnless(whyNo("helm", helm), "the chart", () => {
         expect([path, mounts.some((mount) => path.startsWith(mount))]).toEqual([path, true]);
     }
     for (const probe of ["startupProbe", "livenessProbe", "readinessProbe"] as const)
-      expect(requestAt(containers[0][probe]!.httpGet.path)?.isProbe).toBe(true);
+      expect(requestAt(containers[0][probe]!.httpGet.path.split("?")[0]!)?.isProbe).toBe(true);
   });
 
   test("everything can be changed by a merge", () => {

@@ -31,11 +31,12 @@ const read = (path: string): string => readFileSync(join(ROOT, "packaging", path
 const yaml = <T>(path: string): T => parseDocument(read(path), { merge: true }).toJS() as T;
 
 interface Compose {
+  readonly volumes: Readonly<Record<string, object>>;
   readonly services: Readonly<Record<string, Service>>;
   readonly networks: Readonly<Record<string, { readonly internal?: boolean } | null>>;
 }
 
-const { services, networks } = yaml<Compose>("compose.yaml");
+const { services, networks, volumes: named } = yaml<Compose>("compose.yaml");
 const SERVERS = Object.keys(services).filter((name) => /^(?:east|west)-/.test(name));
 const APPLIANCES = SERVERS.filter((name) => !name.includes("nats"));
 const MESSAGES = 100;
@@ -45,7 +46,7 @@ const PORTS = [8443, 4222, 9090, 3000];
 test("compose mounts files that exist, and publishes ports on the loopback address only", () => {
   const outside: string[] = [];
   for (const { volumes = [], ports = [], networks: joined } of Object.values(services)) {
-    for (const volume of volumes.filter((path) => !path.startsWith("./compose/certificates/"))) {
+    for (const volume of volumes.filter((path) => /^\.\/(?!compose\/certificates\/)/.test(path))) {
       const file = join(ROOT, "packaging", volume.split(":")[0]!);
       expect([volume, existsSync(file)]).toEqual([volume, true]);
     }
@@ -59,6 +60,12 @@ test("compose mounts files that exist, and publishes ports on the loopback addre
   }
   expect(new Set(outside).size).toBe(outside.length);
   for (const name of SERVERS) expect([name, services[name]!.read_only]).toEqual([name, true]);
+});
+
+test("each Isthmus server has a state volume of its own", () => {
+  const mounted = APPLIANCES.flatMap((name) => services[name]!.volumes!.filter((each) => /^\w/.test(each)));
+  expect(mounted).toEqual(Object.keys(named).map((name) => `${name}:/var/lib/isthmus`));
+  expect(mounted.length).toBe(APPLIANCES.length);
 });
 
 test("monitoring is in the network of a region, which other regions cannot reach", () => {

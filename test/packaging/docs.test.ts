@@ -15,6 +15,7 @@ import { filesOf, ROOT } from "../architecture/sources.ts";
 import { blocksOf, readPage as read } from "../lab/page.ts";
 
 const PAGES = ["README.md", ...filesOf("docs").filter((path) => path.endsWith(".md"))];
+const USER_PAGES = PAGES.filter((page) => /^docs\/(?:guide|operate)\//.test(page));
 const SECRETS = {
   APP_PASSWORD: "app-for-the-test",
   GATEWAY_PASSWORD: "gateway-for-the-test",
@@ -57,8 +58,7 @@ test("every part of a configuration on a page is valid, if the test of the pages
 const NEEDS = ["docker", "kubernetes", "network", "systemd"];
 
 test("every command of a page is run by a test, or the page marks what it needs", () => {
-  const guides = PAGES.filter((page) => /^docs\/(?:guide|operate)\//.test(page));
-  const shown = guides.flatMap((page) => blocksOf(read(page)).map(({ marks }) => ({ page, marks })));
+  const shown = USER_PAGES.flatMap((page) => blocksOf(read(page)).map(({ marks }) => ({ page, marks })));
   const left = shown.filter(({ marks: [language, ...marks] }) => {
     const isCovered = (mark: string) =>
       mark === "run" || mark === "start" || NEEDS.some((need) => mark === `needs=${need}`);
@@ -173,4 +173,10 @@ test("an index lists every page, and the README is short", () => {
     expect([page, read(index).includes(`](${relative(dirname(index), page)})`)]).toEqual([page, true]);
   }
   expect(read("README.md").split(/\s+/).length).toBeLessThanOrEqual(900);
+});
+
+test("the guides and the pages for operators have at most 25,000 words together", () => {
+  const words = USER_PAGES.flatMap((page) => read(page).match(/\S+/g) ?? []);
+  expect(USER_PAGES.length).toBeGreaterThan(20);
+  expect(words.length).toBeLessThanOrEqual(25_000);
 });

@@ -24,6 +24,9 @@ const PROGRAMS = {
   curl: "",
 };
 
+/** A file in which the host is a sidecar or a tunnel. */
+const listing = (host: string): string => `gateways: [{ urls: ["nats://${host}:7222"] }]`;
+
 let dir: string;
 beforeEach(() => {
   dir = mkdtempSync(join(tmpdir(), "isthmus-names-"));
@@ -60,27 +63,90 @@ describe("install.sh", () => {
       for (const folder of ["my east", "host/etc/nats"]) write(`${folder}/${name}`, "old\n");
       write(`my east/${name}.new`, "old\nnew\n");
     }
-    expect(run("install.sh", "nats-server", "my east", "h")).toMatchObject({ exitCode: 0, stderr: "" });
+    write("my east/sidecar/appliance.yaml");
+    expect(run("install.sh", "apply", "my east", "h")).toMatchObject({ exitCode: 0, stderr: "" });
     const read = (name: string): string => readFileSync(join(dir, "host/etc/nats", name), "utf8");
     for (const name of NAMES) expect([read(name), read(`${name}.orig`)]).toEqual(["old\nnew\n", "old\n"]);
   });
 
-  test("compares the credentials of a sidecar, whatever their names", () => {
-    for (const name of NAMES) write(`east/creds/${name}.creds`, name);
-    write("east/appliance.yaml");
-    write("host/etc/isthmus/creds/two words.creds", "another");
-    expect(run("install.sh", "sidecar", "east", "h")).toMatchObject({
-      exitCode: 0,
-      stderr: "install.sh: h keeps its ./creds/two words.creds, which differs\n",
+  describe("apply, for a nats-server that it has installed before,", () => {
+    const accounts = (...names: string[]): string =>
+      `accounts {\n${names.map((name) => `  ${name} {\n    users: [\n      { user: ${name} }\n    ]\n  }\n`).join("")}}\n`;
+    const conf = (): string => readFileSync(join(dir, "host/etc/nats/nats.conf"), "utf8");
+    const apply = () => run("install.sh", "apply", "east", "h");
+    beforeEach(() => {
+      write("east/sidecar/appliance.yaml", 'leafnodes:\n  remotes: [{ urls: ["tls://nats:7422"] }]\n');
+      write("host/etc/nats/nats.conf", `server_name: h\n\n${accounts("A", "B", "C")}`);
+      write("host/etc/nats/nats.conf.installed", `server_name: nats\n\n${accounts("A", "B", "C")}`);
+      write("east/nats.conf.new", `server_name: nats\n\n${accounts("A", "C")}`);
+      write("host/etc/nats/leaf-tls/tls.crt");
+      // Each signal changes the time at which the server has loaded its files.
+      write("host/signals");
+      write("bin/systemctl", "#!/bin/sh\necho >>signals\n");
+      write("bin/curl", `#!/bin/sh\necho '"config_load_time":' "$(wc -l <signals)"\n`);
     });
+
+    test("removes an account that ends with the same lines as the one before it", () => {
+      expect(apply()).toMatchObject({ exitCode: 0, stdout: "h: changed nats.conf\nh: reloaded\n" });
+      expect(conf()).toBe(`server_name: h\n\n${accounts("A", "C")}`);
+      expect(apply().stdout).toBe("h: no file of the nats-server differs\n");
+    });
+
+    test("completes a run that was interrupted before the reload", () => {
+      write("host/etc/nats/nats.conf.before", conf());
+      write("host/etc/nats/nats.conf", `server_name: h\n\n${accounts("A", "C")}`);
+      expect(apply().stdout).toContain("h: reloaded");
+      expect(readFileSync(join(dir, "host/etc/nats/nats.conf.orig"), "utf8")).toContain("user: B");
+    });
+
+    test("refuses a host of another region", () => {
+      write("certificates/nats/region.crt", "east");
+      write("certificates/h/region.crt", "west");
+      expect(apply().stderr).toContain("h has a certificate of another region than nats");
+      expect(conf()).toContain("user: B");
+    });
+
+    test("does not take it for a sidecar because of a URL with tls://, or one in a comment", () => {
+      write("east/sidecar/appliance.yaml", `# ${listing("h")}\nleafnodes:\n  remotes: [{ url: tls://h }]\n`);
+      expect(apply()).toMatchObject({ exitCode: 0, stdout: "h: changed nats.conf\nh: reloaded\n" });
+    });
+
+    test("stops if ssh fails", () => {
+      write("bin/ssh", "#!/bin/sh\nexit 255\n");
+      expect(apply().stderr).toBe("install.sh: h cannot be reached\n");
+    });
+  });
+
+  test("gives a tunnel's files to no host of another region", () => {
+    const entries =
+      "    - name: east\n      urls: [nats://other:7300]\n    - name: west\n      urls: [nats://h]\n";
+    write("east/tunnel/appliance.yaml", `gateway:\n  name: east\n  gateways:\n${entries}`);
+    write("east/tunnel/import.sh");
+    expect(run("install.sh", "apply", "east", "h").stderr).toContain("h is not listed under gateways");
+  });
+
+  test("mirrors the files of a sidecar, whatever their names, and shows no content", () => {
+    for (const name of NAMES) write(`east/sidecar/creds/${name}.creds`, `secret ${name}`);
+    write("east/sidecar/appliance.yaml", listing("h"));
+    for (const name of ["two words.creds", "$(>ran)"]) write(`host/etc/isthmus/creds/${name}`, "old secret");
+    const { exitCode, stdout, stderr } = run("install.sh", "apply", "east", "h");
+    expect([exitCode, stderr]).toEqual([0, ""]);
+    expect(stdout).toContain("h: changed creds/two words.creds\n");
+    expect(stdout).toContain("h: removed creds/$(>ran)\n");
+    expect(stdout).not.toContain("secret");
+    const read = (path: string): string => readFileSync(join(dir, "host/etc/isthmus", path), "utf8");
+    for (const name of NAMES) expect(read(`creds/${name}.creds`)).toBe(`secret ${name}`);
+    expect(readdirSync(join(dir, "host/etc/isthmus/creds"))).toHaveLength(NAMES.length);
+    expect(read(".previous/creds/$(>ran)")).toBe("old secret");
   });
 
   test("gives a tunnel the certificate of its nats-server, whatever its path", () => {
     for (const name of NAMES) write(`host/etc/nats/${name}`, name);
     write("sources", NAMES.map((name, at) => `${at}.crt ${name}\n`).join(""));
-    write("east/import.sh", 'mkdir "$2" && cp sources "$2/tls.sources"');
-    for (const file of ["east/appliance.yaml", "east/tls.sources", "host/etc/isthmus/other"]) write(file);
-    expect(run("install.sh", "tunnel", "east", "nats")).toMatchObject({ exitCode: 0, stderr: "" });
+    write("east/tunnel/import.sh", 'mkdir "$2" && cp sources "$2/tls.sources"');
+    write("east/tunnel/appliance.yaml", listing("nats"));
+    for (const file of ["east/tunnel/tls.sources", "host/etc/isthmus/other"]) write(file);
+    expect(run("install.sh", "apply", "east", "nats")).toMatchObject({ exitCode: 0, stderr: "" });
     expect(NAMES.map((_, at) => readFileSync(join(dir, `host/etc/isthmus/tls/${at}.crt`), "utf8"))).toEqual(
       NAMES,
     );
@@ -89,10 +155,10 @@ describe("install.sh", () => {
   test("switches the files of a nats-server and back, whatever their names", () => {
     for (const name of NAMES) write(`host/etc/nats/${name}`, "old\n");
     write(
-      "east/import.sh",
+      "east/tunnel/import.sh",
       'for file in "$1"/*; do echo new >"$file.new"; done; mkdir "$2"; >"$2/appliance.yaml"',
     );
-    write("east/appliance.yaml");
+    write("east/tunnel/appliance.yaml");
     const texts = () => NAMES.map((name) => readFileSync(join(dir, "host/etc/nats", name), "utf8"));
     expect(run("install.sh", "switch", "east", "h")).toMatchObject({ exitCode: 0, stderr: "" });
     expect(texts()).toEqual(NAMES.map(() => "new\n"));
@@ -101,20 +167,40 @@ describe("install.sh", () => {
   });
 
   test("reads the variables of the service, and runs none", () => {
-    write("east/appliance.yaml");
+    write("east/sidecar/appliance.yaml", listing("h"));
     write("host/etc/isthmus/appliance.yaml");
     write("host/etc/default/isthmus", "# a comment\nPASSWORD=a=$(>ran);b=\n\nQUOTED='c d'");
-    expect(run("install.sh", "sidecar", "east", "h").stdout).toBe("a=$(>ran);b=\nc d\n");
+    expect(run("install.sh", "apply", "east", "h").stdout).toStartWith("a=$(>ran);b=\nc d\n");
   });
 
   test("refuses a name with a line break", () => {
+    write("east/sidecar/appliance.yaml");
     write("east/a\n>ran\n.new");
-    expect(run("install.sh", "nats-server", "east", "h").stderr).toContain("has a line break");
+    expect(run("install.sh", "apply", "east", "h").stderr).toContain("has a line break");
+  });
+
+  test("refuses a folder with the key of a CA", () => {
+    for (const file of ["east/sidecar/appliance.yaml", "east/sidecar/certificates/east.ca.key"]) write(file);
+    expect(run("install.sh", "apply", "east", "h").stderr).toContain("has the key of a CA");
+  });
+
+  test("refuses a host that is neither in appliance.yaml nor a nats-server", () => {
+    write("east/sidecar/appliance.yaml", listing("other"));
+    expect(run("install.sh", "apply", "east", "h").stderr).toContain("h is not listed under gateways");
+  });
+
+  test("installs no tunnel on a host that is listed only as a nats-server", () => {
+    const tunnel = "gateway:\n  tunnel:\n    urls: [nats://h:7223]\n";
+    write("east/tunnel/appliance.yaml", `${tunnel}  ${listing("other")}`);
+    for (const file of ["east/tunnel/import.sh", "host/etc/nats/nats.conf"]) write(file);
+    const { stdout } = run("install.sh", "apply", "east", "h");
+    expect(stdout).toBe("h: is no tunnel and is not switched, so it stays as it is\n");
   });
 
   test("refuses a certificate without a region if the files need one", () => {
+    write("east/sidecar/appliance.yaml");
     write("east/nats.conf.new", 'ca_file: "/etc/nats/leaf-tls/region.crt"');
-    expect(run("install.sh", "nats-server", "east", "h").stderr).toContain("belongs to no region");
+    expect(run("install.sh", "apply", "east", "h").stderr).toContain("belongs to no region");
   });
 });
 

@@ -36,13 +36,14 @@ export async function unpackImage(archive: string, architecture: string, folder:
   return { root, config };
 }
 
-/** The image's own command, as its user, in a read-only root with the two volumes that the chart mounts, and
+/** The image's own command, as its user, in a read-only root with the volumes that the chart mounts, and
  *  with a network of its own. Needs root. */
 export function runCommand({ root, config }: Image): string[] {
   const steps = [
     `mount --make-rprivate / && mount --bind ${root} ${root} && cd ${root}`,
     "mkdir -p proc && mount -t proc proc proc && mount --rbind /dev dev",
-    "mount -t tmpfs tmp tmp && mount -t tmpfs run run/isthmus && mount -o remount,bind,ro .",
+    "mount -t tmpfs tmp tmp && mount -t tmpfs run run/isthmus",
+    "mount -t tmpfs state var/lib/isthmus && mount -o remount,bind,ro .",
     `ip link set lo up && exec chroot --userspec=${config.User} . "$@"`,
   ];
   const words = [...config.Entrypoint, ...config.Cmd];

@@ -35,6 +35,14 @@ const block = (marks: string, text: string): string => `\`\`\`${marks}\n${text}\
 /** Each sidecar names the active servers of both regions, so it has the other region's report. */
 const NO_PROBLEMS = `${block(`sh run at=${SIDECARS}`, "isthmus status")}\nIt prints \`east/\` and \`west/\`.\n`;
 
+const INSTALL = block(
+  "sh run",
+  "/usr/share/isthmus/install.sh apply east gw-1.east.example.com gw-2.east.example.com",
+);
+
+/** A server on a Stage sees a changed configuration only when a command runs at its machine. */
+const RELOAD = block(`sh run at=${SIDECARS}`, "isthmus reload");
+
 /** The text with the regions in each other's place. */
 function exchanged(text: string): string {
   return text.replaceAll(/east|west/g, (region) => (region === "east" ? "west" : "east"));
@@ -132,7 +140,7 @@ describeUnless(why, "every command does what the page says:", () => {
     const open = "find . -type f -perm /007 -not -path './.here/*'";
     await stage.follow(block(`sh run at=${SIDECARS}`, `test -z "$(${open})"`));
     for (const text of [check!, exchanged(check!), accounts!, exchanged(accounts!)]) await stage.follow(text);
-    await stage.follow(block(`sh run at=${SIDECARS}`, "isthmus reload"));
+    for (const text of [INSTALL, exchanged(INSTALL), RELOAD]) await stage.follow(text);
     const connected = `curl -s http://127.0.0.1:8221/gatewayz | grep -c '"state": "connected"'`;
     await stage.follow(block(`sh run at=${SIDECARS}`, `test $(${connected}) = 3`));
     await stage.follow(NO_PROBLEMS);
@@ -164,7 +172,7 @@ describeUnless(why, "every command does what the page says:", () => {
       await stage.follow(block("sh run", `nats -s nats-1.east.example.com:4222 stream get ${stream} 2`));
     const regions = readPage("docs/operate/regions.md");
     await stage.follow(regions.replace("```yaml part", "$& into=appliance.yaml at=gw-1.east,gw-2.east"));
-    await stage.follow(told);
+    await stage.follow(RELOAD + told);
   });
 
   testUnless(whyNo("nsc", findNsc()), "the same with an operator, and a new account", async () => {
@@ -195,13 +203,8 @@ describeUnless(why, "every command does what the page says:", () => {
     const said = [await stage.follow(steps!), await stage.follow(exchanged(steps!))].join("");
     expect(said).not.toContain("warning");
     await stage.follow(check!);
-    for (const region of ["east", "west"]) {
-      const hosts = `gw-1.${region}.example.com gw-2.${region}.example.com`;
-      await run(
-        `sh ${region}/sidecar/users.sh NEW`,
-        `/usr/share/isthmus/install.sh sidecar ${region}/sidecar ${hosts}`,
-      );
-    }
+    await run("sh east/sidecar/users.sh NEW", "sh west/sidecar/users.sh NEW");
+    await stage.follow(INSTALL + exchanged(INSTALL));
     await stage.follow(check!.replaceAll("SHOP.creds", "NEW.creds"));
     const asClient = "nats -s nats-1.east.example.com:4222 --creds east/sidecar/creds/SHOP.creds pub a b";
     await run(`${asClient} 2>&1 | grep -i 'authorization violation'`);
@@ -232,7 +235,7 @@ describeUnless(why, "every command does what the page says:", () => {
     const file = join(stage.folderOf("nats-2.east"), "nats.conf");
     const own = (text: string) => text.replace("$HOSTNAME", "two\nserver_tags: [b]");
     writeFileSync(file, own(readFileSync(file, "utf8")));
-    const install = block("sh run", "/usr/share/isthmus/install.sh nats-server east nats-2.east.example.com");
+    const install = block("sh run", "/usr/share/isthmus/install.sh apply east nats-2.east.example.com");
     await stage.follow(install + install);
     const changed = readFileSync(join(stage.folderOf(""), "east/nats.conf.new"), "utf8");
     expect(readFileSync(file, "utf8")).toBe(own(changed));

@@ -110,9 +110,8 @@ test("rules that a reload brings apply to a region that was about to log in", ()
   server.settle();
   const client = server.client();
   client.send("SUB secret 1");
-  if (remote.ended === null) remote.send(`CONNECT ${JSON.stringify({ gateway: "B" })}`, infoOf("B"));
-  if (remote.ended === null) remote.send("RMSG $G secret 1", "!");
-  expect(client.received()).toEqual([]);
+  remote.send(`CONNECT ${JSON.stringify({ gateway: "B" })}`, infoOf("B"), "RMSG $G secret 1", "!");
+  expect([client.received(), remote.ended]).toEqual([[], null]);
 });
 
 test("a new account does not get the rules of one whose id it takes over", () => {

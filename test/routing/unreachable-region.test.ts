@@ -1,7 +1,7 @@
 // A region whose connection is disconnected and may come back: messages wait for it, requests don't.
 
 import { expect, test } from "bun:test";
-import { ResumableState } from "../../src/sessions/common/resumable.ts";
+import { ResumableState } from "../../src/sessions/common/resumable-state.ts";
 import type { GatewayOutbound } from "../../src/sessions/gateway/outbound.ts";
 import type { Peer } from "../support/peer.ts";
 import { complete, start, TestServer } from "../support/test-server.ts";

@@ -88,7 +88,7 @@ const PARTS: Readonly<Record<string, () => Part>> = {
   }),
   systemd: () => ({
     unit: [],
-    real: [{ ...testJob("test/systemd/"), words: "systemd" }],
+    real: filesIn("test/systemd").map((file) => ({ ...testJob(file), words: `systemd ${file}` })),
     tools: ["2.15", "cli", "mmdebstrap"],
   }),
   sim: () => ({

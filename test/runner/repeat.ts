@@ -8,7 +8,8 @@ import type { JobResult } from "./job.ts";
 /** More failed files than this are no matter of timing. */
 const REPEATED_COUNT_MAX = 5;
 
-const OPENS_SOCKET_OR_PROCESS = /\bBun\.(?:spawn|listen|connect|serve)\b|from "node:(?:net|tls)"/;
+const OPENS_SOCKET_OR_PROCESS =
+  /\b(?:Bun\.(?:spawn|listen|connect|serve)|chromium\.launch)\b|from "node:(?:net|tls)"/;
 const RELATIVE_IMPORT = /^(?:import (?!type )|\} ).*from "(\..*)";$/gm;
 
 /** Whether the file, or a file of the tests that it imports, opens a socket or starts a process beside it. */

@@ -141,13 +141,9 @@ describe("a second run", () => {
     const repeatable = [...unit, ...real].filter((job) => job.hasRealPeers).map(({ title }) => title);
     expect(repeatable).toContain("test/interop/link/tcp.test.ts");
     expect(repeatable).toContain("test/net/leaf-dialer.test.ts");
+    expect(repeatable).toContain("test/dashboard/page.test.ts");
     expect(unit.filter((job) => job.hasRealPeers)).toEqual([]);
-    for (const name of [
-      "cli/flags",
-      "dashboard/model",
-      "net/rate-limit",
-      "net/resumable/resumable-transport",
-    ])
+    for (const name of ["cli/flags", "dashboard/model", "net/rate-limit", "net/resumable-transport"])
       expect(repeatable).not.toContain(`test/${name}.test.ts`);
   });
 });

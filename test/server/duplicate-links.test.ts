@@ -2,7 +2,7 @@
 // one of them belongs to another region.
 
 import { describe, expect, spyOn, test } from "bun:test";
-import { problemsOf } from "../../src/monitoring/problems/problems.ts";
+import { problemsOf } from "../../src/status/problems/problems.ts";
 import { complete, SERVER_ID, start, TestServer, type TestServerOptions } from "../support/test-server.ts";
 
 test("two connections of one account to one cluster are logged, others are not", () => {

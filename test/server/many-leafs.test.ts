@@ -1,7 +1,7 @@
 // Thousands of isolated leaf nodes in one account: what one of them does costs no work for each other one.
 
 import { expect, spyOn, test } from "bun:test";
-import { ResumableState } from "../../src/sessions/common/resumable.ts";
+import { ResumableState } from "../../src/sessions/common/resumable-state.ts";
 import { interest } from "../support/leaf-peer.ts";
 import { connectOf, TestServer } from "../support/test-server.ts";
 

@@ -64,29 +64,6 @@ test("a discovered gateway becomes an explicit one when it is configured", () =>
   expect([b.ended, server.core.remotes!.all.get("B")!.explicit]).toEqual([null, true]);
 });
 
-test("changed deny lists reconnect their remote immediately, in their own direction only", () => {
-  const server = new TestServer({ gateway: { remotes: [remote("B"), remote("C")] } });
-  const b = server.outbound("B");
-  const c = server.outbound("C");
-  const fromB = server.inbound("B");
-  const permission = { allow: null, deny: ["closed"] };
-  const rules = { out: [{ name: "r", permission }], in: [], accounts: null, accountsName: "" };
-  reconfigure(server, ({ gateway }) => ({
-    gateway: { ...gateway!, rules: { others: null, remotes: new Map([["B", rules]]) } },
-  }));
-  expect([b.ended, fromB.ended, c.ended]).toEqual(["Configuration Changed", null, null]);
-  server.wait(1);
-  const again = server.outbound("B");
-  again.send(start("B", "$G"), "RS+ $G open", "RS+ $G closed", complete("B", "$G"));
-  server.client().send("PUB open 1", "1", "PUB closed 1", "2");
-  expect(again.received()).toEqual(["RMSG $G open 1", "1"]);
-  const both = { ...rules, in: rules.out };
-  reconfigure(server, ({ gateway }) => ({
-    gateway: { ...gateway!, rules: { others: null, remotes: new Map([["B", both]]) } },
-  }));
-  expect([again.ended, fromB.ended]).toEqual([null, "Configuration Changed"]);
-});
-
 test("an added account is announced to gateways, and its users can log in", () => {
   const server = new TestServer();
   const dialer = server.inbound("B");

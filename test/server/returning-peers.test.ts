@@ -2,7 +2,7 @@
 // with another login.
 
 import { expect, test } from "bun:test";
-import { ResumableState } from "../../src/sessions/common/resumable.ts";
+import { ResumableState } from "../../src/sessions/common/resumable-state.ts";
 import { infoOf, TestServer } from "../support/test-server.ts";
 
 const users = ["owner", "other"].map((user) => ({ user, password: user, account: "$G" }));

@@ -2,10 +2,10 @@
 
 import { expect, test } from "bun:test";
 import { createUser } from "@nats-io/nkeys";
-import { problemsOf } from "../../src/monitoring/problems/problems.ts";
+import type { RemoteRuleOptions } from "../../src/border/rules.ts";
 import { IDENTITIES_FIELD, IDENTITY_FIELD } from "../../src/protocol/account-identity.ts";
 import { REPORTS_FIELD } from "../../src/protocol/report.ts";
-import type { RemoteRuleOptions } from "../../src/sessions/gateway/rules.ts";
+import { problemsOf } from "../../src/status/problems/problems.ts";
 import { complete, leafInfoOf, readable, start, TestServer, url } from "../support/test-server.ts";
 
 const [RIGHT, WRONG] = ["R", "W"].map((letter) => `A${letter.repeat(55)}`) as [string, string];

@@ -2,7 +2,7 @@
 // shows the loss with real servers.
 
 import { expect, test } from "bun:test";
-import { trafficKeptBy } from "../../src/sidecar/wide-imports.ts";
+import { trafficKeptBy } from "../../src/sidecar/inspector/wide-imports.ts";
 
 test.each([
   ["stream", ">", "responses"],

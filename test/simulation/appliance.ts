@@ -3,8 +3,8 @@
 import { DEFAULT_BUDGET } from "../../src/border/budgets/region-budget.ts";
 import { LARGE_BLOCK_BYTES, SNAPSHOT_SLICE_BYTES } from "../../src/lib/limits.ts";
 import type { CoreOptions } from "../../src/server/options.ts";
-import type { ResumableOptions } from "../../src/sessions/common/resumable.ts";
 import type { GatewayOptions } from "../../src/sessions/gateway/options.ts";
+import type { ResumableOptions } from "../../src/wan/resumable/options.ts";
 import { type ApplianceLeafOptions, leafOptions, SIMULATED_LINK } from "./appliance-leaf.ts";
 import { serverName } from "./plan.ts";
 import { READS_MILLIS } from "./process.ts";

@@ -86,26 +86,13 @@ export class End {
     this.connection.close(this.side);
   }
 
-  /** Stops calling `data`; arrived bytes can be read until resume(). */
+  /** Stops calling `data` until resume(). */
   pause(): void {
     this.into.pause();
   }
 
   resume(): void {
     this.into.resume();
-  }
-
-  /** Whether read() returns at once: there are bytes, or the connection is closed. */
-  get isReadable(): boolean {
-    return this.isGone || this.connection.isOver || this.into.isReadable;
-  }
-
-  /** Reads arrived bytes into `buf` and returns their number; 0 if the connection is closed. */
-  read(buf: Uint8Array): number {
-    if (this.isGone || this.connection.isOver) return 0;
-    const count = this.into.read(buf);
-    this.connection.received(this.side, buf.subarray(0, count));
-    return count;
   }
 }
 

@@ -1,13 +1,11 @@
 // The operating system as one simulated server sees it: sockets, timers and an event loop, in virtual
 // time. Nothing runs after the process has ended.
 
-import { ptr } from "bun:ffi";
 import type { Socket, TCPSocketConnectOptions, TCPSocketListener, TCPSocketListenOptions } from "bun";
-import type { Arena } from "../../src/lib/arena.ts";
 import { type Clock, type Millis, NEVER } from "../../src/lib/clock.ts";
 import { below, type Random } from "../../src/lib/random.ts";
 import type { Link } from "../../src/net/link/link.ts";
-import type { SocketPoll, Sockets } from "../../src/net/link/sockets.ts";
+import type { Sockets } from "../../src/net/link/sockets.ts";
 import type { End } from "./network.ts";
 import type { World } from "./world.ts";
 
@@ -15,10 +13,6 @@ import type { World } from "./world.ts";
 export const READS_MILLIS = 1;
 /** A process starts with standard input, output and error. */
 const FIRST_DESCRIPTOR = 3;
-/** The descriptor under which a poll reports events that the event loop must handle. */
-const EVENT_LOOP = -1;
-/** One in this many polls reports such an event. */
-const EVENT_LOOP_ONE_IN = 3;
 
 type Handlers = TCPSocketConnectOptions<Link>["socket"];
 
@@ -42,8 +36,6 @@ export class SimulatedProcess implements Clock, Sockets {
   readonly sockets: (SimulatedSocket | undefined)[] = [];
   /** Called before each timer and at the end of each turn; inspects the server. */
   beforeTurn: () => void = () => {};
-  /** Assigned after construction, because the core needs the process. */
-  arena!: Arena;
 
   constructor(
     private readonly world: World,
@@ -124,10 +116,6 @@ export class SimulatedProcess implements Clock, Sockets {
 
   /** The simulated network has only names. */
   readonly lookup = null;
-
-  openPoll(): SocketPoll {
-    return new SimulatedPoll(this, this.random);
-  }
 
   openOptions(): null {
     return null;
@@ -214,48 +202,4 @@ class SimulatedSocket {
   resume(): void {
     this.wire.resume();
   }
-}
-
-/** Does not wait: time stands still while code runs. */
-class SimulatedPoll implements SocketPoll {
-  readonly #watched = new Map<number, SimulatedSocket>();
-  #ready: number[] = [];
-
-  constructor(
-    private readonly process: SimulatedProcess,
-    private readonly random: Random,
-  ) {}
-
-  add(fd: number): boolean {
-    const socket = this.process.sockets[fd];
-    if (socket === undefined) return false;
-    this.#watched.set(fd, socket);
-    return true;
-  }
-
-  remove(fd: number): void {
-    this.#watched.delete(fd);
-  }
-
-  wait(): number {
-    this.#ready = [];
-    for (const [fd, socket] of this.#watched) {
-      if (this.process.sockets[fd] !== socket) this.#watched.delete(fd);
-      else if (socket.wire.isReadable) this.#ready.push(fd);
-    }
-    if (below(this.random, EVENT_LOOP_ONE_IN) === 0) this.#ready.push(EVENT_LOOP);
-    return this.#ready.length;
-  }
-
-  ready(index: number): number {
-    return this.#ready[index]!;
-  }
-
-  read(fd: number, address: number, bytesMax: number): number {
-    const { bytes } = this.process.arena;
-    const at = address - ptr(bytes);
-    return this.process.sockets[fd]!.wire.read(bytes.subarray(at, at + bytesMax));
-  }
-
-  close(): void {}
 }

@@ -66,13 +66,10 @@ test("the results are the same without the fast path", () => {
   expect(sum(reports, ({ owed }) => owed.crossing)).toBeGreaterThan(300);
 });
 
-test("the fast path forwards many of the messages, and sockets are read directly", () => {
+test("the fast path forwards many of the messages", () => {
   const world = new PlannedWorld({ ...GATEWAYS.plain, fastPath: true, seed: 24 });
   expectClean(24, world.run());
-  for (const { core, driver } of world.appliances.values()) {
-    expect(core.fastPath?.messages).toBeGreaterThan(200);
-    expect(driver.directReader.bytes).toBeGreaterThan(100_000);
-  }
+  for (const { core } of world.appliances.values()) expect(core.fastPath?.messages).toBeGreaterThan(200);
 });
 
 test("a snapshot of interest longer than a slice agrees with the changes made while it is written", () => {

@@ -48,10 +48,10 @@ export abstract class SimulatedServer {
       flushLarge: (leastBytes) => driver.flushLarge(leastBytes),
       setAccepting: (port, isAccepting) => driver.tunnelPorts.setAccepting(port, isAccepting),
       wakeIn: (millis) => driver.wakeIn(millis),
+      readUntil: () => driver.readUntil,
       passwordMatches: (given, wanted) => allOf(wanted).includes(given),
     });
     driver.core = core;
-    process.arena = core.arena;
     driver.listen("client", host, CLIENT_PORT);
     if (core.gateways !== null || core.tunnel !== null) driver.listen("gateway", host, GATEWAY_PORT);
     if (core.acceptsLeafs) driver.listen("leaf", host, LEAF_PORT);

@@ -80,28 +80,6 @@ export class Stream {
     return this.#queue.length === 0;
   }
 
-  /** Whether bytes have arrived that the receiver, which is paused, can read. */
-  get isReadable(): boolean {
-    const now = this.clock.now();
-    const head = this.#queue[0];
-    return head !== undefined && head.due <= now && this.path.stalledUntil <= now;
-  }
-
-  /** Reads arrived bytes into `buf` and returns their number. */
-  read(buf: Uint8Array): number {
-    let count = 0;
-    while (this.isReadable && count < buf.length) {
-      const { bytes, due } = this.#queue.shift()!;
-      const taken = bytes.subarray(0, buf.length - count);
-      buf.set(taken, count);
-      count += taken.length;
-      if (taken.length < bytes.length) this.#queue.unshift({ bytes: bytes.subarray(taken.length), due });
-    }
-    this.#queuedBytes -= count;
-    this.#hasRoom();
-    return count;
-  }
-
   drop(): void {
     this.#queue = [];
     this.#queuedBytes = 0;

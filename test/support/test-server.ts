@@ -14,7 +14,6 @@ import type { CoreOptions } from "../../src/server/options.ts";
 import type { ClientOptions } from "../../src/sessions/client/options.ts";
 import type { ClientSession } from "../../src/sessions/client/session.ts";
 import type { Egress } from "../../src/sessions/common/egress.ts";
-import { PLAIN_LINK } from "../../src/sessions/common/resumable.ts";
 import type { Session } from "../../src/sessions/common/session.ts";
 import type { CertificateNames, SessionTransport } from "../../src/sessions/common/transport.ts";
 import type { GatewayInbound } from "../../src/sessions/gateway/inbound.ts";
@@ -28,6 +27,7 @@ import type { RouteOptions } from "../../src/sessions/route/options.ts";
 import type { RouteRemote } from "../../src/sessions/route/remotes.ts";
 import type { RouteSession } from "../../src/sessions/route/session.ts";
 import { ONE_LANE } from "../../src/wan/lanes/options.ts";
+import { PLAIN_LINK } from "../../src/wan/resumable/options.ts";
 import { Peer } from "./peer.ts";
 
 export interface TestServerOptions {

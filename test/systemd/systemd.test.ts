@@ -214,9 +214,8 @@ describeUnless(why, "install.sh, with a pair:", () => {
     const words =
       "import --sidecar east/nats.conf -o east/sidecar --region east --servers gw-1 east=gw-1,gw-2";
     await machines.run("./isthmus", ...words.split(" "));
-    await script("install.sh nats-server east gw-1");
+    await script("install.sh apply east gw-1 gw-2");
     await first.run("systemd-run --working-directory /etc/nats nats-server -c nats.conf");
-    await script("install.sh sidecar east/sidecar gw-1 gw-2");
     await byRole();
   });
 
@@ -278,10 +277,11 @@ describeUnless(why, "install.sh, with tunnels:", () => {
   test("the service runs a tunnel with the certificate of its nats-server, until the way back", async () => {
     for (const name of REGIONS) {
       await machines.run("scp", "-r", `root@${name}:/etc/nats`, `copy-${name}`);
-      await machines.run("./isthmus", "import", "--tunnel", `copy-${name}/nats.conf`, "-o", `tunnel-${name}`);
-      await script(`install.sh tunnel tunnel-${name} ${name}`);
+      const words = `import --tunnel copy-${name}/nats.conf -o copy-${name}/tunnel`;
+      await machines.run("./isthmus", ...words.split(" "));
+      await script(`install.sh apply copy-${name} ${name}`);
     }
-    for (const name of REGIONS) await script(`install.sh switch tunnel-${name} ${name}`);
+    for (const name of REGIONS) await script(`install.sh switch copy-${name} ${name}`);
     for (const host of hosts) await eventually(host, "curl -s 127.0.0.1:8222/gatewayz", /"port": 7301/);
     await crosses();
     await shows(hosts[0]!, "StatusText", /^ready$/);

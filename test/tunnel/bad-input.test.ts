@@ -123,7 +123,7 @@ describe("after the login", () => {
     const { accounts } = world.west.core;
     const before = accounts.count;
     const { dialer, acceptor } = direct(world);
-    const { tables } = world.west.tunnel.budgets.of("east");
+    const { tables, withheld } = world.west.tunnel.budgets.of("east");
     for (let i = 0; i < 20_000; i++) dialer.send(message(`INVENTED${i} a`, 1));
     for (let i = 0; i < 20_000; i++) acceptor.send(`RS+ APP jobs group${i} 1\r\n`);
     world.pass(500);
@@ -131,11 +131,11 @@ describe("after the login", () => {
     world.pass(500);
     expect(acceptor.messages).toEqual(["APP public", "SYS a"]);
     expect(dialer.got("RS+").length).toBe(20_000);
-    expect(tables.used).toBeWithin(tables.max / 2, tables.max + 1);
+    for (const { used, max } of [tables, withheld]) expect(used).toBeWithin(max / 2, max + 1);
     expect(accounts.count).toBeLessThan(6_000);
     dialer.end.terminate();
     world.pass(500);
-    expect(tables.used).toBe(0);
+    expect([tables.used, withheld.used]).toEqual([0, 0]);
     // The table keeps the last name that lost its users.
     expect(accounts.count).toBeLessThanOrEqual(before + 1);
   });

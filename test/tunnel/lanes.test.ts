@@ -1,7 +1,7 @@
 // What a tunnel sends first over a full link, what it drops, and when it stops reading.
 
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
-import { lossesOf } from "../../src/status/losses.ts";
+import { Incidents } from "../../src/status/incidents/incidents.ts";
 import { message, Tunneled } from "./tunneled.ts";
 
 setDefaultTimeout(60_000);
@@ -174,15 +174,16 @@ describe("backpressure", () => {
 
 test("messages that wait for a nats-server which does not read count as lost when it is closed", () => {
   const world = new Tunneled();
+  const { log } = new Incidents(world.west.core);
   const { dialer, acceptor } = world.connect();
   dialer.send(message("APP first").repeat(500));
   world.pass(1_000);
   world.path("west", "gw.west").rate = 0.001;
   dialer.send(message("APP second").repeat(1_000));
   world.pass(15_000);
-  const [loss, ...others] = lossesOf(world.west.core, String);
+  const [loss, ...others] = log.all.filter(({ messages }) => messages > 0);
   const missing = 1_500 - acceptor.messages.length;
-  expect([loss?.about, others, missing > 900]).toEqual(["west", [], true]);
+  expect([loss?.about, others, missing > 900]).toEqual(["east", [], true]);
   // The socket has taken some, which nobody counts.
-  expect(loss!.causes["unconfirmed"]).toBeWithin(missing - 100, missing + 1);
+  expect(loss!.messages).toBeWithin(missing - 100, missing + 1);
 });

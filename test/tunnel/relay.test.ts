@@ -1,7 +1,7 @@
 // What a tunnel changes in the lines that pass: addresses, and what its rules deny.
 
 import { describe, expect, test } from "bun:test";
-import { TUNNEL_CHECKS } from "../../src/monitoring/problems/tunnel.ts";
+import { TUNNEL_CHECKS } from "../../src/status/problems/tunnel.ts";
 import { infoLine } from "../lab/raw/raw-gateway.ts";
 import { message, type Peer, TUNNEL_PORT, Tunneled } from "./tunneled.ts";
 
@@ -118,4 +118,45 @@ describe.each(["sending", "receiving"])("rules at the %s tunnel", (side) => {
     ]);
     expect(acceptor.messages).toEqual(["APP old.a"]);
   });
+
+  test("interest that had no room costs the connection only if the rules of its account change", () => {
+    const budget = { memory: "16MB" };
+    const { world, tunnel, dialer, acceptor } = filtered({ budget, accounts: { APP: { deny: ["old.>"] } } });
+    acceptor.send(
+      Array.from({ length: 1_000 }, (_, i) => `RS+ APP old.${"x".repeat(1_000)}${i}\r\n`).join(""),
+    );
+    world.pass(1_000);
+    tunnel.reload({ entry: { budget, accounts: { APP: { deny: ["old.>"] }, OTHER: {} } } });
+    world.pass(100);
+    expect(dialer.isClosed).toBe(false);
+    tunnel.reload({ entry: { budget } });
+    world.pass(1_000);
+    expect(dialer.isClosed).toBe(true);
+  });
 });
+
+test.each(["slow", "cut"])(
+  "a new rule denies what waits for a %s link, and the rest arrives once",
+  (fault) => {
+    const gateway = { link: { compression: "off" } };
+    const world = new Tunneled({ gateway });
+    const { dialer, acceptor } = world.connect();
+    if (fault === "slow") world.wan.rate = 1_000;
+    else world.network.partition(world.wan, 2_000);
+    world.pass(50);
+    dialer.send((message("APP secret") + message("APP public") + message("SYS secret")).repeat(500));
+    world.pass(200);
+    const before = acceptor.messages.length;
+    const [connection] = world.east.tunnel.connections;
+    world.east.reload({ gateway, entry: { deny: ["secret"] } });
+    world.pass(8_000);
+    const count = (words: string, from = 0) =>
+      acceptor.messages.slice(from).filter((each) => each === words).length;
+    const app = connection!.relay!.accounts.named(Buffer.from("APP"));
+    expect([...app.denied!.values()]).toEqual([500 - count("APP secret")]);
+    // At most what the window of the path and one block hold.
+    expect(count("APP secret", before)).toBeLessThan(fault === "slow" ? 100 : 50);
+    expect([count("APP public"), count("SYS secret")]).toEqual([500, 500]);
+    expect([connection!.dialed!.egress.lanes!.losses.messages, dialer.isClosed]).toEqual([0, false]);
+  },
+);

@@ -6,8 +6,9 @@ import { statusLines } from "../../src/cli/status.ts";
 import { Count } from "../../src/lib/counters.ts";
 import { INPUT_PAUSE_MILLIS } from "../../src/lib/limits.ts";
 import { statusz } from "../../src/monitoring/endpoints/statusz.ts";
-import { problemsOf } from "../../src/monitoring/problems/problems.ts";
 import type { Session } from "../../src/sessions/common/session.ts";
+import { Incidents } from "../../src/status/incidents/incidents.ts";
+import { problemsOf } from "../../src/status/problems/problems.ts";
 import { DEFAULT_LANE, type LaneOptions, ONE_LANE } from "../../src/wan/lanes/options.ts";
 import { RUNNING } from "../monitoring/support.ts";
 import type { Peer } from "../support/peer.ts";
@@ -168,7 +169,7 @@ test("a reload keeps the pause, and the messages in their order", () => {
   const { us, client, drain } = fullLink();
   const sender = client();
   const sent = sendUntilPaused(sender, "PUB upload _INBOX.1", 1_000);
-  us.session.egress.lanes!.configure(ONE_LANE);
+  us.session.egress.lanes!.configure({ ...ONE_LANE, pricePerGb: 1 });
   expect(sender.session.awaitsRoom).toBe(true);
   expect(drain(LIMIT)).toEqual(range(sent));
 });
@@ -299,15 +300,16 @@ describe("status", () => {
 
   test("still shows a loss when the link keeps up again, and after a reconnection", () => {
     const { server, us, client, drain } = fullLink();
+    const incidents = new Incidents(server.core);
     sendUntilPaused(client(), "PUB events", 1_000);
     drain(LIMIT * 2);
+    incidents.check();
     server.wait(600_000);
     us.disconnect();
-    const found = statusz({ core: server.core, running: () => RUNNING });
+    const found = statusz({ core: server.core, incidents: incidents.log, running: () => RUNNING });
     const lines = statusLines({ ...found, problems: [] }, { columns: 120, rows: 40 });
-    expect(lines[0]).toStartWith(`no problems now, ${dropped(us)} messages dropped since the start`);
-    expect(lines).toContain(
-      `dropped: ${dropped(us)} messages of ACC to us (max_pending), the last 10 min 1 s ago`,
-    );
+    const count = dropped(us).toLocaleString("en-US");
+    expect(lines[0]).toStartWith(`no problems now, ${count} messages lost in the last hour`);
+    expect(lines).toContain(`lost 10 min ago between A and us: ${count} messages of ACC (max_pending)`);
   });
 });

@@ -55,7 +55,7 @@ class Link {
     const names = new NameTable(1, 1_000);
     for (const name of ACCOUNTS) names.intern(name);
     this.lanes = new LaneQueue(
-      { accounts: names, inboxes: new Inboxes(1), now: () => this.now },
+      { accounts: names, meter: null, inboxes: new Inboxes(1), now: () => this.now },
       options,
       true,
     );
@@ -326,6 +326,13 @@ describe("behind a slow link", () => {
     link.lanes.configure(LANES);
     link.takeAll();
     expect(cameOf(latin(link.stream)).messages.map(({ id }) => id)).toEqual([-1, 2, 1]);
+  });
+
+  test("equal options leave the lanes as they are, because sorting a backlog holds up the server", () => {
+    const { lanes } = blocked(LANES);
+    const before = lanes.lanes;
+    lanes.configure(structuredClone(LANES));
+    expect(lanes.lanes).toBe(before);
   });
 
   test("messages that wait when the connection ends are counted", () => {

@@ -28,19 +28,19 @@ export class ResponsePermissions {
     this.#granted = new AgedMap(max, (reply) => reply.length);
   }
 
-  /** Whether these rights are the same. */
+  /** Reports whether `allowed` equals the limits that this object was created with. */
   isFor(allowed: AllowedResponses | null): boolean {
     return allowed?.max === this.allowed.max && allowed.expiresMillis === this.allowed.expiresMillis;
   }
 
-  /** Permits responses to `reply`, after a message with this reply subject was delivered: `max` for the
-   *  latest request. nats-server counts a further request with this reply subject as a response, so that a
-   *  client which receives a request by two subscriptions may not answer it. */
+  /** Permits up to `max` responses to `reply`; call it when a request with this reply is delivered. Another
+   *  request with the same reply resets the count. nats-server differs: it counts the second request as a
+   *  response. So a client of nats-server that receives one request on two subscriptions cannot answer it. */
   grant(reply: string): void {
     const { max, expiresMillis } = this.allowed;
     const now = this.now();
-    this.#granted.delete(reply);
-    this.#granted.dropWhile(({ until }) => until <= now || !this.#granted.hasRoom(reply.length));
+    const isNew = this.#granted.get(reply) === undefined;
+    this.#granted.dropWhile(({ until }) => until <= now || (isNew && !this.#granted.hasRoom(reply.length)));
     this.#granted.set(reply, {
       left: max,
       until: expiresMillis < 0 ? Number.POSITIVE_INFINITY : now + expiresMillis,

@@ -11,15 +11,16 @@ import type { UnfinishedMessage } from "./unfinished-message.ts";
 
 export interface BudgetOptions {
   readonly memoryBytes: number;
-  /** As InterestCharge counts them. */
+  /** The budget for interest, in bytes as InterestCharge counts them. */
   readonly interestBytes: number;
   /** The region is under an allow list, for any account and in either direction. */
   readonly isUntrusted: boolean;
 }
 
-/** The memory allows messages of 64 MiB, and a burst of a million subscriptions that waits for each of ten
- *  servers. The interest has room for a million subscriptions, which a pair of sidecars advertises four times
- *  during its switchover. */
+/** The default `memoryBytes` allows messages of 64 MiB. It also has room to queue a million of our interest
+ *  lines for each server of a region with ten servers. `interestBytes` holds a million subscriptions four
+ *  times over: in a switchover, both sidecars advertise each subject, once plain and once in a queue
+ *  group. */
 export const DEFAULT_BUDGET: BudgetOptions = {
   memoryBytes: 1024 ** 3,
   interestBytes: 8 * 1024 ** 3,
@@ -37,32 +38,38 @@ export const UNTRUSTED_BUDGET: BudgetOptions = {
 export const MEMORY_KEY = "gateway.budget.memory";
 export const INTEREST_KEY = "gateway.budget.interest";
 
-/** Parts of the memory. Connections may use what tables leave of their half. The other half is for the copies
- *  of the messages that are arriving. */
+/** Fractions of `memoryBytes`. Connections, tables and withheld interest share one half: connections may use
+ *  whatever the other two leave free. The other half is for the copies of the messages that are arriving. */
 const CONNECTIONS_PART = 1 / 2;
 const TABLES_PART = 1 / 16;
-/** The limit for our messages on one connection. Under an allow list it is the 32 MiB that a consumer of
- *  JetStream may send before it waits for flow control. */
+const WITHHELD_PART = 1 / 16;
+/** The fraction for our messages that wait on one connection to the region. With the default budget under an
+ *  allow list, that is 32 MiB: as much as a JetStream consumer may send before it waits for flow control. */
 export const PENDING_PART = 1 / 4;
-/** Its messages that our cluster has not read yet. */
+/** The fraction for the region's messages that our cluster has not read yet. */
 const CLUSTER_BACKLOG_PART = 1 / 8;
-/** The largest payload. A message is copied up to four times on its way, in steps that cannot be divided. */
+/** The fraction that limits the size of a payload. It is small because a message is copied up to four times
+ *  on its way, and because each copy is made in one step, during which other connections wait. */
 const PAYLOAD_PART = 1 / 16;
-/** The allocator returns freed copies late, so a flood of the largest messages takes 30 times their size. */
+/** The lower payload limit under an allow list. The allocator is slow to return the memory of freed copies,
+ *  so a flood of the largest messages uses 30 times the size of one message. */
 const UNTRUSTED_PAYLOAD_PART = 1 / 64;
-/** The messages that arrive at the same time: two of PAYLOAD_PART, or more smaller ones. */
+/** The fraction for all messages that are arriving at one time: two of the largest, or more smaller ones. */
 const ARRIVING_PART = 2 * PAYLOAD_PART;
-/** The part of the interest that is for long subjects. A few megabytes of them would otherwise take all. */
+/** The fraction of the interest budget for long subjects, which could otherwise quickly use all of it. */
 const LONG_PART = 1 / 128;
 
 /** What a resumable link may hold: its zstd contexts, its buffers, and the input of one read. */
 const LINK_BYTES = 4 * 1024 ** 2;
 
 export class RegionBudget {
-  /** Messages that have begun to arrive, with their full size. */
+  /** The allowance for messages that have begun to arrive. Each is charged at its full size. */
   readonly messages = new Allowance();
-  /** Accounts that this server does not have, and subjects without interest. */
+  /** Table entries for accounts that this server does not have, and for subjects without interest. */
   readonly tables = new Allowance();
+  /** Denied interest, which is kept only in case the rules change. It has its own allowance, so that it takes
+   *  no room from allowed interest. */
+  readonly withheld = new Allowance();
   readonly usualInterest = new Allowance();
   readonly longInterest = new Allowance();
   /** Messages that wait for room, the oldest first. */
@@ -70,7 +77,7 @@ export class RegionBudget {
   readonly clusterBacklog = new ClusterBacklog();
   isUntrusted = false;
   #memoryBytes = 0;
-  /** The replies of this period, and those of the period before. */
+  /** The charges for reply subjects in the current period and in the previous one. */
   readonly #replies = [new InterestCharge(this), new InterestCharge(this)];
   #periodEndsAt: Millis = 0;
 
@@ -82,13 +89,14 @@ export class RegionBudget {
     private readonly refusals: Refusals,
   ) {}
 
-  /** What is in use stays, also above a lower limit. */
+  /** Applies new limits. Memory that is in use stays charged, even if it exceeds a lowered limit. */
   configure({ memoryBytes, interestBytes, isUntrusted }: BudgetOptions): void {
     this.isUntrusted = isUntrusted;
     this.clusterBacklog.max = memoryBytes * CLUSTER_BACKLOG_PART;
     this.#memoryBytes = memoryBytes;
     this.messages.max = memoryBytes * ARRIVING_PART + 2 * SERVER_LINE_BYTES;
     this.tables.max = memoryBytes * TABLES_PART;
+    this.withheld.max = memoryBytes * WITHHELD_PART;
     this.longInterest.max = interestBytes * LONG_PART;
     this.usualInterest.max = interestBytes - this.longInterest.max;
     this.admitWaiting();
@@ -99,13 +107,16 @@ export class RegionBudget {
     return this.#memoryBytes * (this.isUntrusted ? UNTRUSTED_PAYLOAD_PART : PAYLOAD_PART) + SERVER_LINE_BYTES;
   }
 
-  /** Maximum bytes that the connections may hold besides messages and tables. */
+  /** Maximum bytes that the connections may hold besides messages, tables and withheld interest. */
   get connectionBytesMax(): number {
-    return this.#memoryBytes * CONNECTIONS_PART - Math.min(this.tables.used, this.tables.max);
+    const { tables, withheld } = this;
+    const stored = Math.min(tables.used, tables.max) + Math.min(withheld.used, withheld.max);
+    return this.#memoryBytes * CONNECTIONS_PART - stored;
   }
 
-  /** Returns false, and reports it, if the region cannot have this many resumable links. Measuring them at
-   *  the next tick would be too late: a few kilobytes on each fill its zstd window. */
+  /** Returns false, and reports it, if the region cannot have this many resumable links. Measuring their
+   *  memory at the next tick would be too late, because a few kilobytes of input can fill a link's zstd
+   *  window. */
   admitsLinks(count: number, now: Millis): boolean {
     if (count * LINK_BYTES <= this.connectionBytesMax) return true;
     this.refuse("connections", MEMORY_KEY, now);
@@ -117,8 +128,8 @@ export class RegionBudget {
     for (const message of this.waiting) message.retry();
   }
 
-  /** @hot Charges a reply for which the cluster may get a temporary subscription. Returns false, and reports
-   *  it, if there is no room. */
+  /** @hot Charges the interest budget for a request's reply subject, because we may advertise it to the
+   *  cluster as a temporary subscription. Returns false, and reports it, if there is no room. */
   takeReply(buf: Uint8Array, from: number, to: number, now: Millis): boolean {
     if (this.#replies[0]!.take(buf, from, to, 0)) return true;
     this.refuse("subscriptions for replies", INTEREST_KEY, now);
@@ -133,7 +144,7 @@ export class RegionBudget {
     this.#replies.reverse()[0]!.clear();
   }
 
-  /** `what` is a plural, such as "messages". */
+  /** Records a refusal of this region. `what` is a plural noun, such as "messages". */
   refuse(what: string, key: string, now: Millis): void {
     this.refusals.add({ region: this.region, account: "", what, key }, now);
   }

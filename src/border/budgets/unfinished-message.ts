@@ -1,6 +1,6 @@
 // Reserves memory for the large message that is arriving on one connection of a region. It reserves the full
-// size at once, so a message that has room can always end. Without room the connection is not read, and TCP
-// slows its sender down.
+// size at once, so a message that has room can always be received completely. Without room the connection is
+// not read, and TCP slows its sender down.
 
 import type { Millis } from "../../lib/clock.ts";
 import { INPUT_PAUSE_MILLIS, UNRESERVED_MESSAGE_BYTES } from "../../lib/limits.ts";
@@ -8,8 +8,9 @@ import { Charge } from "./allowance.ts";
 import { MEMORY_KEY, type RegionBudget } from "./region-budget.ts";
 
 export class UnfinishedMessage {
-  /** none: no large message is arriving. late: it has waited too long, and is refused with its next bytes. */
-  #state: "none" | "waits" | "reserved" | "late" = "none";
+  /** none: no large message is arriving. timedOut: it has waited too long for room, and is refused when its
+   *  next bytes arrive. */
+  #state: "none" | "awaitingRoom" | "reserved" | "timedOut" = "none";
   #bytes = 0;
   #waitsUntil: Millis = 0;
   readonly #charge: Charge;
@@ -18,26 +19,26 @@ export class UnfinishedMessage {
     this.#charge = new Charge(budget.messages);
   }
 
-  get waits(): boolean {
-    return this.#state === "waits";
+  get awaitsRoom(): boolean {
+    return this.#state === "awaitingRoom";
   }
 
   get reservedBytes(): number {
     return this.#charge.bytes;
   }
 
-  /** Call it after each part of a message that has `bytes` with its line. Returns false, and reports it, if
-   *  the message must be skipped. */
+  /** Call it after each received part of a message. `bytes` is its full size, including the protocol line.
+   *  Returns false, and reports it, if the message must be skipped. */
   keeps(bytes: number, now: Millis): boolean {
     const { budget } = this;
     if (bytes <= UNRESERVED_MESSAGE_BYTES) return true;
-    if (this.#state === "late" || (this.#state === "none" && bytes > budget.messageBytesMax)) {
+    if (this.#state === "timedOut" || (this.#state === "none" && bytes > budget.messageBytesMax)) {
       budget.refuse("messages", MEMORY_KEY, now);
       this.end();
       return false;
     }
     if (this.#state !== "none") return true;
-    this.#state = "waits";
+    this.#state = "awaitingRoom";
     this.#bytes = bytes;
     this.#waitsUntil = now + INPUT_PAUSE_MILLIS;
     budget.waiting.add(this);
@@ -50,9 +51,9 @@ export class UnfinishedMessage {
     if (this.#charge.take(this.#bytes)) this.#stopWaiting("reserved");
   }
 
-  /** Ends the wait if it is too long. */
+  /** Gives up the wait if it has lasted too long. */
   tick(now: Millis): void {
-    if (now >= this.#waitsUntil) this.#stopWaiting("late");
+    if (now >= this.#waitsUntil) this.#stopWaiting("timedOut");
   }
 
   /** @hot The message is complete or skipped, or its connection is closed. */
@@ -63,7 +64,7 @@ export class UnfinishedMessage {
     this.budget.admitWaiting();
   }
 
-  #stopWaiting(state: "none" | "reserved" | "late"): void {
+  #stopWaiting(state: "none" | "reserved" | "timedOut"): void {
     this.#state = state;
     this.budget.waiting.delete(this);
   }

@@ -15,10 +15,11 @@ import {
   scalar,
   table,
   type UnsupportedKeys,
+  type ValueOf,
 } from "../schema/schema.ts";
-import type { Settings } from "./config.ts";
 import { listenAddress } from "./listener.ts";
 import type { OperatorConfiguration } from "./operator.ts";
+import type { SettingsWith } from "./other-blocks.ts";
 import { OTHER_PASSWORD } from "./other-secrets.ts";
 import { PERMISSIONS, permissionsOf } from "./permissions.ts";
 import { HANDSHAKE_TIME } from "./tls.ts";
@@ -169,6 +170,11 @@ export const AUTHORIZATION = block(
   UNSUPPORTED_AUTHORIZATION,
 );
 
+type Settings = SettingsWith<{
+  accounts: ValueOf<typeof ACCOUNTS>;
+  authorization: ValueOf<typeof AUTHORIZATION>;
+}>;
+
 export function checkAccounts(settings: Settings, locations: Locations): void {
   if (isOperated(locations)) return;
   const users = writtenUsers(settings);
@@ -222,7 +228,7 @@ function checkSingleLoginMethod(settings: Settings, locations: Locations): void 
   }
 }
 
-/** Records a diagnostic if `account` is given but does not exist. `accounts` null: not checked here. */
+/** Records a diagnostic if `account` is given but does not exist. Does nothing if `accounts` is null. */
 export function checkAccount(
   account: string | undefined,
   path: Path,
@@ -233,16 +239,23 @@ export function checkAccount(
   locations.onValue(path, `there is no account ${account}; write it in accounts`);
 }
 
-/** `operator` is null if the file has the accounts and users. */
+/**
+ * Builds the options of accounts and users. `operator` is null outside operator mode; the accounts and users
+ * then come from the configuration file.
+ */
 export function buildAccounts(settings: Settings, operator: OperatorConfiguration | null) {
   const { tls, authorization: { token, other_token } = {} } = settings;
   const webSocket = listenAddress(settings.websocket ?? {}) === null ? undefined : settings.websocket;
   const systemAccount =
     operator === null ? settings.system_account : (operator.trust.systemAccount ?? SYSTEM_ACCOUNT);
-  // In operator mode, all other accounts come with their JWTs.
+  // In operator mode, only the accounts of leaf node remotes are known in advance. Others are added when
+  // their JWTs arrive.
   const bound = (settings.leafnodes?.remotes ?? []).map(({ account }) => account ?? GLOBAL_ACCOUNT);
   return {
-    /** $G first, then in the order of the file; the system account is last unless the file has it. */
+    /**
+     * $G first, then the accounts in the order of the file. If the file does not list the system account, it
+     * comes last.
+     */
     names: [
       ...new Set(operator === null ? allAccounts(settings) : [GLOBAL_ACCOUNT, ...bound, systemAccount]),
     ],
@@ -273,7 +286,7 @@ function buildUsers(settings: Settings): UserOptions[] {
   });
 }
 
-/** Returns an empty object for an account without limits. */
+/** Returns the limits by account. Accounts without a `limits` block are left out. */
 function buildBounds({ accounts = [] }: Settings): Map<string, AccountBounds> {
   const bounds = new Map<string, AccountBounds>();
   if (Array.isArray(accounts)) return bounds;

@@ -2,8 +2,7 @@
 
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { advertise, count, duration, flag, HOUR_MILLIS, size } from "../schema/kinds.ts";
-import { CHECKS_AGAIN, key } from "../schema/schema.ts";
-import type { Settings } from "./config.ts";
+import { CHECKS_AGAIN, key, type ValuesOf } from "../schema/schema.ts";
 import {
   authTimeout,
   checkBesideListen,
@@ -13,7 +12,7 @@ import {
   writtenHost,
 } from "./listener.ts";
 import { buildTcpTls, CLIENT_TLS, checkListenerTls } from "./tls.ts";
-import { checkMapping } from "./users.ts";
+import { checkMapping, type UserSettings } from "./users.ts";
 
 const INT32_MAX = 2 ** 31 - 1;
 
@@ -78,7 +77,9 @@ export const CLIENTS = {
   ),
 };
 
-export function checkClients(settings: Settings, locations: Locations): void {
+export type ClientSettings = ValuesOf<typeof CLIENTS> & UserSettings;
+
+export function checkClients(settings: ClientSettings, locations: Locations): void {
   const { listen } = settings;
   checkBesideListen(settings, [], locations);
   const port = listen === undefined ? "port" : "listen";
@@ -90,7 +91,7 @@ export function checkClients(settings: Settings, locations: Locations): void {
 
 const TLS: Path = ["tls"];
 
-export function checkClientTls(settings: Settings, locations: Locations): void {
+export function checkClientTls(settings: ClientSettings, locations: Locations): void {
   const { tls, allow_non_tls } = settings;
   if (tls !== undefined) checkListenerTls(tls, TLS, locations);
   if (allow_non_tls && locations.isMissing(TLS)) {
@@ -103,7 +104,7 @@ export function checkClientTls(settings: Settings, locations: Locations): void {
   checkMapping(tls?.verify_and_map, TLS, settings, locations);
 }
 
-export function buildClient(settings: Settings) {
+export function buildClient(settings: ClientSettings) {
   const port = clientPort(settings);
   return {
     /** Without a listener, the port of `listen` is 0. */
@@ -125,15 +126,18 @@ export function buildClient(settings: Settings) {
   };
 }
 
-/** Returns undefined if there is no listener, as in a tunnel. A sidecar has one only if the file asks for it,
- *  because its clients would be in the accounts of the cluster without the cluster's login. */
-export function clientPort({ gateway, leafnodes, listen, host, port }: Settings): number | undefined {
+/**
+ * Returns the client port; undefined if there is no client listener, as in a tunnel. A sidecar has a client
+ * listener only if the file configures one, because its clients would reach the cluster's accounts without
+ * logging in to the cluster.
+ */
+export function clientPort({ gateway, leafnodes, listen, host, port }: ClientSettings): number | undefined {
   const isSidecar = gateway !== undefined && (leafnodes?.remotes ?? []).some(({ hub }) => !hub);
   if (gateway?.tunnel !== undefined) return undefined;
   return listen?.port ?? port ?? (isSidecar && host === undefined ? undefined : CLIENT_PORT);
 }
 
-function buildClientTls({ tls, allow_non_tls }: Settings) {
+function buildClientTls({ tls, allow_non_tls }: ClientSettings) {
   return tls === undefined
     ? null
     : { ...buildTcpTls(tls), allowClear: allow_non_tls && tls.handshake_first !== true };

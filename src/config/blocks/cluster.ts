@@ -15,11 +15,19 @@ import {
   subject,
   text,
 } from "../schema/kinds.ts";
-import { block, CHECKS_AGAIN, key, list, scalar, type UnsupportedKeys } from "../schema/schema.ts";
+import {
+  block,
+  CHECKS_AGAIN,
+  key,
+  list,
+  scalar,
+  type UnsupportedKeys,
+  type ValueOf,
+} from "../schema/schema.ts";
 import { UNSUPPORTED_AUTHORIZATION } from "./accounts.ts";
 import { checkCompression, compressionOf, ROUTE_COMPRESSION } from "./compression.ts";
-import type { Settings } from "./config.ts";
 import { authTimeout, checkListener, listenAddress, listenerKeys, pingKeys } from "./listener.ts";
+import type { SettingsWith } from "./other-blocks.ts";
 import { OTHER_PASSWORD, passwordsOf } from "./other-secrets.ts";
 import { rule, ruleOf } from "./permissions.ts";
 import { buildTls, checkCertificate, HANDSHAKE_TIME, ROUTE_TLS } from "./tls.ts";
@@ -76,10 +84,13 @@ const PERMISSIONS = block(
   { allow_responses: RESPONSES, publish_allow_responses: RESPONSES },
 );
 
-/** nats-server's. It is also what 0 stands for. */
+/** nats-server's default pool size, which `pool_size: 0` also selects. */
 const POOL_SIZE = 3;
 
-/** Servers agree on these keys, and send all their interest, only when a route begins. */
+/**
+ * The reload rule for keys whose change reconnects all routes. Servers negotiate these settings, and send
+ * their full interest, only when a route connects.
+ */
 const RECONNECTS = { touches: "reconnects all routes" };
 
 export const CLUSTER = block(
@@ -146,7 +157,9 @@ export const CLUSTER = block(
   },
 );
 
-type ClusterSettings = NonNullable<Settings["cluster"]>;
+export type ClusterSettings = ValueOf<typeof CLUSTER>;
+
+type Settings = SettingsWith<{ cluster: ClusterSettings }>;
 
 const HERE: Path = ["cluster"];
 
@@ -218,7 +231,7 @@ export function buildCluster(settings: Settings, cluster: ClusterSettings, syste
     tls: cluster.tls === undefined ? null : buildTls(cluster.tls),
     noAdvertise: cluster.no_advertise,
     user: authorization?.user ?? null,
-    /** Every password with which a server is accepted; null without a user. */
+    /** All passwords that are accepted from other servers; null without a user. */
     password: (authorization && passwordsOf(authorization)) ?? null,
     authTimeoutMillis: authorization?.timeout ?? authTimeout(cluster.tls?.timeout ?? null),
     urls: cluster.routes ?? [],

@@ -15,10 +15,10 @@ import { buildLog, LOGGING } from "./logging.ts";
 import { buildMonitor, checkMonitoring, MONITORING } from "./monitoring.ts";
 import { OPERATOR_KEYS, type OperatorConfiguration } from "./operator.ts";
 import { OTHER_KEYS } from "./other-keys.ts";
-import { checkPermissions } from "./permissions.ts";
 import { buildProcess, checkProcess, PROCESS } from "./process.ts";
 import { buildTraffic, MAPPINGS } from "./traffic.ts";
 import { checkTraffic } from "./traffic-rules.ts";
+import { checkPermissions } from "./users.ts";
 import { buildWebSocket, checkWebSocket, WEBSOCKET } from "./websocket.ts";
 
 const IDENTITY = {
@@ -132,7 +132,10 @@ function checkBounds(settings: Settings, locations: Locations): void {
   }
 }
 
-/** Requires settings without error diagnostics: required keys are assumed to be present. */
+/**
+ * Builds the Configuration. The settings must have no errors, because required keys are assumed to be
+ * present.
+ */
 export function build(settings: Settings, operator: OperatorConfiguration | null = null) {
   const { cluster, gateway, leafnodes, websocket } = settings;
   const accounts = buildAccounts(settings, operator);
@@ -158,7 +161,9 @@ export function build(settings: Settings, operator: OperatorConfiguration | null
       websocket: websocket?.connection_rate ?? null,
     },
     accounts,
-    /** Imports and mappings of the accounts that have any. In operator mode, JWTs have them. */
+    /**
+     * The imports and mappings of each account that has any. Empty in operator mode, where JWTs define them.
+     */
     traffic: operator === null ? buildTraffic(settings) : [],
     log: buildLog(settings),
     ...buildProcess(settings),

@@ -1,25 +1,24 @@
 // The `gateways` of `gateway`: remote clusters, with their URLs, rules and links.
 
 import type { BudgetOptions } from "../../border/budgets/region-budget.ts";
-import { namesServer, regionOf } from "../../lib/region-name.ts";
-import type { ByRemote, GatewayOptions } from "../../sessions/gateway/options.ts";
 import {
   configuredRules,
   type GatewayRuleOptions,
   hasAnyAllowList,
   type RemoteRuleOptions,
-} from "../../sessions/gateway/rules.ts";
+} from "../../border/rules.ts";
+import { namesServer, regionOf } from "../../lib/region-name.ts";
+import type { ByRemote, GatewayOptions } from "../../sessions/gateway/options.ts";
 import { type Parsed, parseGatewayUrl, type WrittenGatewayUrl } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { flag, name, port } from "../schema/kinds.ts";
-import { block, CHECKS_AGAIN, key, listOrOne, scalar } from "../schema/schema.ts";
-import type { Settings } from "./config.ts";
-import type { GatewaySettings } from "./gateway.ts";
+import { block, CHECKS_AGAIN, key, listOrOne, scalar, type ValueOf } from "../schema/schema.ts";
 import { BUDGET, budgetOf } from "./gateway-budget.ts";
 import { loginOf, REMOTE_AUTHORIZATION } from "./gateway-login.ts";
 import { RULES, rulesOf } from "./gateway-subjects.ts";
 import { checkLink, GATEWAY_LINK, type LinkSettings } from "./link.ts";
-import { buildTls, REMOTE_TLS } from "./tls.ts";
+import type { Optional, OtherBlocks } from "./other-blocks.ts";
+import { buildTls, type GATEWAY_TLS, REMOTE_TLS } from "./tls.ts";
 import { checkChoices } from "./tls-choices.ts";
 import { knownAccounts } from "./users.ts";
 
@@ -67,9 +66,18 @@ export const REMOTE = block({
   ...RULES,
 });
 
-export type RemoteSettings = NonNullable<GatewaySettings["gateways"]>[number];
+export type RemoteSettings = ValueOf<typeof REMOTE>;
 
-/** The gateway entry whose rules apply to all remotes without their own. */
+/** The entries of `gateway.gateways`, and the other keys of `gateway` that apply to these entries. */
+export type GatewayEntries = Optional<{
+  name: string;
+  gateways: readonly RemoteSettings[];
+  tls: ValueOf<typeof GATEWAY_TLS>;
+  link: LinkSettings;
+  budget: ValueOf<typeof BUDGET>;
+}>;
+
+/** The name of the entry whose rules apply to every remote that has no rules of its own. */
 export const ALL_OTHERS = "*";
 
 /** Returns every URL of a remote, `url` first. */
@@ -77,7 +85,7 @@ export function urlsOf(remote: RemoteSettings): readonly WrittenGatewayUrl[] {
   return [...(remote.url === undefined ? [] : [remote.url]), ...(remote.urls ?? [])];
 }
 
-export function checkRemotes(settings: Settings, gateway: GatewaySettings, locations: Locations): void {
+export function checkRemotes(settings: OtherBlocks, gateway: GatewayEntries, locations: Locations): void {
   checkRepeated(gateway.gateways ?? [], locations);
   checkCovered(gateway.gateways ?? [], locations);
   for (const [at, remote] of (gateway.gateways ?? []).entries()) {
@@ -93,7 +101,10 @@ export function checkRemotes(settings: Settings, gateway: GatewaySettings, locat
 /** The keys that an entry has in nats-server. */
 const ADDRESS_KEYS = ["name", "url", "urls", "tls"];
 
-/** nats-server uses the last entry of a name. That is an error if rules or a login would be lost. */
+/**
+ * Reports repeated names. nats-server uses the last entry of a name, so a repeat is only a warning, unless
+ * rules or a login of the earlier entry would be lost.
+ */
 function checkRepeated(remotes: readonly RemoteSettings[], locations: Locations): void {
   const seen = new Map<string | undefined, number>();
   for (const [at, { name }] of remotes.entries()) {
@@ -108,7 +119,11 @@ function checkRepeated(remotes: readonly RemoteSettings[], locations: Locations)
   }
 }
 
-/** Only one entry may apply to a gateway: a dial uses its TLS, rules and lanes before the name is known. */
+/**
+ * Reports an entry such as west/1 beside an entry west. Both entries would apply to the server west/1. That
+ * is refused, because a dial must choose its TLS settings, rules and lanes before the remote server has sent
+ * its name.
+ */
 function checkCovered(remotes: readonly RemoteSettings[], locations: Locations): void {
   for (const [at, { name = "" }] of remotes.entries()) {
     const region = regionOf(name);
@@ -119,7 +134,12 @@ function checkCovered(remotes: readonly RemoteSettings[], locations: Locations):
 }
 
 /** A rule for an account that does not exist has no effect, so it is an error. */
-function checkAccounts(settings: Settings, remote: RemoteSettings, path: Path, locations: Locations): void {
+function checkAccounts(
+  settings: OtherBlocks,
+  remote: RemoteSettings,
+  path: Path,
+  locations: Locations,
+): void {
   const known = knownAccounts(settings);
   if (known === null) return;
   for (const name of Object.keys(remote.accounts ?? {})) {
@@ -127,7 +147,7 @@ function checkAccounts(settings: Settings, remote: RemoteSettings, path: Path, l
   }
 }
 
-function checkUrls(gateway: GatewaySettings, remote: RemoteSettings, path: Path, locations: Locations): void {
+function checkUrls(gateway: GatewayEntries, remote: RemoteSettings, path: Path, locations: Locations): void {
   const [one, many] = [
     [...path, "url"],
     [...path, "urls"],
@@ -161,9 +181,12 @@ export function buildRules(entries: readonly RemoteSettings[]): GatewayRuleOptio
   return { others: remotes.get(ALL_OTHERS) ?? null, remotes };
 }
 
-/** An entry for all others replaces the keys of the `link` block, like that of a single remote. */
+/**
+ * Builds the link options by remote. Keys of the entry "*" override those of `gateway.link`, and keys of a
+ * remote's own entry override both.
+ */
 export function byRemote<T>(
-  gateway: GatewaySettings,
+  gateway: GatewayEntries,
   entries: readonly RemoteSettings[],
   build: (link: LinkSettings) => T,
 ): ByRemote<T> {
@@ -173,9 +196,12 @@ export function byRemote<T>(
   return { others: build(general), remotes: new Map(remotes) };
 }
 
-/** The keys of `gateway.budget` are replaced in the same way. Their defaults depend on the region's rules. */
+/**
+ * Builds the budgets by remote. Keys of the entry "*" override those of `gateway.budget`, and keys of a
+ * remote's own entry override both. The defaults depend on the region's rules.
+ */
 export function budgetsOf(
-  gateway: GatewaySettings,
+  gateway: GatewayEntries,
   entries: readonly RemoteSettings[],
   pendingMax: number,
 ): ByRemote<BudgetOptions> {
@@ -190,14 +216,14 @@ export function budgetsOf(
   };
 }
 
-/** An entry without `other_operator` has that of the entry for all others. */
+/** Whether each remote has our operator. An entry without `other_operator` inherits it from the entry "*". */
 export function sameOperatorOf(entries: readonly RemoteSettings[]): ByRemote<boolean> {
   const given = entries.filter(({ other_operator }) => other_operator !== undefined);
   const remotes = new Map(given.map(({ name = "", other_operator }) => [name, !other_operator]));
   return { others: remotes.get(ALL_OTHERS) ?? true, remotes };
 }
 
-export function buildRemote(gateway: GatewaySettings, remote: RemoteSettings) {
+export function buildRemote(gateway: GatewayEntries, remote: RemoteSettings) {
   const tls = remote.tls ?? gateway.tls;
   return {
     name: remote.name ?? "",

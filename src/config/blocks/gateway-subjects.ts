@@ -1,7 +1,7 @@
 // Rules for subjects that may cross to other regions, for all accounts or single ones. nats-server has no
 // such keys.
 
-import type { DirectionRules, RemoteRuleOptions, RuleOptions } from "../../sessions/gateway/rules.ts";
+import type { DirectionRules, RemoteRuleOptions, RuleOptions } from "../../border/rules.ts";
 import { subjects } from "../schema/kinds.ts";
 import { block, key, table, type ValueOf } from "../schema/schema.ts";
 import { listOf } from "./permissions.ts";
@@ -13,24 +13,14 @@ const LISTS = {
 
 const DIRECTION = block(LISTS);
 
-/** Gateways send all their interest only when they connect. */
-/** What a changed rule does, unless the server is a tunnel. */
-export const RULE_RECONNECTS = "reconnects the regions with this rule";
-const RECONNECTS = { touches: RULE_RECONNECTS };
-
 const DIRECTIONS = {
   allow: key(
     subjects(),
     "A boundary: only these subjects and their responses cross, in both directions (default: all).",
-    RECONNECTS,
   ),
-  deny: key(
-    subjects(),
-    "A filter: these subjects cross in neither direction. deny wins over allow.",
-    RECONNECTS,
-  ),
-  export: key(DIRECTION, "Rules for messages sent to the remote cluster.", RECONNECTS),
-  import: key(DIRECTION, "Rules for messages received from the remote cluster.", RECONNECTS),
+  deny: key(subjects(), "A filter: these subjects cross in neither direction. deny wins over allow."),
+  export: key(DIRECTION, "Rules for messages sent to the remote cluster."),
+  import: key(DIRECTION, "Rules for messages received from the remote cluster."),
 };
 
 const OF_ACCOUNT = block(DIRECTIONS);
@@ -43,7 +33,6 @@ export const RULES = {
       example: 'EU: {allow: ["orders.>"]}',
     }),
     "Accounts that may cross, each with its own rules (default: all accounts).",
-    RECONNECTS,
   ),
 };
 
@@ -51,12 +40,12 @@ type WrittenRules = ValueOf<typeof OF_ACCOUNT>;
 
 type WrittenLists = ValueOf<typeof DIRECTION>;
 
-/** The rules of one remote, or of all others. */
+/** The rules in the entry of one remote, or in the entry "*". */
 interface WrittenRemoteRules extends WrittenRules {
   readonly accounts?: Readonly<Record<string, WrittenRules>> | undefined;
 }
 
-/** Returns null without rules. `location` is the key, for display. */
+/** Returns null if there are no rules. `location` is the path of their key, which is shown to users. */
 export function rulesOf(written: WrittenRemoteRules, location: string): RemoteRuleOptions | null {
   const { accounts } = written;
   const crossing = crossingOf(written, location);

@@ -1,15 +1,23 @@
-// `gateway.tunnel` and the `tunnel_port` of each region: this server is a tunnel, and nothing else.
+// `gateway.tunnel` and the `tunnel_port` of each region. These keys make this server a tunnel, which cannot
+// also have clients, leaf nodes, routes or accounts.
 
 import { namesServer } from "../../lib/region-name.ts";
 import { isAccountKey } from "../../protocol/account-identity.ts";
 import { TUNNEL_LANES } from "../../tunnel/lanes.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { host, name } from "../schema/kinds.ts";
-import { block, key, listOrOne } from "../schema/schema.ts";
-import type { Settings } from "./config.ts";
-import type { GatewaySettings } from "./gateway.ts";
-import { ALL_OTHERS, gatewayUrl, NEXT_DIAL, type RemoteSettings, urlsOf } from "./gateway-remotes.ts";
+import { block, key, listOrOne, type ValueOf } from "../schema/schema.ts";
+import type { AUTHORIZATION } from "./gateway-login.ts";
+import {
+  ALL_OTHERS,
+  type GatewayEntries,
+  gatewayUrl,
+  NEXT_DIAL,
+  type RemoteSettings,
+  urlsOf,
+} from "./gateway-remotes.ts";
 import type { LinkSettings } from "./link.ts";
+import type { Optional, OtherBlocks } from "./other-blocks.ts";
 
 export const TUNNEL = block({
   urls: key(
@@ -45,9 +53,15 @@ const OTHER_ROLES = [
   "resolver",
 ] as const;
 
+type Settings = OtherBlocks & Optional<Record<(typeof OTHER_ROLES)[number], unknown>>;
+
+/** The keys of `gateway` that concern a tunnel. */
+type TunnelSettings = GatewayEntries &
+  Optional<{ tunnel: ValueOf<typeof TUNNEL>; authorization: ValueOf<typeof AUTHORIZATION> }>;
+
 const HERE: Path = ["gateway"];
 
-export function checkTunnel(settings: Settings, gateway: GatewaySettings, locations: Locations): void {
+export function checkTunnel(settings: Settings, gateway: TunnelSettings, locations: Locations): void {
   const entries = [...(gateway.gateways ?? []).entries()];
   if (gateway.tunnel === undefined) {
     const why = "is only for a tunnel; write gateway.tunnel, or remove it";
@@ -70,8 +84,11 @@ export function checkTunnel(settings: Settings, gateway: GatewaySettings, locati
   checkClusterLogin(gateway, locations);
 }
 
-/** With an operator, a name matches no message. In `accounts` of a region, it would stop all accounts. */
-function checkAccountKeys({ tunnel, link, gateways = [] }: GatewaySettings, locations: Locations): void {
+/**
+ * In operator mode, reports accounts that are given by name instead of by public key. Messages carry only the
+ * key, so a name never matches. If a region's `accounts` had only names, no account could cross.
+ */
+function checkAccountKeys({ tunnel, link, gateways = [] }: TunnelSettings, locations: Locations): void {
   if (!isAccountKey(tunnel?.system_account ?? "")) return;
   const why = "with an operator, gateways know an account only by its public key; see nsc list accounts";
   const checkKeys = (table: object | undefined, path: Path): void => {
@@ -91,9 +108,13 @@ function checkAccountKeys({ tunnel, link, gateways = [] }: GatewaySettings, loca
   }
 }
 
-/** The login in a URL replaces that of the peer, whose password only the tunnel can check then. */
+/**
+ * Refuses a login in `tunnel.urls` unless the tunnel authenticates its peers. The tunnel sends that login to
+ * the nats-servers in place of the peer's own login. The nats-servers then never see the peer's password, so
+ * the tunnel must check it.
+ */
 function checkClusterLogin(
-  { name, tunnel, authorization, gateways = [] }: GatewaySettings,
+  { name, tunnel, authorization, gateways = [] }: TunnelSettings,
   locations: Locations,
 ): void {
   if (authorization?.user !== undefined || !tunnel?.urls?.some(({ user }) => user !== null)) return;
@@ -104,7 +125,7 @@ function checkClusterLogin(
   locations.onValue([...HERE, "tunnel", "urls"], why);
 }
 
-function checkEntry(gateway: GatewaySettings, entry: RemoteSettings, path: Path, locations: Locations): void {
+function checkEntry(gateway: TunnelSettings, entry: RemoteSettings, path: Path, locations: Locations): void {
   const { name = "" } = entry;
   const port = [...path, "tunnel_port"];
   const isRegion = name !== gateway.name && name !== ALL_OTHERS;
@@ -132,8 +153,12 @@ function checkLanes(link: LinkSettings | undefined, path: Path, locations: Locat
   }
 }
 
-/** Other spellings of its own address are found when the tunnel dials them. */
-function checkOwnUrls({ name, tunnel, gateways = [] }: GatewaySettings, locations: Locations): void {
+/**
+ * Refuses a URL in `tunnel.urls` that points to one of our region's tunnels instead of a nats-server. This
+ * check only compares hosts and ports as they are written. If a URL reaches this tunnel under another name,
+ * the tunnel detects that when it dials the URL.
+ */
+function checkOwnUrls({ name, tunnel, gateways = [] }: TunnelSettings, locations: Locations): void {
   const tunnels = gateways.filter((entry) => entry.name === name).flatMap(urlsOf);
   const own = tunnel?.urls?.find((url) =>
     tunnels.some(({ host, port }) => host === url.host && port === url.port),
@@ -143,12 +168,15 @@ function checkOwnUrls({ name, tunnel, gateways = [] }: GatewaySettings, location
   locations.onValue([...HERE, "tunnel", "urls"], why);
 }
 
-/** `entries`: those of `gateways` that count. */
-export function buildTunnel({ name, tunnel }: GatewaySettings, entries: readonly RemoteSettings[]) {
+/** `entries`: the entries of `gateways`; if a name is repeated, only its last entry. */
+export function buildTunnel({ name, tunnel }: TunnelSettings, entries: readonly RemoteSettings[]) {
   if (tunnel === undefined) return null;
   return {
     clusterUrls: tunnel.urls ?? [],
-    /** Empty without an entry for this region: it then has this tunnel only. */
+    /**
+     * The URLs of this region's tunnels. Empty if `gateways` has no entry for this region, which then has
+     * only this tunnel.
+     */
     ownUrls: entries.filter((entry) => entry.name === name).flatMap(urlsOf),
     /** Empty: the hosts of `ownUrls`. */
     hosts: tunnel.hosts ?? [],

@@ -6,9 +6,8 @@ import { arePeers, namesServer, regionOf } from "../../lib/region-name.ts";
 import { GATEWAY_PORT } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { advertise, count, duration, flag, name, SLOW_WRITES, size } from "../schema/kinds.ts";
-import { block, CHECKS_AGAIN, key, list } from "../schema/schema.ts";
+import { block, CHECKS_AGAIN, key, list, type ValueOf } from "../schema/schema.ts";
 import { RESERVED_CLUSTER_NAME } from "./cluster.ts";
-import type { Settings } from "./config.ts";
 import { BUDGET } from "./gateway-budget.ts";
 import { AUTHORIZATION, checkLogin, loginOf } from "./gateway-login.ts";
 import {
@@ -28,6 +27,7 @@ import { buildTunnel, checkTunnel, TUNNEL } from "./gateway-tunnel.ts";
 import { checkLink, GATEWAY_LINK, linkOf } from "./link.ts";
 import { resumableOf } from "./link-resumable.ts";
 import { authTimeout, checkListener, listenAddress, listenerKeys, pingKeys } from "./listener.ts";
+import type { SettingsWith } from "./other-blocks.ts";
 import { buildTls, checkCertificate, GATEWAY_TLS } from "./tls.ts";
 
 const COUNT_MAX = 2 ** 31 - 1;
@@ -110,7 +110,9 @@ export const GATEWAY = block(
   { write_timeout: SLOW_WRITES },
 );
 
-export type GatewaySettings = NonNullable<Settings["gateway"]>;
+export type GatewaySettings = ValueOf<typeof GATEWAY>;
+
+type Settings = SettingsWith<{ gateway: GatewaySettings }>;
 
 const HERE: Path = ["gateway"];
 
@@ -127,10 +129,13 @@ export function checkGateway(settings: Settings, locations: Locations): void {
   checkTunnel(settings, gateway, locations);
 }
 
-/** Both parts become tokens of subjects. */
+/** A valid `region/server` name. Its characters are restricted, because both parts become subject tokens. */
 const REGION_AND_SERVER = /^[\w-]+\/[\w-]+$/;
 
-/** A name `region/server` asks for one active server among those beside a cluster. */
+/**
+ * Checks a gateway name of the form `region/server`. With such names, the sidecars of a cluster elect one
+ * active server.
+ */
 function checkServerName(
   { cluster, leafnodes }: Settings,
   { name, gateways = [] }: GatewaySettings,
@@ -156,7 +161,10 @@ function checkServerName(
     );
 }
 
-/** A region is listed as one entry with a URL for each server, or as one entry for each server. */
+/**
+ * Counts the servers of our region. `gateways` lists the region either as one entry with a URL for each
+ * server, or as one entry for each server.
+ */
 function countOwnServers(own: string, gateways: NonNullable<GatewaySettings["gateways"]>): number {
   const named = gateways.map(({ name = "" }) => name).filter((name) => arePeers(own, name));
   const entry = gateways.findLast(({ name }) => name === regionOf(own));
@@ -204,14 +212,15 @@ function checkTls(gateway: GatewaySettings, locations: Locations): void {
 
 export function buildGateway(settings: Settings, gateway: GatewaySettings) {
   const { authorization, tls, name = "" } = gateway;
-  // The last entry of a name counts.
+  // If several entries have the same name, the last one is used.
   const entries = [...new Map(gateway.gateways?.map((remote) => [remote.name, remote])).values()];
   const remotes = entries.filter((remote) => remote.name !== name && remote.name !== ALL_OTHERS);
   const hasCredentials = settings.leafnodes?.remotes?.some(({ credentials }) => credentials !== undefined);
   const pendingMax = gateway.max_pending ?? settings.max_pending;
   const tunnel = buildTunnel(gateway, entries);
   const hosts = knownHosts(entries);
-  // On a tunnel_port, the certificates are those of our nats-servers.
+  // A tunnel also accepts certificates for the hosts of its own nats-servers, because those servers dial its
+  // `tunnel_port` listeners.
   if (tunnel !== null)
     hosts.set(name, [...(hosts.get(name) ?? []), ...tunnel.clusterUrls.map(({ host }) => host)]);
   return {

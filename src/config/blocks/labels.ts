@@ -1,8 +1,7 @@
 // `server_tags` and `server_metadata`: labels that monitoring shows, and by which tools select servers.
 
 import { PRODUCT_VERSION } from "../../lib/version.ts";
-import { key, listOrOne, scalar, table } from "../schema/schema.ts";
-import type { Settings } from "./config.ts";
+import { key, listOrOne, scalar, table, type ValuesOf } from "../schema/schema.ts";
 
 /** Any text; nats-server accepts an empty one too. */
 const LABEL = scalar(["string"], { wants: "a text", example: '"az:1"' }, (value) => ({ value }));
@@ -18,12 +17,12 @@ export const LABELS = {
   ),
 };
 
-export function buildLabels({ server_tags = [], server_metadata = {} }: Settings) {
+export function buildLabels({ server_tags = [], server_metadata = {} }: ValuesOf<typeof LABELS>) {
   const tags = server_tags.map((tag) => tag.trim().toLowerCase()).filter((tag) => tag !== "");
   return {
-    /** In lower case, each once. Source: nats-io/jwt, TagList.Add. */
+    /** The tags in lower case, without duplicates. Source: nats-io/jwt, TagList.Add. */
     tags: [...new Set(tags)],
-    /** With the name and version by which tools recognize Isthmus. */
+    /** Includes the product name and version, by which tools recognize Isthmus. */
     metadata: { ...server_metadata, product: "isthmus", product_version: PRODUCT_VERSION },
   };
 }

@@ -1,18 +1,21 @@
-// Leaf node remotes that together would displace each other, or deliver messages twice.
+// Finds pairs of leaf node remotes that conflict: the hub would close one connection whenever the other
+// connects, or messages would be delivered twice.
 
 import type { Locations, Path } from "../schema/diagnostic.ts";
-import type { Settings } from "./config.ts";
 import { type LeafRemoteSettings, leafUrlsOf } from "./leaf-remotes.ts";
-import { writtenTraffic } from "./traffic.ts";
+import { type TrafficSettings, writtenTraffic } from "./traffic.ts";
 import { GLOBAL_ACCOUNT } from "./users.ts";
 
-/** Reports remotes that repeat an earlier one, or that reach its cluster with its login. */
+/**
+ * Reports each remote that duplicates an earlier remote, or connects to the same cluster with the same login.
+ */
 export function checkRepeatedRemotes(remotes: readonly LeafRemoteSettings[], locations: Locations): void {
   const first = new Map<string, number>();
   const clusters = new Map<string, number>();
   for (const [at, remote] of remotes.entries()) {
     const path: Path = ["leafnodes", "remotes", at];
-    // It belongs to no account, and its login may differ only by the certificate.
+    // Skip the `inspect` remote. It has no account, and it may use the same URLs as another remote and log in
+    // with a different certificate, which linkOf() does not compare.
     if (remote.inspect) continue;
     if (LINK_KEYS.some((key) => remote[key] === undefined && locations.isGiven([...path, key]))) continue;
     const before = first.get(linkOf(remote));
@@ -48,14 +51,18 @@ function warnDuplicateHub(
  * Warns if two accounts are linked to the same cluster and one imports a stream from the other. The cluster
  * usually has the same import, so imported messages arrive over both links.
  */
-export function checkImporters(settings: Settings, locations: Locations): void {
+export function checkImporters(
+  settings: TrafficSettings,
+  written: readonly LeafRemoteSettings[],
+  locations: Locations,
+): void {
   const imports = new Set<string>();
   for (const { account, imports: all } of writtenTraffic(settings)) {
     for (const { stream } of all) {
       if (stream?.account !== undefined) imports.add(pairOf(account, stream.account));
     }
   }
-  const remotes = (settings.leafnodes?.remotes ?? []).map((remote, at) => {
+  const remotes = written.map((remote, at) => {
     const servers = leafUrlsOf(remote).map(({ host, port }) => `${host.toLowerCase()}:${port}`);
     return { at, account: remote.account ?? GLOBAL_ACCOUNT, servers, disabled: remote.disabled };
   });
@@ -77,8 +84,8 @@ const pairOf = (importer: string, exporter: string): string => JSON.stringify([i
 const LINK_KEYS = ["url", "urls", "account", "user", "password", "token", "credentials", "nkey"] as const;
 
 /**
- * Returns a key that identifies the link. The hub closes one of two links with the same key, so they would
- * displace each other. Source: leafnode.md §7.
+ * Returns a key that identifies the link. If two links have the same key, the hub closes one of them as a
+ * duplicate. The closed link then reconnects and displaces the other. Source: leafnode.md §7.
  */
 function linkOf(remote: LeafRemoteSettings): string {
   const urls = leafUrlsOf(remote).map((url) => JSON.stringify(Object.entries(url)));

@@ -8,9 +8,7 @@ import { duration, flag, JETSTREAM, NO_STREAMS, name, OFF, secret, subjects, tex
 import { block, key, listOrOne, scalar, type ValueOf } from "../schema/schema.ts";
 import { checkAccount } from "./accounts.ts";
 import { compressionOf, LEAF_COMPRESSION } from "./compression.ts";
-import type { Settings } from "./config.ts";
 import { buildProxy, checkProxy, PROXY } from "./leaf-proxy.ts";
-import type { LeafSettings } from "./leafnodes.ts";
 import { listOf } from "./permissions.ts";
 import {
   buildTls,
@@ -190,7 +188,7 @@ export const REMOTE = block(
 
 export type LeafRemoteSettings = ValueOf<typeof REMOTE>;
 
-/** A remote has no name, so its addresses and its account stand for it. */
+/** Returns a name for a remote, made from its addresses and its account, because remotes have no names. */
 export function hubName(remote: LeafRemoteSettings): string {
   const addresses = leafUrlsOf(remote).map(({ host, port }) => `${host}:${port}`);
   return `${addresses.join(", ")} ${remote.inspect ? "inspect" : (remote.account ?? GLOBAL_ACCOUNT)}`;
@@ -226,14 +224,17 @@ function checkInspect(remotes: readonly LeafRemoteSettings[], locations: Locatio
   }
 }
 
-/** Two servers beside one cluster find each other by their interest there. If neither knows of the other,
- *  both are active, and each returns to the regions what the other one has from them. */
-export function checkIsolation({ gateway, leafnodes }: Settings, locations: Locations): void {
-  if (gateway === undefined) return;
+/**
+ * Warns about `request_isolation`. Two sidecars of one cluster detect each other by their presence
+ * subscriptions in that cluster, and isolation hides these subscriptions. Both sidecars would then be active.
+ * A message that one sidecar delivers from another region would be forwarded back to that region by the other
+ * sidecar.
+ */
+export function checkIsolation(remotes: readonly LeafRemoteSettings[], locations: Locations): void {
   const message =
     "a second server beside this cluster, such as a standby, is not noticed, and messages would circle " +
     "between the two without end; remove it before you start one";
-  for (const [at, { request_isolation, disabled }] of (leafnodes?.remotes ?? []).entries()) {
+  for (const [at, { request_isolation, disabled }] of remotes.entries()) {
     if (!request_isolation || disabled) continue;
     const path = ["leafnodes", "remotes", at, "request_isolation"];
     locations.onValue(path, message, "warning");
@@ -316,15 +317,23 @@ function checkTransport(remote: LeafRemoteSettings, path: Path, locations: Locat
   locations.onKey([...path, "compression"], message, "warning");
 }
 
-/** Returns every URL of a remote, `url` first. Those without a login have the one that is written beside
- *  them. */
+/**
+ * Returns every URL of a remote, `url` first. URLs without credentials get the remote's `user` and
+ * `password`, or its `token`.
+ */
 export function leafUrlsOf({ url, urls, user, password, token }: LeafRemoteSettings): readonly LeafUrl[] {
   const login = { user: user ?? token ?? null, password: password ?? null };
   return [...(url ?? []), ...(urls ?? [])].map((each) => (each.user === null ? { ...each, ...login } : each));
 }
 
+/** The keys of `leafnodes` that apply to all remotes. */
+interface DialSettings {
+  readonly dial_timeout: number;
+  readonly reconnect: number;
+}
+
 /** The options of a session with a hub, with credentials and certificates still as file names. */
-export function buildRemote(leaf: LeafSettings, remote: LeafRemoteSettings, index: number) {
+export function buildRemote(leaf: DialSettings, remote: LeafRemoteSettings, index: number) {
   const { tls } = remote;
   const urls = leafUrlsOf(remote);
   const dialTimeoutMillis = remote.dial_timeout ?? leaf.dial_timeout;

@@ -15,10 +15,17 @@ import {
   size,
   text,
 } from "../schema/kinds.ts";
-import { block, CHECKS_AGAIN, key, list, scalar, type UnsupportedKeys } from "../schema/schema.ts";
+import {
+  block,
+  CHECKS_AGAIN,
+  key,
+  list,
+  scalar,
+  type UnsupportedKeys,
+  type ValueOf,
+} from "../schema/schema.ts";
 import { checkAccount } from "./accounts.ts";
 import { checkCompression, compressionOf, LEAF_COMPRESSION } from "./compression.ts";
-import type { Settings } from "./config.ts";
 import { checkLogin, type WrittenLogin } from "./gateway-login.ts";
 import { checkImporters, checkRepeatedRemotes } from "./leaf-duplicates.ts";
 import { WAIT } from "./leaf-proxy.ts";
@@ -26,6 +33,7 @@ import { buildRemote, checkIsolation, checkRemotes, hubName, leafUrlsOf, REMOTE 
 import { checkLink, LEAF_LINK, linkOf } from "./link.ts";
 import { resumableOf } from "./link-resumable.ts";
 import { authTimeout, checkListener, listenAddress, listenerKeys, pingKeys } from "./listener.ts";
+import type { Optional } from "./other-blocks.ts";
 import { OTHER_PASSWORD, passwordsOf } from "./other-secrets.ts";
 import {
   buildTcpTls,
@@ -37,6 +45,7 @@ import {
   RATE,
   UNSUPPORTED_LISTENER_TLS,
 } from "./tls.ts";
+import type { TrafficSettings } from "./traffic.ts";
 import { allAccounts, GLOBAL_ACCOUNT, isOperated, publicUserKey } from "./users.ts";
 
 const UNSUPPORTED_LEAF_AUTHORIZATION: UnsupportedKeys = { proxy_required: PROXY_REQUIRED };
@@ -70,7 +79,7 @@ const LEAF_TLS = block(
   UNSUPPORTED_LISTENER_TLS,
 );
 
-/** As for gateways: at least one message of maximum size must fit, and the upper limit bounds memory. */
+/** Bounds of max_pending: at least one message of maximum size must fit; the upper limit bounds memory. */
 const EGRESS = { min: 64 * 1024, max: 16 * 1024 ** 3 };
 
 const USER = block(
@@ -195,7 +204,9 @@ export const LEAFNODES = block(
   },
 );
 
-export type LeafSettings = NonNullable<Settings["leafnodes"]>;
+export type LeafSettings = ValueOf<typeof LEAFNODES>;
+
+type Settings = Optional<{ leafnodes: LeafSettings }> & TrafficSettings;
 
 const HERE: Path = ["leafnodes"];
 
@@ -219,8 +230,8 @@ export function checkLeaf(settings: Settings, locations: Locations): void {
   if (leaf.link?.max_rate !== undefined) checkRate(leaf, settings.gateway !== undefined, locations);
   checkRemotes(leaf.remotes ?? [], accounts, locations);
   checkRepeatedRemotes(leaf.remotes ?? [], locations);
-  checkImporters(settings, locations);
-  checkIsolation(settings, locations);
+  checkImporters(settings, leaf.remotes ?? [], locations);
+  if (settings.gateway !== undefined) checkIsolation(leaf.remotes ?? [], locations);
 }
 
 /** `link.max_rate` does not apply to the connections of a sidecar to its cluster. */
@@ -298,7 +309,7 @@ function checkCredentials(
     locations.onValue([...path, "user"], "a user without a name; write user: NAME");
 }
 
-/** Maximum line length for servers as a multiple of that for clients. Source: leafnode.md §1. */
+/** A server's protocol line may be this many times as long as a client's. Source: leafnode.md §1. */
 const CONTROL_LINE_FACTOR = 16;
 
 export function buildLeaf(settings: Settings, leaf: LeafSettings) {
@@ -345,9 +356,9 @@ function buildListener(leaf: LeafSettings) {
 }
 
 /**
- * Null: leaf nodes log in with the users of the accounts. The same holds without `users` and `nkey`;
- * `account` is then the account of leaf nodes that need no credentials. A password is empty where a
- * certificate authenticates the user.
+ * Returns null if the block sets no user, nkey or account. If it sets no user and no nkey, leaf nodes log in
+ * with the users of the accounts, and `account` applies only to leaf nodes that need no credentials. A user's
+ * password is "" if a certificate authenticates that user.
  */
 function buildAuthorization(written: LeafSettings["authorization"]): LeafAuthorization | null {
   if (written === undefined) return null;

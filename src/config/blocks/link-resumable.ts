@@ -1,15 +1,19 @@
 // The keys of a `link` block that have an effect between two Isthmus servers only:
 // compression, and what happens when a connection breaks.
 
-import type { LinkCompression, ResumableOptions } from "../../sessions/common/resumable.ts";
+import type { LinkCompression, ResumableOptions } from "../../wan/resumable/options.ts";
 import type { Parsed } from "../schema/address.ts";
 import { duration, flag, HOUR_MILLIS, size } from "../schema/kinds.ts";
 import { block, choice, key, scalar, type ValueOf } from "../schema/schema.ts";
 
 const GIB = 1_024 ** 3;
-/** Twice the bytes after which the other side confirms them. With less, the link would wait for that. */
+/**
+ * The minimum of `resume.max_bytes`, the buffer for unacknowledged bytes. The peer sends an acknowledgement
+ * each time it has received half this many bytes. With a smaller buffer, the link would stall while it waits
+ * for acknowledgements.
+ */
 const CONFIRMED_BYTES = 256 * 1_024;
-/** The highest level of zstd that needs no more memory than others. */
+/** The highest zstd level that may be configured. The levels above it need much more memory. */
 const LEVEL_MAX = 19;
 
 function compression() {

@@ -1,5 +1,5 @@
-// The `link` block of gateways and leaf nodes: how a link to another server is used when messages come faster
-// than it takes them.
+// The `link` block of gateways and leaf nodes: how a link to another server is used when messages arrive
+// faster than it can send them.
 
 import { DEFAULT_LANE, type LaneOptions, type LinkOptions } from "../../wan/lanes/options.ts";
 import type { Parsed } from "../schema/address.ts";
@@ -7,20 +7,20 @@ import type { Locations, Path } from "../schema/diagnostic.ts";
 import { count, duration, HOUR_MILLIS, name, size, subjects } from "../schema/kinds.ts";
 import { nearest } from "../schema/nearest.ts";
 import { block, key, list, scalar, table, type ValueOf } from "../schema/schema.ts";
-import type { Settings } from "./config.ts";
 import { RESUMABLE_KEYS } from "./link-resumable.ts";
+import type { OtherBlocks } from "./other-blocks.ts";
 import { listOf } from "./permissions.ts";
 import { isOperated, knownAccounts } from "./users.ts";
 
 const AGE = { min: 0, max: 24 * HOUR_MILLIS };
 const WEIGHT = { min: 1, max: 1_000 };
 const PRIORITY = { min: -1_000, max: 1_000 };
-/** At least one message of maximum size should fit, as in the buffer of the whole link. */
+/** Bounds of a lane's `max_pending`, in bytes. They are the same as for the `max_pending` of a whole link. */
 const PENDING = { min: 64 * 1024, max: 16 * 1024 ** 3 };
-/** Each message is compared with all of them. */
+/** Maximum number of lanes. It is limited because each message may be matched against every lane. */
 const LANES_MAX = 32;
 
-/** Time after which an event is dropped, unless the configuration has another one. */
+/** The default `max_age`: the time after which a waiting event is dropped. */
 const MAX_AGE_MILLIS = 10_000;
 
 const DROPS = ["oldest", "newest"] as const;
@@ -74,7 +74,10 @@ const MAX_AGE = key(
   "Time after which an event is dropped, but no request, response or JetStream message; 0: never (default: 10s).",
 );
 
-/** The socket takes up to 64 kB at once, behind which protocol lines must wait no more than a second. */
+/**
+ * Bounds of `max_rate` in bytes per second. The socket accepts up to 64 kB at once, and protocol lines such
+ * as PING wait until those bytes are sent. At the minimum rate, that takes one second.
+ */
 const RATE = { min: 64 * 1024, max: 2 * 1024 ** 3 };
 
 const MAX_RATE = key(
@@ -91,7 +94,9 @@ function price() {
   });
 }
 
-/** The link to a leaf node or hub carries messages of one account. */
+/**
+ * The `link` block of leaf nodes. It has no keys for accounts, because such a link carries only one account.
+ */
 export const LEAF_LINK = block({
   max_age: MAX_AGE,
   max_rate: MAX_RATE,
@@ -119,7 +124,7 @@ export type LinkSettings = ValueOf<typeof GATEWAY_LINK>;
 type LaneSettings = NonNullable<LinkSettings["lanes"]>[number];
 
 export function checkLink(
-  settings: Settings,
+  settings: OtherBlocks,
   link: LinkSettings | undefined,
   path: Path,
   locations: Locations,

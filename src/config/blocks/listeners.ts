@@ -2,20 +2,33 @@
 
 import type { AdvertisedAddress, BoundAddress } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
-import { clientPort } from "./clients.ts";
-import type { Settings } from "./config.ts";
+import { type ClientSettings, clientPort } from "./clients.ts";
+import type { ClusterSettings } from "./cluster.ts";
+import type { GatewaySettings } from "./gateway.ts";
+import type { LeafSettings } from "./leafnodes.ts";
 import { type HostAndPort, LOOPBACK, listenAddress } from "./listener.ts";
-import { monitorAddress, secureMonitorAddress } from "./monitoring.ts";
+import { type MonitoringSettings, monitorAddress, secureMonitorAddress } from "./monitoring.ts";
+import type { Optional } from "./other-blocks.ts";
+import type { WebSocketSettings } from "./websocket.ts";
 
 export interface ConfiguredListener {
   readonly is: keyof typeof NAMES;
   readonly address: BoundAddress;
-  /** The keys that set host and port. They may be absent. */
+  /** The paths of the keys that set the host and the port. The file need not contain these keys. */
   readonly host: Path;
   readonly port: Path;
   /** The advertised address and its key; null: none. */
   readonly advertise: { readonly path: Path; readonly address: AdvertisedAddress } | null;
 }
+
+type Settings = ClientSettings &
+  MonitoringSettings &
+  Optional<{
+    gateway: GatewaySettings;
+    leafnodes: LeafSettings;
+    cluster: ClusterSettings;
+    websocket: WebSocketSettings;
+  }>;
 
 /** How diagnostics name what a listener accepts. */
 const NAMES = {
@@ -74,7 +87,7 @@ export function isPublic({ address }: ConfiguredListener): boolean {
   return !isLoopback(address.host);
 }
 
-/** Reports whether other machines can connect as such a peer. */
+/** Reports whether other machines can connect to a listener of the kind `is`. */
 export function isReachable(
   { listeners }: { readonly listeners: readonly ConfiguredListener[] },
   is: ConfiguredListener["is"],
@@ -89,7 +102,7 @@ export function isLoopback(host: string): boolean {
   return /^(::ffff:)?127(\.\d+){1,3}$/.test(bare) || /^(0*:){2,7}0*1$/.test(bare);
 }
 
-/** Records a diagnostic for each listener whose port another one has already. */
+/** Records a diagnostic for each listener whose port is already taken by another listener. */
 export function checkCollisions(settings: Settings, locations: Locations): void {
   const listeners = listenersOf(settings);
   for (const [at, { is, port: path, address }] of listeners.entries()) {

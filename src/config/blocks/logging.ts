@@ -2,8 +2,7 @@
 
 import type { Parsed } from "../schema/address.ts";
 import { count, flag, size, text } from "../schema/kinds.ts";
-import { key, OTHER_KIND, scalar } from "../schema/schema.ts";
-import type { Settings } from "./config.ts";
+import { key, OTHER_KIND, scalar, type ValuesOf } from "../schema/schema.ts";
 
 /** The format of log lines. */
 function logFormat() {
@@ -40,7 +39,7 @@ export const LOGGING = {
   ),
 };
 
-export function buildLog(settings: Settings) {
+export function buildLog(settings: ValuesOf<typeof LOGGING>) {
   return {
     debug: settings.debug,
     trace: settings.trace || settings.trace_verbose,

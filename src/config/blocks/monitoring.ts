@@ -3,9 +3,8 @@
 import type { BoundAddress, ListenAddress } from "../schema/address.ts";
 import type { Locations } from "../schema/diagnostic.ts";
 import { listen, port, text } from "../schema/kinds.ts";
-import { key } from "../schema/schema.ts";
-import type { Settings } from "./config.ts";
-import { checkSame, LOOPBACK, writtenHost } from "./listener.ts";
+import { key, type ValuesOf } from "../schema/schema.ts";
+import { checkSame, type HostAndPort, LOOPBACK, writtenHost } from "./listener.ts";
 
 export const MONITORING = {
   http: key(listen(), "host:port for monitoring over HTTP (default: no monitoring)."),
@@ -17,7 +16,10 @@ export const MONITORING = {
   http_base_path: key(text("a path", "/nats"), "Base path of the monitoring endpoints.", { default: "/" }),
 };
 
-export function checkMonitoring(settings: Settings, locations: Locations): void {
+/** Includes the address of the client listener, because its host is the default host for monitoring. */
+export type MonitoringSettings = ValuesOf<typeof MONITORING> & HostAndPort;
+
+export function checkMonitoring(settings: MonitoringSettings, locations: Locations): void {
   const { http, http_port, https, https_port } = settings;
   checkSame(["http_port"], http_port, ["http", http?.port], locations);
   checkSame(["https_port"], https_port, ["https", https?.port], locations);
@@ -28,7 +30,7 @@ export function checkMonitoring(settings: Settings, locations: Locations): void 
 }
 
 /** Null: no monitoring. Either listener may be null, but not both. */
-export function buildMonitor(settings: Settings) {
+export function buildMonitor(settings: MonitoringSettings) {
   const listen = monitorAddress(settings);
   const secureListen = secureMonitorAddress(settings);
   if (listen === null && secureListen === null) return null;
@@ -45,17 +47,17 @@ function basePath(written: string): string {
  * Returns the HTTP monitoring address; the host defaults to that of clients, as in nats-server. Null:
  * disabled.
  */
-export function monitorAddress(settings: Settings): BoundAddress | null {
+export function monitorAddress(settings: MonitoringSettings): BoundAddress | null {
   return monitorAt(settings, settings.http, settings.http_port);
 }
 
 /** Returns the HTTPS monitoring address; null: disabled. */
-export function secureMonitorAddress(settings: Settings): BoundAddress | null {
+export function secureMonitorAddress(settings: MonitoringSettings): BoundAddress | null {
   return monitorAt(settings, settings.https, settings.https_port);
 }
 
 function monitorAt(
-  settings: Settings,
+  settings: MonitoringSettings,
   listen: ListenAddress | undefined,
   port: number | undefined,
 ): BoundAddress | null {

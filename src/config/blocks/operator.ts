@@ -9,9 +9,9 @@ import { operatorOf, operatorOfKey, Trust, type TrustOptions } from "../../accou
 import type { Parsed } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { text } from "../schema/kinds.ts";
-import { CHECKS_AGAIN, choice, key, list, scalar, table } from "../schema/schema.ts";
+import { CHECKS_AGAIN, choice, key, list, scalar, table, type ValuesOf } from "../schema/schema.ts";
 import type { FileText } from "../schema/written.ts";
-import type { Settings } from "./config.ts";
+import type { OtherBlocks } from "./other-blocks.ts";
 import {
   type CallerTlsConfiguration,
   type DirectoryConfiguration,
@@ -95,6 +95,8 @@ export const OPERATOR_KEYS = {
   ),
 };
 
+type Settings = ValuesOf<typeof OPERATOR_KEYS> & OtherBlocks;
+
 export interface OperatorConfiguration {
   readonly trust: TrustOptions;
   /** Verified account JWTs; some may have expired. */
@@ -146,7 +148,7 @@ export function checkOperator(
   }
   checkLeafs(settings, isKnown, locations);
   const sentinel = sentinelOf(settings, locations);
-  const resolverTls = tlsOf(settings, resolverUrl, locations);
+  const resolverTls = tlsOf(settings.resolver_tls, resolverUrl, locations);
   return { trust, preload: [...preload.values()], resolverUrl, resolverTls, directory, sentinel };
 }
 
@@ -162,7 +164,7 @@ function sentinelOf({ default_sentinel: jwt }: Settings, locations: Locations): 
     return null;
   }
   const { rights, issuerAccount } = read.claims;
-  // A user of a scoped signing key may be a bearer by the template in its account.
+  // A user of a scoped signing key may get the bearer flag from that key's template in the account.
   if (!rights.bearer && (issuerAccount === "" || !hasNoRights(rights))) {
     locations.onValue(
       ["default_sentinel"],
@@ -241,7 +243,10 @@ function readOperators(
   return claims;
 }
 
-/** Returns a resolver or the directory of one; null if it is invalid and already reported. */
+/**
+ * Returns where account JWTs come from: memory, a URL or a directory. Returns null if the resolver is missing
+ * or invalid; an error has then been recorded.
+ */
 function resolverOf(settings: Settings, first: OperatorClaims, locations: Locations): Known | null {
   const { resolver } = settings;
   if (resolver !== undefined && "is" in resolver) return resolver;
@@ -299,7 +304,10 @@ function readPreload(settings: Settings, trust: Trust, locations: Locations): Ma
 
 type IsKnown = (account: string) => boolean;
 
-/** Only with a memory resolver are all accounts known from the configuration. */
+/**
+ * Returns a test of whether an account may exist. With a memory resolver, only preloaded accounts exist.
+ * Other resolvers may fetch any account later.
+ */
 function accountsKnownTo(resolver: Known, { resolver_preload: preload = {} }: Settings): IsKnown {
   return (account) => resolver.is !== "memory" || Object.hasOwn(preload, account);
 }

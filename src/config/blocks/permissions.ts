@@ -3,10 +3,8 @@
 import { allowedResponses, publishWithResponses } from "../../accounts/jwt/rights.ts";
 import type { Permission } from "../../accounts/permissions/permission.ts";
 import type { AllowedResponses } from "../../accounts/permissions/response-permissions.ts";
-import type { Locations, Path } from "../schema/diagnostic.ts";
 import { count, duration, flag, subject, subjectOrGroup, subjects } from "../schema/kinds.ts";
 import { block, choice, key, list, type ValueOf } from "../schema/schema.ts";
-import type { Settings } from "./config.ts";
 
 const WANTS = "a subject, a list of subjects, or allow and deny";
 
@@ -63,54 +61,6 @@ export type PermissionsSettings = ValueOf<typeof PERMISSIONS>;
 
 type RuleSettings = ValueOf<ReturnType<typeof rule>>;
 
-export function checkPermissions(settings: Settings, locations: Locations): void {
-  for (const { permissions, path } of writtenPermissions(settings)) {
-    for (const key of ["publish", "subscribe"] as const) {
-      const rule = permissions[key];
-      const here = [...path, key];
-      if (Array.isArray(rule)) checkEmpty(rule, here, locations);
-      else if (typeof rule === "object") checkEmpty(rule.allow, [...here, "allow"], locations);
-    }
-  }
-  const { authorization } = settings;
-  if (authorization?.user === undefined || authorization.default_permissions === undefined) return;
-  const message = "without effect on the only user, as in nats-server; move the user to a list of users";
-  locations.onKey(["authorization", "default_permissions"], message, "warning");
-}
-
-/** An empty list looks as if it allowed nothing. */
-function checkEmpty(allow: string | readonly string[] | undefined, path: Path, locations: Locations): void {
-  if (allow === undefined || allow.length > 0 || !locations.isMissing([...path, 0])) return;
-  const message = 'an empty list allows everything, as in nats-server; write deny: ">" for nothing';
-  locations.onValue(path, message, "warning");
-}
-
-interface WrittenPermissions {
-  readonly permissions: PermissionsSettings;
-  readonly path: Path;
-}
-
-/** Returns every permissions block and its path. */
-function writtenPermissions(settings: Settings): WrittenPermissions[] {
-  const { authorization, accounts } = settings;
-  const found: WrittenPermissions[] = [];
-  const add = (permissions: PermissionsSettings | undefined, path: Path): void => {
-    if (permissions !== undefined) found.push({ permissions, path });
-  };
-  const addBlock = (block: NonNullable<typeof authorization> | AccountSettings, path: Path): void => {
-    add(block.default_permissions, [...path, "default_permissions"]);
-    for (const [at, user] of (block.users ?? []).entries()) {
-      add(user.permissions, [...path, "users", at, "permissions"]);
-    }
-  };
-  if (authorization !== undefined) addBlock(authorization, ["authorization"]);
-  if (accounts === undefined || Array.isArray(accounts)) return found;
-  for (const [name, block] of Object.entries(accounts)) addBlock(block, ["accounts", name]);
-  return found;
-}
-
-type AccountSettings = Exclude<NonNullable<Settings["accounts"]>, unknown[]>[string];
-
 /**
  * Subjects that a user may publish and subscribe to. All are valid; subscribe entries may have a queue group.
  */
@@ -143,7 +93,10 @@ function responsesOf(written: PermissionsSettings["allow_responses"]): AllowedRe
   return written === true ? allowedResponses(0, 0) : allowedResponses(written.max, written.expires);
 }
 
-/** Subjects without `allow` or `deny` are allowed; an empty list allows everything. */
+/**
+ * Converts a rule. Subjects written without `allow` or `deny` form the allow list; an empty list allows
+ * everything.
+ */
 export function ruleOf(written: RuleSettings | undefined): Permission {
   const { allow, deny } = isBlock(written) ? written : { allow: written, deny: undefined };
   const allowed = listOf(allow);

@@ -1,10 +1,9 @@
-// The process: admin socket, match cost, pid file, ports file, and lame duck mode.
+// The process: admin socket, match cost, pid file, ports file, state folder, and lame duck mode.
 
 import type { Parsed } from "../schema/address.ts";
 import type { Locations } from "../schema/diagnostic.ts";
 import { count, duration, flag, HOUR_MILLIS, text } from "../schema/kinds.ts";
-import { block, choice, key, OTHER_KIND, scalar } from "../schema/schema.ts";
-import type { Settings } from "./config.ts";
+import { block, choice, key, OTHER_KIND, scalar, type ValuesOf } from "../schema/schema.ts";
 
 /** Maximum length of a socket path that all systems support. Unit: bytes. */
 const PATH_BYTES_MAX = 100;
@@ -18,7 +17,7 @@ function socketPath() {
   });
 }
 
-/** Parsed from the digits, because YAML reads 0600 as the decimal number 600. */
+/** A file mode. Its digits are parsed as octal, because YAML reads 0600 as the decimal number 600. */
 function fileMode() {
   const note = { wants: "octal digits such as 0600 or 0660", example: '"0660"' };
   return scalar(["string", "number"], note, (value): Parsed<number> => {
@@ -60,6 +59,11 @@ export const PROCESS = {
       restart: true,
     },
   ),
+  count_traffic: key(
+    flag(),
+    "Counts the traffic between regions by subject, for isthmus traffic and plan. Payloads are never kept.",
+    { default: true, restart: true },
+  ),
   max_match_cost: key(
     count("units", { min: 1024, max: 2 ** 30 }),
     "Limits the wildcard shapes and queue groups that are tested for one message. A region may use half.",
@@ -69,6 +73,11 @@ export const PROCESS = {
   ports_file_dir: key(
     text("a folder", "/run/isthmus"),
     "Directory for isthmus_<pid>.ports, a JSON file with the addresses the server listens on.",
+  ),
+  state_dir: key(
+    text("a folder", "/var/lib/isthmus"),
+    "Directory in which losses and sent bytes outlast a restart (default: $STATE_DIRECTORY, else none).",
+    { restart: true },
   ),
   lame_duck_duration: key(
     duration({ min: LAME_DUCK_MILLIS_MIN, max: 24 * HOUR_MILLIS }),
@@ -82,6 +91,8 @@ export const PROCESS = {
   ),
 };
 
+type Settings = ValuesOf<typeof PROCESS>;
+
 export function checkProcess(settings: Settings, locations: Locations): void {
   const { lame_duck_duration, lame_duck_grace_period } = settings;
   if (lame_duck_grace_period < lame_duck_duration) return;
@@ -93,12 +104,15 @@ export function checkProcess(settings: Settings, locations: Locations): void {
 export function buildProcess(settings: Settings) {
   return {
     fastPath: settings.fast_path,
+    countsTraffic: settings.count_traffic,
     matchCostMax: settings.max_match_cost,
     pidFile: settings.pid_file ?? null,
     /** Null: no admin socket. */
     admin: buildAdmin(settings),
     /** Null: no ports file. */
     portsFileDir: settings.ports_file_dir ?? null,
+    /** Null: not configured. */
+    stateDir: settings.state_dir ?? null,
     lameDuck: {
       durationMillis: settings.lame_duck_duration,
       gracePeriodMillis: settings.lame_duck_grace_period,

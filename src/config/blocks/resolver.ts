@@ -6,7 +6,6 @@ import type { Parsed } from "../schema/address.ts";
 import type { Locations } from "../schema/diagnostic.ts";
 import { count, duration, flag, text } from "../schema/kinds.ts";
 import { block, choice, ignored, key, OTHER_KIND, scalar, type ValueOf } from "../schema/schema.ts";
-import type { Settings } from "./config.ts";
 import { callerTls, UNSUPPORTED_CALLER_TLS } from "./tls.ts";
 
 /** Source of account JWTs: resolver_preload, or this URL followed by the account's public key. */
@@ -127,7 +126,7 @@ export interface DirectoryConfiguration extends ResolverOptions {
   readonly hardDelete: boolean;
 }
 
-/** Defaults of the keys. Source: as above. */
+/** Defaults of the keys. Source: nats-server 2.15, opts.go. */
 const INTERVAL_MILLIS = 60_000;
 
 const LOOKUP_MILLIS = 1_900;
@@ -173,7 +172,7 @@ export function directoryOf(
 }
 
 export function tlsOf(
-  { resolver_tls: tls }: Settings,
+  tls: ValueOf<typeof RESOLVER_TLS> | undefined,
   url: string | null,
   locations: Locations,
 ): CallerTlsConfiguration | null {

@@ -4,7 +4,6 @@ import { bytesOf } from "../../lib/bytes.ts";
 import { SubjectTransform, withPlaceholders, withWildcards } from "../../protocol/subject/mapping.ts";
 import { hasWildcard, isValidSubject } from "../../protocol/subject/subject.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
-import type { Settings } from "./config.ts";
 import {
   destinationsOf,
   type ExportKind,
@@ -15,6 +14,7 @@ import {
   type MappingsSettings,
   subjectCovers,
   subjectsCollide,
+  type TrafficSettings,
   type WrittenTraffic,
   writtenTraffic,
 } from "./traffic.ts";
@@ -22,7 +22,7 @@ import { allAccounts } from "./users.ts";
 
 const PERCENT = 100;
 
-export function checkTraffic(settings: Settings, locations: Locations): void {
+export function checkTraffic(settings: TrafficSettings, locations: Locations): void {
   const written = writtenTraffic(settings);
   const names = new Set(allAccounts(settings));
   const byName = new Map(written.map((each) => [each.account, each]));

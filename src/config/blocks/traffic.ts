@@ -16,8 +16,8 @@ import type { Parsed } from "../schema/address.ts";
 import type { Path } from "../schema/diagnostic.ts";
 import { duration, flag, HOUR_MILLIS, name, OFF, subject, text } from "../schema/kinds.ts";
 import { block, choice, key, list, OTHER_KIND, scalar, table, type ValueOf } from "../schema/schema.ts";
-import type { Settings } from "./config.ts";
 import { listenAddress } from "./listener.ts";
+import type { Optional, SettingsWith } from "./other-blocks.ts";
 import { GLOBAL_ACCOUNT, knownAccounts } from "./users.ts";
 
 const TRACE = { what: "message tracing", off: OFF };
@@ -125,6 +125,19 @@ export type MappingsSettings = ValueOf<typeof MAPPINGS>;
 
 export type ExportKind = "stream" | "service";
 
+/** The keys of an account that this file reads. */
+type AccountTraffic = Optional<{
+  exports: readonly ExportSettings[];
+  imports: readonly ImportSettings[];
+  mappings: MappingsSettings;
+  jetstream: boolean;
+}>;
+
+export type TrafficSettings = SettingsWith<{
+  accounts: string[] | Record<string, AccountTraffic>;
+  mappings: MappingsSettings;
+}>;
+
 /** The exports, imports and mappings of one account as written. */
 export interface WrittenTraffic {
   readonly account: string;
@@ -135,7 +148,7 @@ export interface WrittenTraffic {
   readonly jetStream: boolean;
 }
 
-export function writtenTraffic(settings: Settings): WrittenTraffic[] {
+export function writtenTraffic(settings: TrafficSettings): WrittenTraffic[] {
   const { accounts, mappings = {}, cluster = {}, gateway } = settings;
   // $G may use the JetStream of other servers if the system account is the only other account. Source:
   // nats-server 2.15, server.go, Start and standAloneMode.
@@ -195,7 +208,7 @@ export function destinationsOf(written: MappingsSettings[string]): DestinationOp
 }
 
 /** Requires settings without error diagnostics. Accounts without imports and mappings are omitted. */
-export function buildTraffic(settings: Settings): ImportOptions[] {
+export function buildTraffic(settings: TrafficSettings): ImportOptions[] {
   const written = writtenTraffic(settings);
   const exportsOf = new Map(written.map(({ account, exports }) => [account, exports]));
   return written

@@ -1,12 +1,12 @@
-// Users of accounts, and the same users in one form, whichever block defines them.
+// The keys of a user, and one list of all users, whether `accounts` or `authorization` defines them.
 
 import { isPublicUserKey } from "../../accounts/jwt/nkey.ts";
 import { CONNECTION_TYPES, type ConnectionType } from "../../accounts/jwt/user-login.ts";
 import type { Parsed } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { PROXY_REQUIRED, secret, text } from "../schema/kinds.ts";
-import { block, key, list, scalar } from "../schema/schema.ts";
-import type { Settings } from "./config.ts";
+import { block, key, list, scalar, type ValueOf } from "../schema/schema.ts";
+import type { Optional, OtherBlocks, SettingsWith } from "./other-blocks.ts";
 import { OTHER_PASSWORD, passwordsOf } from "./other-secrets.ts";
 import { PERMISSIONS, type PermissionsSettings } from "./permissions.ts";
 
@@ -73,11 +73,19 @@ export const GLOBAL_ACCOUNT = "$G";
 /** The system account exists in every server, configured or not. nats-server's name. */
 export const SYSTEM_ACCOUNT = "$SYS";
 
+type UsersBlock = Optional<{ users: ValueOf<typeof USERS>; default_permissions: PermissionsSettings }>;
+
+/** The settings with the two blocks that have users. */
+export type UserSettings = SettingsWith<{
+  accounts: string[] | Record<string, UsersBlock>;
+  authorization: UsersBlock & OtherBlocks["authorization"] & Optional<{ other_password: string }>;
+}>;
+
 /** A user as written; name or password may be missing. `path` is its location in the configuration. */
 interface WrittenUser {
   readonly account: string;
   readonly user: string | undefined;
-  /** All with which a login is accepted. */
+  /** All passwords that are accepted for this user. */
   readonly password: string | undefined;
   readonly nkey: string | undefined;
   readonly connectionTypes: readonly ConnectionType[];
@@ -92,20 +100,20 @@ export function isOperated(locations: Locations): boolean {
 }
 
 /** Returns the names in `accounts`, in the order of the file. */
-export function writtenAccounts(settings: Settings): string[] {
+export function writtenAccounts(settings: OtherBlocks): string[] {
   const { accounts } = settings;
   if (accounts === undefined) return [];
   return Array.isArray(accounts) ? [...accounts] : Object.keys(accounts);
 }
 
-/** Returns the names in `accounts`; without that key, those of the leaf node remotes. */
-export function declaredAccounts(settings: Settings): string[] {
+/** Returns the names in `accounts`. Without that key, returns the accounts of the leaf node remotes. */
+export function declaredAccounts(settings: OtherBlocks): string[] {
   if (settings.accounts !== undefined) return writtenAccounts(settings);
   return (settings.leafnodes?.remotes ?? []).flatMap(({ account }) => account ?? []);
 }
 
-/** Returns every account of the file once, $G first. A folder of credentials adds others. */
-export function allAccounts(settings: Settings): string[] {
+/** Returns every account of the file once, $G first. Accounts from a credentials folder are not included. */
+export function allAccounts(settings: OtherBlocks): string[] {
   return [...new Set([GLOBAL_ACCOUNT, ...declaredAccounts(settings), settings.system_account])];
 }
 
@@ -114,16 +122,19 @@ export function isCredentialsFolder(credentials: string | null | undefined): boo
   return credentials?.endsWith("/") === true;
 }
 
-/** Returns the accounts that rules may name; null: any, because its credentials file may come later, or
- *  because a tunnel knows none. */
-export function knownAccounts(settings: Settings): string[] | null {
+/**
+ * Returns the accounts that rules may name; null if any name is allowed. Any name is allowed in a tunnel,
+ * which has no list of accounts. Any name is also allowed with a credentials folder, because an account's
+ * file may be added later.
+ */
+export function knownAccounts(settings: OtherBlocks): string[] | null {
   const remotes = settings.leafnodes?.remotes ?? [];
   if (settings.gateway?.tunnel !== undefined) return null;
   return remotes.some(({ credentials }) => isCredentialsFolder(credentials)) ? null : allAccounts(settings);
 }
 
 /** Returns every user: first those of `authorization`, then those of each account. */
-export function writtenUsers(settings: Settings): WrittenUser[] {
+export function writtenUsers(settings: UserSettings): WrittenUser[] {
   const { authorization, accounts } = settings;
   const users: WrittenUser[] = [];
   if (authorization !== undefined) {
@@ -144,11 +155,11 @@ export function writtenUsers(settings: Settings): WrittenUser[] {
 }
 
 /**
- * Reports whether clients and leaf nodes without credentials may use $G although users exist. This holds if
- * only the system account is configured, because its users are operators, not applications. Source:
- * nats-server 2.15 server/server.go, configureAccounts.
+ * Reports whether clients and leaf nodes without credentials may use $G although users exist. They may if the
+ * system account is the only configured account, because its users are administrators, and applications still
+ * have no users. Source: nats-server 2.15 server/server.go, configureAccounts.
  */
-export function admitsGuests(settings: Settings): boolean {
+export function admitsGuests(settings: OtherBlocks): boolean {
   const { system_account: system, authorization, no_auth_user } = settings;
   const accounts = writtenAccounts(settings);
   const isSystemAlone = accounts.length === 1 && accounts[0] === system;
@@ -161,15 +172,13 @@ export function calledBy({ nkey, user }: WrittenUser): string | undefined {
 }
 
 /**
- * Reports whether this is the user for connections without credentials. It needs no password; without one,
- * its name alone is sufficient to log in, as in nats-server.
+ * Reports whether this is the user for connections without credentials. This user needs no password. If it
+ * has none, a client can also log in with its user name alone, as in nats-server.
  */
-export function isNoAuthUser({ no_auth_user, websocket }: Settings, user: WrittenUser): boolean {
+export function isNoAuthUser({ no_auth_user, websocket }: UserSettings, user: WrittenUser): boolean {
   const name = calledBy(user);
   return name !== undefined && [no_auth_user, websocket?.no_auth_user].includes(name);
 }
-
-type UsersBlock = Pick<NonNullable<Settings["authorization"]>, "users" | "default_permissions">;
 
 function usersOf(block: UsersBlock, account: string, path: Path): WrittenUser[] {
   return (block.users ?? []).map(({ user, nkey, permissions, ...rest }, at) => ({
@@ -184,15 +193,18 @@ function usersOf(block: UsersBlock, account: string, path: Path): WrittenUser[] 
 }
 
 /** Reports whether certificates may authenticate users, who then need no password. */
-function mapsCertificates({ tls, leafnodes, websocket }: Settings): boolean {
+function mapsCertificates({ tls, leafnodes, websocket }: UserSettings): boolean {
   return [tls, leafnodes?.tls, websocket?.tls].some((each) => each?.verify_and_map === true);
 }
 
-/** Warns of a client listener whose certificates select users although there are none. `tls`: its path. */
+/**
+ * Warns if a client listener maps certificates to users, but no users are configured. `tls` is the path of
+ * the listener's tls block.
+ */
 export function checkMapping(
   isMapped: boolean | undefined,
   tls: Path,
-  settings: Settings,
+  settings: UserSettings,
   locations: Locations,
 ) {
   if (isMapped !== true || writtenUsers(settings).some(({ user }) => user !== undefined)) return;
@@ -200,7 +212,11 @@ export function checkMapping(
   locations.onKey([...tls, "verify_and_map"], message, "warning");
 }
 
-export function checkComplete(users: readonly WrittenUser[], settings: Settings, locations: Locations): void {
+export function checkComplete(
+  users: readonly WrittenUser[],
+  settings: UserSettings,
+  locations: Locations,
+): void {
   const isMapped = mapsCertificates(settings);
   for (const written of users) {
     const { user, password, nkey, path } = written;
@@ -244,4 +260,50 @@ export function checkNoAuthUser(
 ): void {
   if (name === undefined || users.some((user) => calledBy(user) === name)) return;
   locations.onValue(path, `there is no user ${name}; write it in accounts or authorization.users`);
+}
+
+export function checkPermissions(settings: UserSettings, locations: Locations): void {
+  for (const { permissions, path } of writtenPermissions(settings)) {
+    for (const key of ["publish", "subscribe"] as const) {
+      const rule = permissions[key];
+      const here = [...path, key];
+      if (Array.isArray(rule)) checkEmpty(rule, here, locations);
+      else if (typeof rule === "object") checkEmpty(rule.allow, [...here, "allow"], locations);
+    }
+  }
+  const { authorization } = settings;
+  if (authorization?.user === undefined || authorization.default_permissions === undefined) return;
+  const message = "without effect on the only user, as in nats-server; move the user to a list of users";
+  locations.onKey(["authorization", "default_permissions"], message, "warning");
+}
+
+/** Reports an empty allow list: it seems to allow nothing, but it allows everything. */
+function checkEmpty(allow: string | readonly string[] | undefined, path: Path, locations: Locations): void {
+  if (allow === undefined || allow.length > 0 || !locations.isMissing([...path, 0])) return;
+  const message = 'an empty list allows everything, as in nats-server; write deny: ">" for nothing';
+  locations.onValue(path, message, "warning");
+}
+
+interface WrittenPermissions {
+  readonly permissions: PermissionsSettings;
+  readonly path: Path;
+}
+
+/** Returns every permissions block and its path. */
+function writtenPermissions(settings: UserSettings): WrittenPermissions[] {
+  const { authorization, accounts } = settings;
+  const found: WrittenPermissions[] = [];
+  const add = (permissions: PermissionsSettings | undefined, path: Path): void => {
+    if (permissions !== undefined) found.push({ permissions, path });
+  };
+  const addBlock = (block: UsersBlock, path: Path): void => {
+    add(block.default_permissions, [...path, "default_permissions"]);
+    for (const [at, user] of (block.users ?? []).entries()) {
+      add(user.permissions, [...path, "users", at, "permissions"]);
+    }
+  };
+  if (authorization !== undefined) addBlock(authorization, ["authorization"]);
+  if (accounts === undefined || Array.isArray(accounts)) return found;
+  for (const [name, block] of Object.entries(accounts)) addBlock(block, ["accounts", name]);
+  return found;
 }

@@ -3,9 +3,9 @@
 import { type Parsed, parseOrigin } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { advertise, duration, flag, text } from "../schema/kinds.ts";
-import { block, CHECKS_AGAIN, choice, ignored, key, list, scalar } from "../schema/schema.ts";
-import type { Settings } from "./config.ts";
+import { block, CHECKS_AGAIN, choice, ignored, key, list, scalar, type ValueOf } from "../schema/schema.ts";
 import { checkListener, listenAddress, listenerKeys } from "./listener.ts";
+import type { Optional } from "./other-blocks.ts";
 import { listOf } from "./permissions.ts";
 import {
   buildListenerTls,
@@ -16,7 +16,7 @@ import {
   UNSUPPORTED_LISTENER_TLS,
 } from "./tls.ts";
 import { CHOICES } from "./tls-choices.ts";
-import { checkMapping, checkNoAuthUser, writtenUsers } from "./users.ts";
+import { checkMapping, checkNoAuthUser, type UserSettings, writtenUsers } from "./users.ts";
 
 const WEBSOCKET_HANDSHAKE = {
   what: "this handshake (wss:// always starts with TLS)",
@@ -103,7 +103,9 @@ export const WEBSOCKET = block(
   },
 );
 
-export type WebSocketSettings = NonNullable<Settings["websocket"]>;
+export type WebSocketSettings = ValueOf<typeof WEBSOCKET>;
+
+type Settings = Optional<{ websocket: WebSocketSettings }> & UserSettings;
 
 const HERE: Path = ["websocket"];
 
@@ -142,7 +144,7 @@ export function buildWebSocket(webSocket: WebSocketSettings) {
     tls: webSocket.tls === undefined ? null : buildListenerTls(webSocket.tls),
     compression: webSocket.compression,
     sameOrigin: webSocket.same_origin,
-    /** Scheme, host and port of each; empty: any. */
+    /** The allowed origins, each as scheme, host and port; empty: any origin is allowed. */
     allowedOrigins: listOf(webSocket.allowed_origins),
     handshakeTimeoutMillis: webSocket.handshake_timeout,
     noAuthUser: webSocket.no_auth_user ?? null,

@@ -34,20 +34,23 @@ function problemOf(host: string, isForOthers: boolean): string | null {
   return null;
 }
 
-/** With at least this many other regions, the list is probably meant to be shared by all regions. */
+/** If `gateways` lists at least this many other regions, all regions probably use the same list. */
 const SHARED_LIST_MIN = 2;
 
 export function lintUnknownGateways(linted: Linted): void {
   const { gateway } = linted.settings;
   if (gateway === undefined || gateway.reject_unknown || othersOf(gateway).length === 0) return;
-  // A tunnel refuses them in any case.
+  // A tunnel always refuses regions that are not listed.
   if (gateway.tunnel !== undefined) return;
   if (!isReachable(linted, "gateways")) return;
   const message = "clusters that are not listed in gateways are accepted; write reject_unknown: true";
   linted.locations.danger("unknown-gateways", ["gateway", "reject_unknown"], message);
 }
 
-/** The rules for a connection are selected by the name that the peer gives, which it may choose freely. */
+/**
+ * Warns if a region can pose as another one. The name that a peer gives selects its rules, and the peer can
+ * give any name unless a login or certificate proves it.
+ */
 export function lintUnprovenNames(linted: Linted): void {
   const { gateway } = linted.settings;
   if (gateway === undefined || !isReachable(linted, "gateways")) return;
@@ -75,13 +78,19 @@ function isShared({ authorization }: RemoteSettings): boolean {
   return authorization === undefined;
 }
 
-/** A region also learns `gateway.authorization` when we dial it at a URL without a login. */
+/**
+ * Whether the region knows the login of `gateway.authorization`: it uses that login itself, or we send it
+ * when we dial a URL without credentials.
+ */
 function hasSharedLogin(gateway: GatewaySettings, remote: RemoteSettings): boolean {
   if (isShared(remote) || gateway.authorization === undefined) return true;
   return urlsOf(remote).some(({ user }) => user === null);
 }
 
-/** Another region that knows the login of our own could claim to be its active server. */
+/**
+ * Warns if another region knows the login of our own region's servers, and so could claim to be our active
+ * server.
+ */
 function lintUnprovenRegion(gateway: GatewaySettings, locations: Locations): void {
   const { name: own = "", gateways = [] } = gateway;
   const at = gateways.findIndex(
@@ -106,7 +115,10 @@ function isOurs({ name: own = "" }: GatewaySettings, name = ""): boolean {
   return name === own || isOwnRegion(own, name);
 }
 
-/** If a list includes its own region, all regions can use the same list, and none can be forgotten. */
+/**
+ * Warns if `gateways` has no entry for our own region. If each region lists itself too, all regions can use
+ * an identical list, and no region can be left out of one list by mistake.
+ */
 export function lintUnlistedSelf({ settings: { gateway }, locations }: Linted): void {
   if (gateway === undefined) return;
   const { name, gateways = [] } = gateway;
@@ -166,8 +178,14 @@ function lintOwnGateway(
   const ours = gateways.filter((entry) => isOurs(gateway, entry.name)).flatMap(urlsOf);
   for (const { host, port } of ours) own.add(key({ host, port }));
   for (const [at, entry] of gateways.entries()) {
-    if (!others.includes(entry)) continue;
     const path = ["gateway", "gateways", at];
+    if (isOurs(gateway, entry.name) && rulesOf(entry, "") !== null) {
+      const message =
+        `${entry.name} is this server's own region, so its rules stop nothing here; to keep messages in ` +
+        'this region, write the rules in the entry of another region, or in "*"';
+      locations.danger("oneself", path, message);
+    }
+    if (!others.includes(entry)) continue;
     if (entry.name?.toLowerCase() === name.toLowerCase()) {
       const message =
         `differs from gateway.name, ${name}, only in case, so it is another cluster; write ${name} if it ` +
@@ -199,7 +217,7 @@ function addressesOf(listeners: readonly ConfiguredListener[], is: ConfiguredLis
 }
 
 function key({ host, port }: BoundAddress): string {
-  // Another address of the network 127.0.0.0/8 can belong to another server.
+  // Treat only 127.0.0.1 and ::1 as localhost: other addresses in 127.0.0.0/8 may belong to another server.
   return `${/^(127\.0\.0\.1|::1)$/.test(host) ? "localhost" : host.toLowerCase()}:${port}`;
 }
 
@@ -213,7 +231,7 @@ export function lintSingleUrls({ settings: { gateway, leafnodes }, locations }: 
   const take = (remote: Remote, urls: readonly { readonly host: string }[], path: Path): void => {
     const [first] = urls;
     const key = remote.urls === undefined ? "url" : "urls";
-    // A second URL may be given but invalid.
+    // Do not warn if a second URL is written but invalid; that already has an error.
     const isAlone = urls.length === 1 && !locations.isGiven([...path, "urls", 1]);
     if (first === undefined || !isAlone || isLoopback(first.host)) return;
     single[path[0] === "gateway" ? "gateways" : "remotes"].push([...path, key]);
@@ -235,7 +253,10 @@ export function lintSingleUrls({ settings: { gateway, leafnodes }, locations }: 
   locations.dangers("single-url", single.remotes, hub);
 }
 
-/** Both clusters would apply an import, even if only the importing account crosses. */
+/**
+ * Warns if a sidecar cannot read its cluster's imports. Both clusters would then apply an import, even if
+ * only the importing account crosses regions.
+ */
 export function lintUnreadImports({ settings: { gateway, leafnodes }, locations }: Linted): void {
   if (gateway === undefined || leafnodes === undefined || leafnodes.cluster_has_no_imports) return;
   const remotes = (leafnodes.remotes ?? []).filter(({ disabled, hub }) => !disabled && !hub);

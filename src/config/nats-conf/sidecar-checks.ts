@@ -1,9 +1,9 @@
-// The settings of a cluster under which a sidecar does harm, or behaves otherwise than gateways.
+// Checks a cluster for settings under which a sidecar does harm, or behaves differently from gateways.
 // Source: nats-server 2.15 opts.go.
 
 import { NATS_VERSION } from "../../lib/version.ts";
 import { mappedPatterns, patternOf } from "../../protocol/subject/destination.ts";
-import { trafficKeptBy } from "../../sidecar/wide-imports.ts";
+import { trafficKeptBy } from "../../sidecar/inspector/wide-imports.ts";
 import { subjectsCollide } from "../blocks/traffic.ts";
 import type { ConfKey } from "./cluster-file.ts";
 import { systemAccountOf } from "./sidecar-logins.ts";
@@ -14,7 +14,7 @@ const SUBSCRIPTIONS =
   "also limits the subjects that all other regions together can subscribe to in an account; allow three " +
   "for each, which a switchover needs";
 
-/** Records a warning or a refusal at each such key. */
+/** Records a warning or an error at each key that is a problem for sidecars. */
 export function checkCluster(root: ConfKey): void {
   checkJetStream(root);
   checkListener(root.get("leafnodes", "leaf"));
@@ -103,14 +103,18 @@ function checkImport(entry: ConfKey, system: string, hasJetStream: boolean): voi
     entry.warn(`keeps this account's own ${traffic} from crossing; import fewer subjects, see ${IMPORTS}`);
 }
 
-/** Both clusters map a message that crosses, so its new subject must not be mapped again. */
+/**
+ * Warns about mappings whose result can be mapped again. A message that crosses regions is mapped twice: by
+ * the sending cluster, and by the receiving cluster.
+ */
 function checkMappings(mappings: ConfKey): void {
   const sources = mappings.keys.map(({ name }) => name);
   for (const mapping of mappings.keys) {
     const written = mapping.items.map((to) => (to.isMap ? to.get("destination", "dest") : to).text);
     const patterns = written.flatMap((to) => mappedPatterns(mapping.name, to, written.length > 1));
     const weights = mapping.items.filter((to) => to.isMap).map((to) => parseFloat(to.get("weight").text));
-    // What the weights leave keeps its subject.
+    // If the weights add up to less than 100 %, the remaining messages keep their subject, so the same
+    // mapping matches them again.
     const leaves = weights.length > 0 && weights.reduce((sum, weight) => sum + weight) < 100;
     if (!leaves && !patterns.some((to) => sources.some((source) => subjectsCollide(to, source)))) continue;
     mapping.warn(
@@ -124,7 +128,7 @@ function warnIfOn(key: ConfKey, message: string): void {
   if (key.isOn) key.warn(message);
 }
 
-/** 0 and -1 are no limit. */
+/** Warns if the key sets a limit; 0 and -1 mean no limit. */
 function warnOfLimit(key: ConfKey, message: string): void {
   if (Number(key.text) > 0) key.warn(message);
 }

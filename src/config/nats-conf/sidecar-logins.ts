@@ -1,22 +1,36 @@
-// How sidecars log in at their cluster: the users that its configuration gets, or with an operator the
-// commands that create them. Source: nats-server 2.15 auth.go, isLeafNodeAuthorized.
+// How sidecars log in to their cluster. Adds users to the cluster's configuration, or in operator mode,
+// writes the commands that create these users. Source: nats-server 2.15 auth.go, isLeafNodeAuthorized.
 
 import { subjectsCollide } from "../blocks/traffic.ts";
 import { GLOBAL_ACCOUNT } from "../blocks/users.ts";
 import type { ConfKey } from "./cluster-file.ts";
 
-/** nats-server's name of the system account if none is configured. With another name, servers that are
- *  restarted one after the other could not reach each other in this account, which JetStream needs. */
+/**
+ * nats-server's default name of the system account. The import must not rename that account. During a rolling
+ * restart, servers with the old and the new name could not reach each other in it, and JetStream depends on
+ * that account.
+ */
 const SYSTEM_ACCOUNT = "$SYS";
 
-/** All that the user of the remote with `inspect` may do in the system account. */
-const INSPECT = { publish: "$SYS.REQ.SERVER.*.ACCOUNTZ", subscribe: "_ISTHMUS.>" };
+/** The permissions of the `inspect` remote's user in the system account. */
+const INSPECT = {
+  publish: ["$SYS.REQ.SERVER.*.ACCOUNTZ", "$SYS.REQ.SERVER.PING.GATEWAYZ"],
+  subscribe: "_ISTHMUS.>",
+};
 
-/** Requests to an auth callout contain the passwords of clients. */
+/** The subject of auth callout requests. It must not cross regions, because these requests contain the
+ *  passwords of clients. */
 const CALLOUT_SUBJECT = "$SYS.REQ.USER.AUTH";
 
-/** The responses list the sidecars' subscriptions, with which a client can disturb its account. */
+/**
+ * The subject on which clients can request their account's connections. The responses reveal the sidecars'
+ * subscriptions. A client that knows them could take the messages of a switchover, or report a false leaf
+ * node loop; see SECURITY.md.
+ */
 export const CONNECTION_LISTS = "$SYS.REQ.*.PING.CONNZ";
+
+/** The line that an account gets if it has no default permissions. */
+export const DEFAULT_PERMISSIONS = `default_permissions { publish { deny: "${CONNECTION_LISTS}" } }`;
 
 /** A new password, and its bcrypt hash. */
 export type MakePassword = () => { readonly password: string; readonly hash: string };
@@ -92,14 +106,16 @@ system=${system || `$(nsc describe operator --field nats.system_account | tr -d 
 nsc describe account --name "$system" >/dev/null ||
   { echo "users.sh: select the operator of ${region} first: nsc env -o NAME" >&2; exit 1; }
 create inspect.creds "$system" isthmus-${region}-inspect \\
-  --allow-pub '${INSPECT.publish}' --allow-sub '${INSPECT.subscribe}'
+  --allow-pub '${INSPECT.publish.join()}' --allow-sub '${INSPECT.subscribe}'
 for each in "$@"; do create "creds/$each.creds" "$each" isthmus-${region}; done
 `;
 }
 
 /**
- * Adds a user for each account to the configuration, and one for `inspect`. They go into `accounts`, which a
- * reload reads, unless nats-server would not look there, or would then lock out clients without a login.
+ * Adds a user for each account to the configuration, and one for `inspect`. The users go into `accounts` if
+ * possible, because a reload applies them there. In two cases they go into `leafnodes.authorization`. First,
+ * that block already has a list of users; nats-server then checks leaf nodes against that list only. Second,
+ * clients connect without a login, and users in `accounts` would lock them out.
  */
 export function addUsers(root: ConfKey, hasListener: boolean, makePassword: MakePassword): SidecarLogins {
   const leafLogin = root.get("leafnodes", "leaf").get("authorization");
@@ -142,8 +158,11 @@ export function addUsers(root: ConfKey, hasListener: boolean, makePassword: Make
   return { remotes, leafKeys: [] };
 }
 
-/** Denies CONNECTION_LISTS by the default permissions of each account. Where users have other permissions,
- *  it only warns. So it does of users that could log in at a listener which the cluster had before. */
+/**
+ * Denies CONNECTION_LISTS in the default permissions of each account. Permissions that already exist are not
+ * changed; they get a warning if they allow that subject. Client users that could also log in at an existing
+ * leaf node listener get a warning too.
+ */
 export function denyConnectionLists(root: ConfKey): void {
   const leaf = root.get("leafnodes", "leaf");
   const isOpen = leaf.get("port", "listen").exists && !leaf.get("tls").get("verify").isOn;
@@ -152,7 +171,7 @@ export function denyConnectionLists(root: ConfKey): void {
     const users = usersOf(root, name);
     if (owner === undefined || !users.exists) continue;
     const defaults = owner.get("default_permissions", "default_permission", "permissions");
-    if (!defaults.exists) owner.add(`default_permissions { publish { deny: "${CONNECTION_LISTS}" } }`);
+    if (!defaults.exists) owner.add(DEFAULT_PERMISSIONS);
     const written = [
       defaults,
       ...users.items.map((user) => user.get("permissions", "permission", "authorization")),
@@ -183,7 +202,7 @@ function mayListConnections(permissions: ConfKey): boolean {
   });
 }
 
-/** The accounts of applications: $G too, if clients can be in it. */
+/** Returns the accounts of applications, including $G if clients can use it. */
 function crossingAccounts(root: ConfKey): string[] {
   const system = systemAccountOf(root);
   const own = root.get("accounts");
@@ -197,7 +216,7 @@ function crossingAccounts(root: ConfKey): string[] {
 function addToAccount(root: ConfKey, name: string, login: string, isSystem: boolean): void {
   // A user without `permissions` would get the account's `default_permissions`.
   const permissions = isSystem
-    ? `{ publish: "${INSPECT.publish}", subscribe: "${INSPECT.subscribe}" }`
+    ? `{ publish: ["${INSPECT.publish.join('", "')}"], subscribe: "${INSPECT.subscribe}" }`
     : "{}";
   const entry = `{ ${login}, allowed_connection_types: [LEAFNODE], permissions: ${permissions} }`;
   const [account, users] = [accountOf(root, name), usersOf(root, name)];
@@ -217,7 +236,10 @@ function declareSystemAccount(root: ConfKey, getsUser: boolean): void {
   root.add(`system_account: ${name}`);
 }
 
-/** A list of users in a listener that is in use would lock out its leaf nodes, which log in as clients do. */
+/**
+ * Returns the clients' login, for the sidecars to use. Adding a list of users to an existing listener would
+ * lock out its leaf nodes, which log in as clients do.
+ */
 function clientLogin(root: ConfKey): object {
   const login = root.get("authorization");
   const keys = {

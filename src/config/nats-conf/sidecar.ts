@@ -1,5 +1,5 @@
-// Plans the sidecars of an existing nats-server cluster: their configuration, the changes to that of the
-// cluster, and the order of the steps. Source: docs/guide/sidecar.md.
+// Plans the sidecars of an existing nats-server cluster: their configuration, the changes to the cluster's
+// configuration, and the order of the steps. Source: docs/guide/sidecar.md.
 
 import { formatAddress, GATEWAY_PORT } from "../schema/address.ts";
 import { type ClusterFile, type ConfKey, yamlVariable } from "./cluster-file.ts";
@@ -8,6 +8,7 @@ import { checkCluster } from "./sidecar-checks.ts";
 import {
   addUsers,
   CONNECTION_LISTS,
+  DEFAULT_PERMISSIONS,
   denyConnectionLists,
   hasOperator,
   type MakePassword,
@@ -22,11 +23,20 @@ const LEAF_PORT = 7422;
 const CLUSTER_TLS = { cert_file: "/etc/nats/leaf-tls/tls.crt", key_file: "/etc/nats/leaf-tls/tls.key" };
 const OWN_TLS = { cert_file: "tls/tls.crt", key_file: "tls/tls.key", ca_file: "tls/ca.crt" };
 
-/** Both ends of a leaf node connection trust only the authority of their region, which
- *  `certificates.sh --region` creates. ca.crt would let in the certificates of all regions. */
+/** The gateway login of the sidecars. `install.sh rotate` uses `other_password_file` to change the password
+ *  without closing connections. */
+const OWN_LOGIN = {
+  user: "gateway",
+  password_file: "tls/password",
+  other_password_file: "tls/other-password",
+};
+
+/** The CA files for leaf node connections. Both ends trust only the CA of their own region, which
+ *  `certificates.sh --region` creates. They must not trust ca.crt, the root CA, because it would validate the
+ *  certificates of all regions. */
 const REGION_AUTHORITY = { atCluster: "/etc/nats/leaf-tls/region.crt", atSidecar: "tls/region.crt" };
 
-/** The authority of a listener's certificate that the cluster had before. */
+/** The CA file that verifies the certificate of a leaf node listener that already existed. */
 const CLUSTER_AUTHORITY = "cluster-ca.crt";
 
 export interface SidecarRequest extends RegionRequest {
@@ -50,7 +60,7 @@ export function planSidecar(cluster: ClusterFile, request: SidecarRequest): Regi
     tls: hubTlsOf(leaf),
     // The cluster announces IP addresses, for which its certificates are not valid.
     ignore_discovered_servers: true,
-    // The cluster is near, and compression takes processor time of both.
+    // The cluster is nearby, so compression would only cost CPU time at both ends.
     compression: "off",
     disabled: root.get("gateway").exists || undefined,
   };
@@ -68,19 +78,25 @@ export function planSidecar(cluster: ClusterFile, request: SidecarRequest): Regi
   return {
     files,
     changed,
-    steps: stepsOf(root, request, yaml, changed.size > 0),
+    steps: stepsOf(root, request, yaml, [...changed.values()]),
     warnings: cluster.diagnostics,
   };
 }
 
-/** A cluster without accounts, or without a system account, has no user for `inspect`. */
+/**
+ * Whether the file can say `cluster_has_no_imports`: no account has imports, and there is no user for
+ * `inspect`, as in a cluster without accounts or without a system account.
+ */
 function needsNoInspect(root: ConfKey, { remotes }: SidecarLogins): boolean {
   const hasImports = root.get("accounts").keys.some((account) => account.get("imports").items.length > 0);
   return !hasImports && !remotes.some((remote) => "inspect" in remote);
 }
 
-/** nats-server does not announce the max_payload of an account, and closes the connection for a larger
- *  message. Returns undefined if no account has one: the accounts then follow from the remotes. */
+/**
+ * Copies each account's max_payload, because nats-server does not announce this limit, but closes a
+ * connection that exceeds it. Returns undefined if no account has the limit. The sidecars' file then needs no
+ * `accounts` block, because the leaf node remotes define the accounts.
+ */
 function accountLimitsOf(root: ConfKey, { remotes }: SidecarLogins): object | undefined {
   const crossing = remotes.flatMap((remote) => ("account" in remote ? [remote.account] : []));
   const accounts = root.get("accounts").keys.filter(({ name }) => crossing.includes(name));
@@ -92,7 +108,8 @@ function accountLimitsOf(root: ConfKey, { remotes }: SidecarLogins): object | un
 
 function addListener(root: ConfKey, more: readonly string[]): void {
   const leaf = root.get("leafnodes", "leaf");
-  // Without `verify`, each user of a client could log in as a leaf node, and close the sidecars' connections.
+  // Without `verify`, anyone with a client's credentials could log in as a leaf node, and such a login can
+  // make the cluster close the sidecars' connections.
   const files = `cert_file: "${CLUSTER_TLS.cert_file}", key_file: "${CLUSTER_TLS.key_file}"`;
   const tls = `tls { ${files}, ca_file: "${REGION_AUTHORITY.atCluster}", verify: true }`;
   const host = leaf.get("host", "net").exists ? `port: ${LEAF_PORT}` : `listen: 0.0.0.0:${LEAF_PORT}`;
@@ -103,7 +120,10 @@ function addListener(root: ConfKey, more: readonly string[]): void {
   else root.add(["leafnodes {", ...keys.map((key) => `  ${key}`), "}"].join("\n"));
 }
 
-/** TLS is not added to a listener that is in use: it would lock out its leaf nodes. */
+/**
+ * Returns the TLS settings for the sidecars' remotes. An existing listener without TLS stays without it,
+ * because adding TLS would lock out its leaf nodes.
+ */
 function hubTlsOf(leaf: ConfKey): object | undefined {
   const tls = leaf.get("tls");
   if (!tls.exists && leaf.get("port", "listen").exists) {
@@ -118,7 +138,10 @@ function hubTlsOf(leaf: ConfKey): object | undefined {
   };
 }
 
-/** The regions of `old`, the cluster's own gateways, expect its login, and TLS only if it has TLS. */
+/**
+ * Returns the sidecars' `gateway` block. If the cluster already has gateways (`old`), the sidecars use the
+ * same login, and TLS only if those gateways do, because the other regions expect that.
+ */
 function gatewayOf(old: ConfKey, { region, regions }: SidecarRequest): object {
   const hasTls = !old.exists || old.get("tls").exists;
   const login = old.get("authorization");
@@ -141,7 +164,7 @@ function gatewayOf(old: ConfKey, { region, regions }: SidecarRequest): object {
       urls: [...entry.get("url").items, ...entry.get("urls").items].map(({ secret }) => secret),
     }))
     .filter(({ name }) => name !== old.get("name").text && !regions.has(name.split("/")[0]!));
-  // Without a certificate, a server cannot tell which one it is.
+  // `region/*` needs a certificate to identify the server. Without TLS, the name comes from the environment.
   const server = hasTls
     ? { name: `${region}/*` }
     : { name: yamlVariable("GATEWAY_NAME"), advertise: yamlVariable("GATEWAY_HOST") };
@@ -149,14 +172,15 @@ function gatewayOf(old: ConfKey, { region, regions }: SidecarRequest): object {
   return {
     ...server,
     listen: `0.0.0.0:${regions.get(region)![0]!.port ?? GATEWAY_PORT}`,
-    authorization: old.exists ? oldLogin : { user: "gateway", password_file: "tls/password" },
+    authorization: old.exists ? oldLogin : OWN_LOGIN,
     tls: hasTls ? { ...OWN_TLS, verify_cert_and_check_known_urls: true } : undefined,
     reject_unknown: true,
     gateways: [...listed, ...others, { name: "*" }],
   };
 }
 
-function stepsOf(root: ConfKey, request: SidecarRequest, yaml: string, hasChanges: boolean): string[] {
+function stepsOf(root: ConfKey, request: SidecarRequest, yaml: string, changed: readonly string[]): string[] {
+  const deniesLists = changed.some((text) => text.includes(DEFAULT_PERMISSIONS));
   const sidecars = request.regions.get(request.region)!.map(({ host }) => host);
   const variables = new Set(yaml.match(/(?<=[ [])\$[A-Za-z_]\w*(?=[\],\n])/g));
   const steps = [
@@ -169,16 +193,19 @@ function stepsOf(root: ConfKey, request: SidecarRequest, yaml: string, hasChange
       `Put the authority of the nats-servers' leaf node certificates beside appliance.yaml, as ${CLUSTER_AUTHORITY}.`,
     yaml.includes(REGION_AUTHORITY.atSidecar) &&
       `The sidecars and nats-servers need certificates of \`certificates.sh --region ${request.region}\`.`,
-    hasChanges &&
+    changed.length > 0 &&
       `Make the changes of the .new files on each of ${serversOf(root, request).join(", ")}, as ` +
-        "`install.sh nats-server` does, and restart them one after the other.",
+        "`install.sh apply` does, and restart them one after the other.",
+    deniesLists &&
+      `The new default permissions deny ${CONNECTION_LISTS}, so \`nats account report connections\` fails for ` +
+        "clients. Give a user that needs it permissions of its own; see SECURITY.md.",
     root.get("jetstream").isOn &&
       "A stream will store the messages of all regions on its subjects. If regions have streams with the same " +
         "subjects, keep those apart before the next step; see docs/guide/jetstream.md.",
     variables.size > 0 &&
       `On each sidecar, set ${[...variables].join(", ")} in /etc/default/isthmus.` +
         (variables.has("$GATEWAY_NAME") ? ` Their names are ${request.region}/1 and so on.` : ""),
-    `Install and start Isthmus on ${sidecars.join(", ")}, as \`install.sh sidecar\` does.`,
+    `Install and start Isthmus on ${sidecars.join(", ")}, as \`install.sh apply\` does.`,
     root.get("gateway").exists &&
       "The remotes are disabled, because beside gateways every message would arrive twice. Continue with " +
         "docs/guide/migration.md#replace-gateways-by-a-sidecar.",

@@ -1,8 +1,8 @@
 // Plans the tunnels of a cluster that has gateways: their configuration, the nats-servers' new gateway block,
 // and the order of the steps. Source: docs/guide/tunnel.md.
 //
-// The nats-servers move to another gateway port, which they do not advertise. While a server listens on an
-// address that other servers have learned, they pass that address on, and go around the tunnels.
+// The nats-servers move to another gateway port, which they do not advertise. Otherwise other servers would
+// keep gossiping the old address, and bypass the tunnels.
 
 import { isRefusal } from "../../accounts/jwt/refusal.ts";
 import { operatorOf } from "../../accounts/jwt/trust.ts";
@@ -19,7 +19,10 @@ import { TunnelLogins } from "./tunnel-logins.ts";
 import { type Region, type Regions, regionsOf } from "./tunnel-regions.ts";
 import { checksKnownUrls, TunnelTls } from "./tunnel-tls.ts";
 
-/** The folder of a nats-server's files, of which `import` reads a copy. */
+/**
+ * The usual folder of a nats-server's files. `import` reads a copy of that folder, so a path below it is
+ * resolved relative to the imported file.
+ */
 const NATS_FOLDER = /^\/etc\/nats\//;
 
 /** Throws ConfigurationError with all diagnostics if the nats-servers could not connect through tunnels. */
@@ -70,8 +73,10 @@ export function planTunnel(cluster: ClusterFile, request: RegionRequest): Region
   return { files, changed: cluster.changed(), steps, warnings: cluster.diagnostics };
 }
 
-/** The tunnels take over the writes to the nats-servers, and must wait as long for one that does not read.
- *  Returns undefined for the default. */
+/**
+ * Returns the nats-servers' write deadline for the tunnels; undefined for the default. The tunnels now write
+ * to the nats-servers, and must wait just as long for one that does not read.
+ */
 function writeDeadlineOf(root: ConfKey): string | undefined {
   const own = root.get("gateway").get("write_deadline");
   const { text } = own.exists ? own : root.get("write_deadline");
@@ -111,8 +116,12 @@ function listenerOf(gateway: ConfKey): { readonly port: number; moveTo(port: num
   return { port: old.port, moveTo };
 }
 
-/** The gateways' certificates are valid for the hosts in the cluster's own entry, and perhaps not for those
- *  of its routes. But an entry with fewer hosts or other ports leads to a load balancer. */
+/**
+ * Returns the hosts at which the tunnels dial the nats-servers. The cluster's own entry in `gateways` is
+ * preferred to its routes, because the gateway certificates are valid for those hosts. But if that entry has
+ * fewer URLs than there are routes, or another port than the gateway listener, it is assumed to point to a
+ * load balancer and is not used.
+ */
 function gatewayHostsOf(root: ConfKey, own: Region, port: number, request: RegionRequest): readonly string[] {
   const routes = root.get("cluster").get("routes").items;
   const isComplete =
@@ -121,8 +130,10 @@ function gatewayHostsOf(root: ConfKey, own: Region, port: number, request: Regio
   return own.urls.map(({ host }) => formatAddress({ host, port: 0 }));
 }
 
-/** Returns a function that gives the next port after its argument. It skips the ports of the nats-server,
- *  since a tunnel may run on its host, and those that it has given before. */
+/**
+ * Returns a function that allocates the next free port after its argument. It skips ports that it has already
+ * returned, and the nats-server's ports, since a tunnel may run on the same host.
+ */
 function portsBeside(root: ConfKey, own: Region): (after: number) => number {
   const blocks = ["cluster", "gateway", "leafnodes", "leaf", "websocket", "mqtt"].map((name) =>
     root.get(name),
@@ -144,8 +155,11 @@ function portsBeside(root: ConfKey, own: Region): (after: number) => number {
   };
 }
 
-/** The nats-servers' new `gateways`. A new JetStream counts each URL as a server that it must wait for, so a
- *  region gets no more URLs than it had. The servers learn the other tunnels from the first one. */
+/**
+ * The nats-servers' new `gateways`. When JetStream starts for the first time, it counts each gateway URL as a
+ * server that it must wait for. So a region's entry gets no more URLs than it had before. The servers
+ * discover a region's remaining tunnels from the first tunnel that they reach.
+ */
 function remotesOf(
   gateway: ConfKey,
   { own, others }: Regions,
@@ -159,7 +173,7 @@ function remotesOf(
     const addresses = tunnels.map(({ host }) => ({ host, port: ports.get(region.name)! }));
     return lineOf(region.name, urlsOf(addresses, logins.atServer(region)));
   });
-  // The own entry is never dialed, but its hosts may connect.
+  // The entry for our own region is never dialed, but it allows the tunnels' hosts to connect.
   if (checksKnownUrls(gateway)) lines.unshift(lineOf(own.name, urlsOf(own.tunnels, "")));
   return `[\n${lines.join(",\n")}\n]`;
 }
@@ -169,7 +183,7 @@ function urlsOf(addresses: readonly BoundAddress[], login: string): string[] {
   return addresses.map((address) => `nats://${login}${formatAddress(address)}`);
 }
 
-/** With an operator, the lines of gateways name an account by its public key. */
+/** Returns the system account as the gateway protocol names it: in operator mode, by its public key. */
 function wireSystemAccount({ root, source }: ClusterFile): string {
   if (!hasOperator(root) || systemKeyOf(root).exists) return systemAccountOf(root);
   const written = operatorKeyOf(root).items[0]?.text ?? "";
@@ -184,7 +198,10 @@ function wireSystemAccount({ root, source }: ClusterFile): string {
   return "";
 }
 
-/** The files of two servers differ, often in the very lines that change. So each is imported by itself. */
+/**
+ * Returns a script that repeats the import for another nats-server. Each server's file is imported
+ * separately, because the files often differ in the lines that change.
+ */
 function importScript({ source }: ClusterFile, { own, others }: Regions, servers: readonly string[]): string {
   const quoted = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`;
   const regions = [own, ...others]
@@ -212,8 +229,8 @@ function stepsOf(
     tlsFiles.length > 0 &&
       "A tunnel on the host of a nats-server gets that server's certificate. For another host, have the " +
         `gateways' CA issue one, and put ${tlsFiles.join(", ")} into the folder certificates/HOST.`,
-    `Install and start Isthmus on ${hosts}, as \`install.sh tunnel\` does. Do the same in ` +
-      `${others.map(({ name }) => name).join(", ")}. The tunnels connect no other region.`,
+    `Install and start Isthmus on ${hosts}, as \`install.sh apply\` does. Do the same in ` +
+      `${others.map(({ name }) => name).join(", ")}. The tunnels refuse all other regions.`,
     "When the tunnels of all regions run, make the changes of the .new files on each of " +
       `${servers.join(", ")} and restart it, one after the other, as \`install.sh switch\` does.`,
   ];

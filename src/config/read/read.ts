@@ -14,9 +14,9 @@ import { withOwnServer } from "./own-server.ts";
 
 /** A valid configuration. */
 export interface Loaded {
-  /** As written, under the keys of the file, with defaults and flags. */
+  /** The settings as written, under the keys of the file, with defaults and flags applied. */
   readonly settings: Settings;
-  /** As the server uses it. */
+  /** The same settings in the form that the server uses. */
   readonly configuration: Configuration;
   /** Diagnostics about valid but probably unintended settings. */
   readonly warnings: readonly Diagnostic[];
@@ -25,10 +25,12 @@ export interface Loaded {
    * /varz shows the digest, and a reader could test guessed passwords against it.
    */
   readonly digest: string;
-  /** What each file held that the configuration names or includes, as a digest. */
+  /** By path: a digest of the contents of each file that the configuration names or includes. */
   readonly files: ReadonlyMap<string, string>;
-  /** Those that hold a password or token. */
+  /** The paths of the files that hold a password or token. */
   readonly secretFiles: readonly string[];
+  /** The text of the configuration file, and of each other file that was read and holds no secret. */
+  readonly texts: ReadonlyMap<string, string>;
 }
 
 /** A file that the configuration refers to, and the key that names it. */
@@ -53,7 +55,10 @@ export function readConfiguration(text: string, source: ConfigurationSource): Lo
   return readWritten((locations) => writtenYaml(text, locations, source.environment), source);
 }
 
-/** The same for any syntax. `parse` returns null after it has recorded why the text cannot be read. */
+/**
+ * Reads a configuration in any syntax, and throws as readConfiguration does. `parse` returns null after it
+ * has recorded why the text cannot be read.
+ */
 export function readWritten(
   parse: (locations: Locations) => WrittenValue | null,
   source: ConfigurationSource,
@@ -81,6 +86,7 @@ export function readWritten(
     digest: digestOf(effectiveOf(ofFile)),
     files: new Map(),
     secretFiles: [...reader.secretFiles],
+    texts: new Map(),
   };
 }
 

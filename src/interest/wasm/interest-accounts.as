@@ -3,7 +3,8 @@
 import { ACCOUNT_MAX, ACCOUNT_NODES, CURSOR_AT, CURSORS, NODE_ACCOUNT, NODE_NEXT } from "./interest-layout";
 import { ACCOUNTS, change, free, get, set, take } from "./interest-pages";
 
-/** These follow the counts, which are in interest-layout.ts because TypeScript reads them too. */
+/** Word offsets in an account's record. They follow its counts, whose offsets are in interest-layout.ts
+ *  because TypeScript reads them too. */
 const FIRST_NODE: u32 = 3;
 const LAST_NODE: u32 = 4;
 /** The table of wildcard shapes; 0 without wildcards. */
@@ -13,13 +14,13 @@ const ACCOUNT_WORDS: u32 = 7;
 /** The previous node in the list of the account. */
 const NODE_PREVIOUS: u32 = 3;
 
-/** These follow the node that the cursor returns next. */
+/** Word offsets in a cursor. They follow CURSOR_AT, the node that the cursor returns next. */
 const CURSOR_NEXT: u32 = 1;
 const CURSOR_ACCOUNT: u32 = 2;
 const CURSOR_WORDS: u32 = 3;
 
-/** Accounts are found through blocks. A block exists while one of its accounts does; its last word is the
- *  number of those. */
+/** Accounts are found through a two-level table of blocks. A block exists while any of its accounts does, and
+ *  its last word is the number of its accounts. */
 const BLOCK_LOG: u32 = 10;
 const BLOCK_ACCOUNTS: u32 = 1 << BLOCK_LOG;
 const BLOCK_MASK: u32 = BLOCK_ACCOUNTS - 1;

@@ -8,7 +8,8 @@
 import { free, get, set, take } from "./interest-pages";
 
 /**
- * A block contains hashes, as many addresses, the address of its overflow block, and the number of entries.
+ * A block contains ENTRIES hashes, as many node addresses, the address of its overflow block, and the number
+ * of entries.
  */
 const ENTRIES: u32 = 7;
 const OVERFLOW: u32 = 14;
@@ -30,8 +31,8 @@ const SECTIONS: u32 = 16;
 
 /** A power of two, not larger than a section. */
 const BUCKETS_MIN: u32 = 16;
-/** Twice the average number of nodes per bucket above which a bucket is split. Measured with the benchmark of
- *  the store: a higher value costs time in overflow blocks, a lower one costs memory. */
+/** A bucket is split when the average number of nodes per bucket exceeds LOAD_TWICE / 2. Measured with the
+ *  benchmark of the store: a higher value costs time in overflow blocks, a lower one costs memory. */
 const LOAD_TWICE: u32 = 9;
 
 export function openTable(table: u32): void {
@@ -149,8 +150,8 @@ function put(first: u32, hash: u32, node: u32): void {
   set(at + COUNT, count + 1);
 }
 
-/** Moves the entries of the oldest unsplit bucket that have the next bit of the hash set to a new bucket. The
- *  others close the gaps. */
+/** Splits the oldest unsplit bucket. Entries whose hash has the next higher bit set move to a new bucket, and
+ *  the remaining entries are compacted. */
 function split(table: u32): void {
   const added = load<u32>(table, BUCKETS);
   const bit = load<u32>(table, MASK) + 1;

@@ -17,7 +17,7 @@ import { get, set } from "./interest-pages";
 const LINES_FOLLOW: u32 = 1;
 const START: u32 = 2;
 const COMPLETE: u32 = 3;
-/** `RS+ ` and `RS- ` as a word, without the sign. */
+/** The four bytes of `RS+ ` or `RS- ` as a 32-bit word, with the byte of the + or - masked out by NO_SIGN. */
 const INTEREST: u32 = 0x20005352;
 const NO_SIGN: u32 = 0xff00ffff;
 const VERB_BYTES: u32 = 4;
@@ -31,9 +31,10 @@ let payloadAt: u32 = 0;
 let payloadLength: u32 = 0;
 
 /**
- * Compares the line at `from` with the templates at TEMPLATES. Returns its end, or 0 when it must be parsed
- * normally. The account name is then at NAME, followed by a space. An interest line for another account is
- * not consumed: only its account name is stored, and `from` is returned.
+ * Compares the line at `from` with the templates at TEMPLATES. If it is a start or complete command, stores
+ * its account name and a space at NAME, and returns the end of the line. If it is an interest line for
+ * another account, stores that name in the same way, and returns `from`: the line is not consumed. Returns 0
+ * for any other line, which must be parsed normally.
  */
 export function command(from: u32, end: u32): u32 {
   if ((load<u32>(from) & NO_SIGN) == INTEREST) return names(from + VERB_BYTES, end) ? from : 0;
@@ -46,8 +47,8 @@ export function command(from: u32, end: u32): u32 {
   return follows(TEMPLATES + TEMPLATE_BYTES, from, end);
 }
 
-/** Returns the end of the line at `from` if it completes the account of the last start command in the same
- *  BATCH_TEXT, else 0. */
+/** Returns the end of the line at `from` if it is the complete command for the account of the last start
+ *  command; otherwise 0. That start command must still be in BATCH_TEXT. */
 export function complete(from: u32, end: u32): u32 {
   const template: u32 = TEMPLATES + TEMPLATE_BYTES;
   const before = load<u32>(template);
@@ -59,7 +60,8 @@ export function complete(from: u32, end: u32): u32 {
   return isSame(rest, template + TEXTS + before, after) ? rest + after : 0;
 }
 
-/** Reports whether the word at `from` is the name of another account, and stores it. */
+/** Reports whether the token at `from` names an account other than the one at NAME. If so, stores it at
+ *  NAME. */
 function names(from: u32, end: u32): bool {
   const to = endOfWord(from);
   const length = to - from;

@@ -1,17 +1,20 @@
-// Counts the match cost of each payer's interest in an account: an upper bound of the work that it causes for
-// one message. See docs/develop/decisions/0051-match-cost.md.
+// Counts the match cost of interest: an upper bound of the work that the interest causes for one message. The
+// cost is counted for each account and *payer*, such as a region (src/border/budgets/match-budget.ts). See
+// docs/develop/decisions/0051-match-cost.md.
 //
-// A subject matches at most one pattern of each shape. So a shape costs as much as its longest pattern, plus
-// the queue groups of the pattern that has most. These maxima must also fall when a pattern is removed. So a
-// pattern that costs n holds the units 1 to n of its shape, each unit has a counter of its holders, and the
-// payer is charged for the units that have any.
+// A subject matches at most one pattern of each shape. So the cost of a shape is the sum of two maxima over
+// its patterns: the highest cost for a pattern's length, and the highest cost for a pattern's queue groups.
+// These maxima must also fall when a pattern is removed. To track them, a pattern that costs n holds the
+// units 1 to n of its shape. Each unit has a reference count, and the payer is charged for every unit whose
+// count is above 0.
 
 import { firstNode, insertNode, nextNode, removeNode } from "./interest-buckets";
 import { hashOfShape, pairHash, starred, tail } from "./interest-hash";
 import { MATCH_UNIT_BYTES } from "./interest-layout";
 import { change, COUNTERS, free, get, set, take } from "./interest-pages";
 
-/** Asks whether the payer may have more units. A negative number gives units back. */
+/** Charges the payer for more units, and returns false if the host refuses. A negative number gives units
+ *  back. */
 @external("host", "charge")
 declare function charge(account: u32, payer: u32, units: i32): bool;
 
@@ -23,15 +26,17 @@ const KEY_UNIT: u32 = 3;
 const COUNT: u32 = 4;
 const COUNTER_WORDS: u32 = 5;
 
-/** The scope of a unit is its account. Units for the length are numbered from 0, those for queue groups from
- *  here. */
+/** Units for the length of patterns are numbered from 0, and units for queue groups from this value. In the
+ *  counter of a unit, KEY_SCOPE is the account. */
 const QUEUE_UNITS: u32 = 1 << 30;
-/** Stands for the unit in the counter of what one pattern's queue groups cost. Its scope is the node. */
+/** The unit number of a special counter, which sums the cost of one pattern's queue groups. In that counter,
+ *  KEY_SCOPE is the pattern's node. */
 const OF_NODE: u32 = -1;
 
 /**
- * Adds the cost of the last pattern, which has `length` bytes. `queueCost` is that of its queue group, and
- * `node` its node; both are 0 for plain interest. Returns false, and changes nothing, if the host refuses.
+ * Adds the cost of the last parsed pattern, which has `length` bytes. `queueCost` is the cost of its queue
+ * group, and `node` its node; both are 0 for plain interest. Returns false, and changes nothing, if the host
+ * refuses.
  */
 export function addCost(account: u32, payer: u32, length: u32, node: u32, queueCost: u32): bool {
   const units = changeUnits(account, payer, length, node, queueCost, 1);
@@ -40,14 +45,14 @@ export function addCost(account: u32, payer: u32, length: u32, node: u32, queueC
   return false;
 }
 
-/** Reverts one successful `addCost` of the last pattern. */
+/** Reverts one successful `addCost` of the last parsed pattern. */
 export function removeCost(account: u32, payer: u32, length: u32, node: u32, queueCost: u32): void {
   const units = changeUnits(account, payer, length, node, queueCost, -1);
   if (units != 0) charge(account, payer, -units);
 }
 
-/** Adds a holder to the units of the last pattern (`by` is 1) or removes one (-1). Returns how many of them
- *  have got their first holder, or lost their last one. */
+/** Increments (`by` is 1) or decrements (-1) the reference counts of the last parsed pattern's units. Returns
+ *  how many of these counts have risen from 0, or fallen to 0. */
 function changeUnits(account: u32, payer: u32, length: u32, node: u32, queueCost: u32, by: i32): i32 {
   const shape = hashOfShape();
   const lengthCost: u32 = tail || starred ? 1 + length / <u32>MATCH_UNIT_BYTES : 0;

@@ -24,8 +24,8 @@ import {
 import { closeNode, findNode, openNode } from "./interest-nodes";
 import { change, get, set } from "./interest-pages";
 
-/** Adds a row for the pattern [from, from + length), which must be the last one parsed, and returns it. With
- *  `once`, returns 0 when the owner already has a row in the group. */
+/** Adds a row for the pattern [from, from + length), and returns the row. The pattern must be the one parsed
+ *  last. With `once`, returns 0 when the owner already has a row in the group. */
 export function addEntry(
   account: u32,
   from: u32,
@@ -50,8 +50,8 @@ export function addEntry(
   return addRow(group, owner, tag, weight);
 }
 
-/** Returns the row of this owner in a group of the pattern [from, from + length), which must be the last one
- *  parsed, or 0. */
+/** Returns the owner's row in the group `key` of the pattern [from, from + length); 0 if there is none. The
+ *  pattern must be the one parsed last. */
 export function findEntry(account: u32, from: u32, length: u32, key: u32, owner: u32): u32 {
   const node = findNode(account, from, length);
   if (node == 0) return 0;

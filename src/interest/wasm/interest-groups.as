@@ -1,9 +1,9 @@
 // Groups of a node and rows of a group. The first group is stored in its node and the first row in its group;
-// further ones have slots of their own. When a first one is removed, its slot stays empty until the next
-// one is added.
+// further ones have slots of their own. When a first group or row is removed, its place stays empty until
+// another one is added.
 //
-// A pattern may have thousands of queue groups. Those with slots of their own are in a hash table by node and
-// key, so that no lookup walks the list.
+// A pattern may have thousands of queue groups. So the groups with slots of their own are also in a hash
+// table by node and key, and no lookup has to walk the node's list of groups.
 
 import { firstNode, insertNode, nextNode, removeNode } from "./interest-buckets";
 import { pairHash } from "./interest-hash";
@@ -22,34 +22,35 @@ import { change, free, get, GROUPS, set, slotWords, take } from "./interest-page
 export const NODE_GROUP: u32 = NODE_BYTES - 6;
 
 /**
- * The address of a group points to its common words, both in a node and in a slot of its own. In a slot of
- * its own, the addresses of the node and of the previous group come before them. The words of the first row
- * follow them.
+ * A group is stored either in its node or in a slot of its own. In both cases, its address points to the
+ * words that every group has, and the words of its first row follow those. In a slot of its own, two more
+ * words come before the address: the node, and the previous group.
  */
 const GROUP_NODE: u32 = -1;
 const GROUP_PREVIOUS: u32 = -2;
-/** The first row with a slot of its own. */
+/** The word that points to the first of the group's rows that have slots of their own. */
 const GROUP_ROWS: u32 = 2;
 const GROUP_ROW: u32 = 3;
-/** Size in words of a group with a slot of its own, which also identifies such a slot, and the offset of the
- *  group's address in it. */
+/** The size in words of a group's own slot, and the offset of the group's address in that slot. nodeOf()
+ *  recognizes such a slot by its size. */
 const GROUP_WORDS: u32 = 8;
 const GROUP_AT: u32 = 2;
-/** The key in a node whose first group is empty. */
+/** The value of GROUP_KEY while the place for a node's first group is empty. */
 const NO_GROUP: u32 = -1;
 
 /**
- * The address of a row points to its owner, both in a group and in a slot of its own. In a slot of its own,
- * these three words come before it. ROW_NEXT is valid for both, because GROUP_ROWS has the same position in a
- * group.
+ * A row is stored either in its group or in a slot of its own. In both cases, its address points to its
+ * ROW_OWNER word. In a slot of its own, the words ROW_GROUP, ROW_PREVIOUS and ROW_NEXT come before that.
+ * ROW_NEXT also works for the row in a group, because the word at that offset is the group's GROUP_ROWS.
  */
 const ROW_GROUP: u32 = -3;
 /**
- * The first row with a slot of its own has no previous row. It stores the number of such rows here, negated.
+ * The previous row. The first of a group's rows with their own slots has no previous row, so it uses this
+ * word for the number of those rows, negated.
  */
 const ROW_PREVIOUS: u32 = -2;
-/** Size in words of a row with a slot of its own, which also identifies such a slot, and the offset of the
- *  row's address in it. */
+/** The size in words of a row's own slot, and the offset of the row's address in that slot. groupOf()
+ *  recognizes such a slot by its size. */
 const ROW_WORDS: u32 = 6;
 const ROW_AT: u32 = 3;
 

@@ -1,13 +1,14 @@
-// Subject hash that supports wildcard lookups: a subject is read once, and its hash under any choice of
-// wildcards follows.
+// Subject hash that supports wildcard lookups: a subject is read once, and the hash of any pattern that
+// replaces some of its tokens with wildcards can then be derived.
 //
 // The hash of a subject is the sum of one part per token. The part of a literal token depends on its bytes
-// and its position, the part of a wildcard only on its position. So the hash of the patterns of one shape
-// that may match a subject results from exchanging parts, without reading the subject again.
+// and its position, the part of a wildcard only on its position. Of all patterns with the same shape (length
+// and wildcard positions), only one can match a given subject. Its hash is computed by swapping parts in the
+// subject's hash, without reading the subject again.
 //
 // All keys are random, so that an attacker cannot choose subjects that fall into one bucket. Each word is
-// multiplied by two keys, and its upper half is folded down in between: a difference in the highest bits
-// would pass a single multiplication unchanged.
+// multiplied by two keys, and its upper half is XORed into its lower half in between. A single multiplication
+// would not be enough, because it never spreads a difference in the highest bits to the lower bits.
 
 import { beforeDot } from "./interest-bytes";
 import { KEYS } from "./interest-layout";
@@ -26,7 +27,7 @@ const WILDCARD: u32 = KEYS + 48;
 const ACCOUNT: u32 = KEYS + 56;
 const END: u32 = KEYS + 64;
 
-/** Number of tokens of the last subject. In a pattern, a final `>` does not count. */
+/** Number of tokens of the last parsed subject. In a pattern, a final `>` does not count. */
 export let tokens: u32 = 0;
 /** Whether the last token is `>`, and whether any token is `*`. */
 export let tail: bool = false;
@@ -35,10 +36,10 @@ export let starred: bool = false;
 export let broken: bool = false;
 /** Whether a token other than the last is `>`. */
 export let misplaced: bool = false;
-/** Hash of the last pattern. */
+/** Hash of the last parsed pattern. */
 export let hash: u32 = 0;
 
-/** Returns the hash of two numbers, with the same keys. */
+/** Returns the hash of two numbers. It uses the same random keys as the subject hash. */
 export function pairHash(one: u32, other: u32): u32 {
   return <u32>((<u64>one * load<u64>(WORD) + <u64>other * load<u64>(FOLDED)) >> 32);
 }
@@ -64,7 +65,8 @@ export function read(from: u32, to: u32): void {
       length = min(beforeDot(word), to - at);
     }
     word = length == 0 ? 0 : word & ((<u64>-1) >> (64 - (length << 3)));
-    // The last word also contains the token's length, so that different tokens never give the same words.
+    // The token's last word is padded with zeros. Its top byte holds the number of bytes that it has, so that
+    // different tokens never give the same words.
     state = mixed(state ^ word ^ (<u64>length << 56), key, folded);
     at += length;
     length = at - first;
@@ -91,8 +93,8 @@ export function read(from: u32, to: u32): void {
   tokens = (part - PARTS) / PART_BYTES;
 }
 
-/** Returns the position of a token of the last subject. The token after the last one begins one byte behind
- *  the end. */
+/** Returns the position of a token of the last subject. For the index after the last token, it returns the
+ *  subject's end plus one. */
 // @ts-ignore: decorator
 @inline
 export function startOf(token: u32): u32 {
@@ -137,8 +139,9 @@ function patternHash(account: u32): u32 {
 }
 
 /**
- * Returns the hash of the patterns that have `*` where the bits at `stars` are set, otherwise the first
- * `count` tokens of the last subject, then `>` if `tailed`. `count` must not exceed the number of tokens.
+ * Returns the hash of the pattern made from the first `count` tokens of the last parsed subject, with `*` in
+ * place of each token whose bit at `stars` is set, and followed by `>` if `tailed`. `count` must not exceed
+ * the number of tokens.
  */
 export function shapeHash(account: u32, count: u32, tailed: bool, stars: u32): u32 {
   let sum = load<u64>(PARTS + count * PART_BYTES, 8);

@@ -27,7 +27,7 @@ import {
 } from "./interest-layout";
 import { BATCH, get, LITERALS, set } from "./interest-pages";
 
-/** `RS+ ` and `RS- ` as words. */
+/** The four bytes of `RS+ ` and of `RS- `, as little-endian 32-bit words. */
 const ADDED: u32 = 0x202b5352;
 const REMOVED: u32 = 0x202d5352;
 const VERB_BYTES: u32 = 4;
@@ -38,11 +38,12 @@ const LINE_WILD: u32 = 8;
 const LINE_COST: u32 = 12;
 const LINE_BYTES: u32 = 16;
 const BATCH_LINES: u32 = 16;
-/** `_GR_` and `$GR.`. */
+/** The first four bytes of a routed reply, as little-endian words: `_GR_`, and `$GR.` in the old format. */
 const ROUTING_PREFIX: u32 = 0x5f52475f;
 const OLD_ROUTING_PREFIX: u32 = 0x2e524724;
 const DOT: u32 = 0x2e;
-/** Takes less than a millisecond, even when the groups are far apart in memory. */
+/** Maximum number of groups that one call examines. That takes less than a millisecond, even when the groups
+ *  are far apart in memory. */
 const GROUPS_AT_A_TIME: i32 = 8192;
 const TOO_MANY: u32 = -1;
 /** Maximum length of account name and subject: servers reject lines of more than 64 KiB. */
@@ -51,10 +52,11 @@ const NAMES_BYTES_MAX: u32 = 65536 - 16;
 let rest: u32 = 0;
 
 /**
- * Applies interest lines of one account from `from` on, for one owner, and returns where it stopped. NAME has
- * the account name and a space, `head` bytes in all. It stops at the first line that does not have exactly
- * this form, that has a long subject, or whose row would raise BATCH_COST above `room`.
- * The owner pays the match cost of its wildcards, and a line whose match cost is refused adds nothing.
+ * Applies the interest lines of one account and owner, beginning at `from`, and returns where it stopped.
+ * NAME holds the account name and a space, `head` bytes in all. It stops at the first line that is not
+ * exactly `RS+ account subject` or `RS- account subject`, that has a long subject, or whose row would raise
+ * BATCH_COST above `room`. The owner is charged the match cost of its wildcard patterns. If the host refuses
+ * that charge, the line is skipped.
  */
 export function applyLines(
   account: u32,
@@ -103,8 +105,9 @@ export function applyLines(
 }
 
 /**
- * Parses up to BATCH_LINES lines of an account and returns their number. It requests the memory of all their
- * buckets together: one after the other, these accesses would take longer than everything else.
+ * Parses up to BATCH_LINES lines of an account and returns their number. It then prefetches the hash buckets
+ * of all these lines together, so that their cache misses overlap. One by one, the misses would cost more
+ * than all the other work.
  */
 function readLines(account: u32, from: u32, end: u32, head: u32): u32 {
   let at = from;
@@ -136,8 +139,8 @@ function readLines(account: u32, from: u32, end: u32, head: u32): u32 {
  * Writes interest lines at LINES, starting with the cursor's next node, until there are at least `room`
  * bytes. Returns their length. HEAD has the account name and a space, `head` bytes in all. Omits subjects
  * without a plain subscription of one of the `classes`, and routed replies, which servers exchange in another
- * way. To limit the time of a call it begins no node after GROUPS_AT_A_TIME groups, so it may return 0
- * before the end.
+ * way. To limit the time of a call, it also stops once it has examined GROUPS_AT_A_TIME groups. So a result
+ * of 0 does not mean that the cursor is done.
  */
 export function writeLines(cursor: u32, head: u32, classes: u32, room: u32): u32 {
   const size = write(get(cursor + CURSOR_AT), head, classes, room);
@@ -145,13 +148,13 @@ export function writeLines(cursor: u32, head: u32, classes: u32, room: u32): u32
   return size;
 }
 
-/** Does the same for a whole account. Returns TOO_MANY when that takes more than one call. */
+/** Like writeLines, for a whole account. Returns TOO_MANY when that takes more than one call. */
 export function writeAllLines(account: u32, head: u32, classes: u32, room: u32): u32 {
   const size = write(firstNode(account), head, classes, room);
   return rest == 0 ? size : TOO_MANY;
 }
 
-/** Starts at a node and stores the next one in `rest`. */
+/** Writes lines from `node` on, and stores in `rest` the node at which to continue. */
 function write(node: u32, head: u32, classes: u32, room: u32): u32 {
   const end: u32 = LINES + room;
   let at: u32 = LINES;

@@ -50,12 +50,13 @@ const WILD: u32 = ACCOUNT_MAX + 1;
 
 let found: u32 = 0;
 
-/** Returns the node of the pattern [from, from + length), which must be the last one parsed, or 0. */
+/** Returns the node of the pattern [from, from + length); 0 if there is none. The pattern must be the one
+ *  parsed last. */
 export function findNode(account: u32, from: u32, length: u32): u32 {
   return lookup(account, tail || starred, hash, from, length);
 }
 
-/** Does the same, but adds a node without groups if there is none. */
+/** Like findNode, but adds a node without groups if there is none. */
 export function openNode(account: u32, from: u32, length: u32): u32 {
   const wild = tail || starred;
   const known = lookup(account, wild, hash, from, length);
@@ -104,7 +105,7 @@ export function matchNodes(account: u32, from: u32, length: u32): u32 {
   return found;
 }
 
-/** Finds the patterns of one list that match the last subject. */
+/** Finds the patterns in one list of shapes that match the last parsed subject. */
 function probeList(account: u32, first: u32, tailed: bool): void {
   for (let family = first; family != 0; family = get(family + FAMILY_NEXT)) {
     const bit = wantedBit(family);
@@ -125,7 +126,8 @@ function lookup(account: u32, wild: bool, sum: u32, from: u32, length: u32): u32
   return node;
 }
 
-/** Reports whether the node has this pattern. `head` is its expected start: account and length. */
+/** Reports whether the node has this pattern. `head` holds the expected first two words of the node: its
+ *  account and its length. */
 // @ts-ignore: decorator
 @inline
 function isNode(node: u32, head: u64, from: u32, length: u32): bool {
@@ -152,7 +154,7 @@ function collect(node: u32): void {
   }
 }
 
-/** Adds a node without groups for the last pattern. */
+/** Adds a node without groups for the last parsed pattern. */
 function addNode(account: u32, wild: bool, from: u32, length: u32): u32 {
   const at = openAccount(account);
   const words = (length + 3) >> 2;

@@ -18,7 +18,7 @@ const GROWTH_MAX: u32 = 1024;
 /** Maximum number of bytes that may be read past the end of a text. */
 export const SLACK_BYTES: u32 = 64;
 
-/** Positions in the memory, in bytes. OPEN: the first page of each size with a free slot. */
+/** Positions in the memory, in bytes. OPEN: for each slot size, the first page that has a free slot. */
 const OPEN: u32 = 512;
 /** Lines that were parsed but not stored yet. */
 export const BATCH: u32 = 2048;
@@ -44,7 +44,7 @@ const PAGE_COUNT_MAX: u32 = 32767;
 const FIRST_PAGE: u32 = (INFOS + (PAGE_COUNT_MAX << INFO_LOG)) / PAGE_BYTES + 1;
 
 /** Fields of a page: size of its slots in words, number of slots in use, first freed slot plus one, and start
- *  of the part never used. Each freed slot contains the next one in the same way. */
+ *  of the part never used. Each freed slot holds the offset of the next freed slot, also plus one. */
 const SLOT_WORDS: u32 = 0;
 const LIVE: u32 = 2;
 const FREED: u32 = 4;
@@ -55,8 +55,8 @@ const PREVIOUS: u32 = 10;
 /** Value of PREVIOUS in pages without a free slot. */
 const FULL: u32 = 0xffff;
 
-/** Up to this size, each size has pages of its own. Above it, there are eight sizes between consecutive
- *  powers of two. */
+/** Up to this number of words, each slot size has pages of its own. Larger sizes are rounded up to size
+ *  classes, with eight classes between consecutive powers of two. */
 const EXACT_WORDS: u32 = 32;
 const EXACT_LOG: u32 = 5;
 const STEPS_LOG: u32 = 3;
@@ -131,8 +131,8 @@ export function free(address: u32): void {
   if (live == 0) emptied(page, classOf(slot));
 }
 
-/** Releases an empty page, except the last page of its size with free slots. Otherwise a single entry that is
- *  added and removed repeatedly would allocate and release a page each time. */
+/** Releases an empty page, unless no other page of its slot size has a free slot. Otherwise a single entry
+ *  that is added and removed repeatedly would allocate and release a page each time. */
 function emptied(page: u32, size: u32): void {
   const info = infoOf(page);
   if (load<u32>(OPEN + (size << 2)) == page && load<u16>(info, NEXT) == 0) {

@@ -1,7 +1,7 @@
 // Index of the shapes of an account's wildcard patterns. A shape is the number of tokens, the positions of
 // `*`, and whether `>` is at the end. A match does not walk tokens: it looks up one hash per shape. It skips
-// shapes of the wrong length, and shapes whose patterns cannot have the subject's token at the position of
-// their first literal token.
+// shapes of the wrong length. Each shape also has a bit filter of the first literal tokens of its patterns.
+// The shape is skipped if the subject's token at that position is not in the filter.
 
 import { isSame } from "./interest-bytes";
 import { starred, startOf, tail, tokens } from "./interest-hash";
@@ -30,8 +30,8 @@ const FAMILY_SIEVE: u32 = 2;
 export const FAMILY_SHAPES: u32 = 3;
 const FAMILY_WORDS: u32 = 4;
 
-/** A shape: the next one of its family, its number of tokens without `>`, the number of its patterns, the
- *  filter of their first literal tokens, and the positions of `*` as bits. */
+/** Fields of a shape: the next shape of its family, its number of tokens without `>`, the number of its
+ *  patterns, the filter of their first literal tokens, and the positions of `*` as bits. */
 export const SHAPE_NEXT: u32 = 0;
 export const SHAPE_TOKENS: u32 = 1;
 const SHAPE_PATTERNS: u32 = 2;
@@ -42,7 +42,8 @@ const DOT: u32 = 0x2e;
 const STAR: u32 = 0x2a;
 const GREATER: u32 = 0x3e;
 
-/** Adds the last pattern. Returns the table, which may have moved. `table` is 0 when there is none yet. */
+/** Adds the shape of the last parsed pattern. Returns the table, which may have moved. `table` is 0 when
+ *  there is none yet. */
 export function addShape(table: u32): u32 {
   const list = min(tokens, LIST_MAX);
   let at = table == 0 ? makeTable(widthFor(list)) : table;
@@ -88,15 +89,15 @@ export function removeShape(table: u32): u32 {
   return 0;
 }
 
-/** Returns the first family of patterns with `count` tokens, or with `tailed`, of patterns that end in `>`
- *  after `count` tokens. Patterns with LIST_MAX tokens or more share a list. */
+/** Returns the first family of the patterns that have `count` tokens. With `tailed`, these are the patterns
+ *  that end in `>` after `count` tokens. Patterns with LIST_MAX tokens or more share a list. */
 export function firstFamily(table: u32, count: u32, tailed: bool): u32 {
   const list = min(count, LIST_MAX);
   return list < get(table + TABLE_WIDTH) ? get(headOf(table, list, tailed)) : 0;
 }
 
-/** Returns the filter bit that patterns of this family must have to match the last subject; 0 when there are
- *  none. Bits of removed patterns stay until their shape or family is removed. */
+/** Returns the filter bit that patterns of this family must have to match the last subject; 0 if no pattern
+ *  of the family has that bit. Bits of removed patterns stay until their shape or family is removed. */
 // @ts-ignore: decorator
 @inline
 export function wantedBit(family: u32): u32 {
@@ -117,7 +118,8 @@ function literalBit(family: u32): u32 {
   return part == 0 ? 1 : 1 << (load<u32>(part) & 31);
 }
 
-/** Returns the position of the hash part of the last pattern's first literal token; 0 when it has none. */
+/** Finds the first literal token of the last parsed pattern, and returns the address of that token's entry in
+ *  PARTS; 0 if the pattern has no literal token. */
 function firstLiteral(): u32 {
   for (let place: u32 = 0; place < tokens; place++) {
     if ((starsAt(place >> 5) & (1 << (place & 31))) == 0) return PARTS + place * PART_BYTES;
@@ -159,8 +161,8 @@ export function tailLists(table: u32, count: u32): u32 {
 
 /**
  * Reports whether the pattern of `length` bytes at `pattern` has exactly this shape and matches the last
- * subject, which has enough tokens. The literal tokens between two wildcards are compared in one piece, and the
- * subject's tokens under a wildcard are not read. So the time depends only on the length of the pattern.
+ * subject, which has enough tokens. The literal tokens between two wildcards are compared as one range, and
+ * the subject's tokens under a wildcard are not read. So the time depends only on the length of the pattern.
  */
 export function matches(shape: u32, tailed: bool, pattern: u32, length: u32): bool {
   const count = get(shape + SHAPE_TOKENS);
@@ -169,7 +171,8 @@ export function matches(shape: u32, tailed: bool, pattern: u32, length: u32): bo
   let token: u32 = 0;
   for (let base: u32 = 0; base < count; base += 32) {
     let bits = get(shape + SHAPE_STARS + (base >> 5));
-    // A token `*` of the subject would equal a wildcard of another shape, and that node would be found twice.
+    // Reject a literal `*` in the subject where this shape has no wildcard. It would compare equal to the
+    // wildcard in a pattern of another shape, and that node would be found twice.
     const inShape: u32 = count - base < 32 ? (1 << (count - base)) - 1 : -1;
     if ((starsAt(base >> 5) & inShape & ~bits) != 0) return false;
     for (; bits != 0; bits &= bits - 1) {
@@ -182,13 +185,13 @@ export function matches(shape: u32, tailed: bool, pattern: u32, length: u32): bo
   }
   if (tailed) return behindTokens(at, end, token, count) == end - 1 && load<u8>(end - 1) == GREATER;
   if (token == count) return at == end + 1;
-  // The same holds for a last token `>` of the subject.
+  // Likewise, reject a literal `>` at the end of the subject: it would compare equal to the wildcard `>`.
   const rest = startOf(count) - 1 - startOf(token);
   return !tail && at + rest == end && isSame(at, startOf(token), rest);
 }
 
 /** Compares the pattern at `at` with the tokens [first, last) of the last subject, each with its dot. Returns
- *  the position behind them, or `end` if they differ. */
+ *  the position after them, or `end` if they differ. */
 // @ts-ignore: decorator
 @inline
 function behindTokens(at: u32, end: u32, first: u32, last: u32): u32 {

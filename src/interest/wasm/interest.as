@@ -55,13 +55,13 @@ export function refund(node: u32, payer: u32, queueCost: u32): void {
   removeCost(readNode(node), payer, get(node + NODE_LENGTH), node, queueCost);
 }
 
-/** Returns the row of this owner in a group of the pattern at TEXT, or 0. */
+/** Returns the owner's row in the group `key` of the pattern at TEXT; 0 if there is none. */
 export function find(account: u32, length: u32, key: u32, owner: u32): u32 {
   readPattern(account, TEXT, TEXT + length);
   return findEntry(account, TEXT, length, key, owner);
 }
 
-/** Returns the node of the pattern at TEXT, or 0. */
+/** Returns the node of the pattern at TEXT; 0 if there is none. */
 export function node(account: u32, length: u32): u32 {
   readPattern(account, TEXT, TEXT + length);
   return findNode(account, TEXT, length);

@@ -5,11 +5,14 @@ import type { ResponseHead } from "./parts.ts";
 export interface Historyz extends ResponseHead {
   /** The times of the samples in seconds since 1970, oldest first. */
   readonly at: readonly number[];
-  /** By `total`, `regions`, `gateway:SERVER`, `route:SERVER`, `hub:CLUSTER` or `spoke:CLUSTER`. */
+  /** Keyed by `total`, `regions`, `gateway:SERVER`, `route:SERVER`, `hub:CLUSTER` or `spoke:CLUSTER`. */
   readonly series: Readonly<Record<string, Series>>;
 }
 
-/** Rates per second since the sample before, the longest round trip, and the bytes that wait. */
+/**
+ * The columns of a series: rates per second since the previous sample, the longest round-trip time, and the
+ * pending bytes.
+ */
 export const SERIES_COLUMNS = ["out_msgs", "in_msgs", "out_bytes", "in_bytes", "rtt_ms", "pending"] as const;
 
 /** One value for each time in `at`; null: there was no connection. */
@@ -28,14 +31,16 @@ export interface ServerEvent {
   readonly text: string;
   /** "" if there is nothing to add. */
   readonly cause: string;
-  /** The cause is the word of another region. */
+  /** True if another region reported the cause; this server has not verified it. */
   readonly reported?: boolean;
-  /** The same has happened repeatedly since this time. */
+  /** Present if the event has repeated: the time of its first occurrence. */
   readonly repeated_since?: string;
 }
 
-/** active: a server is active, and no cause is known. closed: connections to other servers have ended. mode:
- *  an interest mode has changed. */
+/**
+ * "active": a server has become active, for no known cause. "closed": connections to other servers have
+ * ended. "mode": an interest mode has changed.
+ */
 export type EventKind =
   | "start"
   | "active"
@@ -45,5 +50,8 @@ export type EventKind =
   | "reload refused"
   | "problem"
   | "problem ended"
+  | "loss"
+  | "notice"
+  | "notice ended"
   | "closed"
   | "mode";

@@ -2,7 +2,10 @@
 
 import type { ResponseHead, TrafficFields } from "./parts.ts";
 
-/** Identity and figures. Its other fields repeat the configuration, and no part of Isthmus reads them. */
+/**
+ * The identity and statistics in /varz. The response also has fields that repeat the configuration; they are
+ * not typed here, because no part of Isthmus reads them.
+ */
 export interface Varz extends ResponseHead, TrafficFields {
   readonly server_name: string;
   readonly start: string;
@@ -67,14 +70,17 @@ export interface Healthz {
 /** An entry of `problems` in /healthz?details=1. docs/operate/problems.md lists the kinds. */
 export interface Problem {
   readonly kind: string;
+  /** This kind never puts messages at risk. */
+  readonly notice?: true;
   /** Absent: it is not the problem of one account. */
   readonly account?: string;
-  /** What it is about: a region, a server, a file, a subject. */
+  /** What the problem is about: a region, a server, a file or a subject. */
   readonly about?: string;
-  /** Both are sentences without a full stop. */
+  /** `reason` and `remedy` are sentences without a full stop. */
   readonly reason: string;
   readonly remedy: string;
-  /** For a connection: its reason in docs/operate/troubleshooting.md, and when the problem began. */
+  /** `code` identifies the cause: a reason of docs/operate/troubleshooting.md for a connection, or the key of
+   *  a limit. `since` is when the problem began, if that is known. */
   readonly code?: string;
   readonly since?: string;
 }

@@ -10,19 +10,27 @@ export interface Statusz {
   readonly version: string;
   /** Our own region first, then the others by name. */
   readonly regions: readonly RegionStatus[];
-  /** Those of our own region, then those of the others; in both parts the critical ones first. */
+  /**
+   * The problems, which put messages at risk. Our own region's come first, then those of the other regions.
+   * Within each part, critical problems come first.
+   */
   readonly problems: readonly RegionProblem[];
-  /** What this server has dropped since its start, the latest first; absent if nothing. */
-  readonly losses?: readonly LinkLosses[];
-  /** Only of a tunnel: this one, then the others of its region that answer. */
+  /** The notices, which put no message at risk, ordered like `problems`; absent if there are none. */
+  readonly notices?: readonly RegionProblem[];
+  /**
+   * The incidents of the last hour. Our own region's come first, then those of the other regions. Within each
+   * part, the latest come first. Absent if there are none.
+   */
+  readonly losses?: readonly RegionLoss[];
+  /** Only for a tunnel: this tunnel, then the other tunnels of its region that respond. */
   readonly tunnels?: readonly RegionTunnel[];
-  /** Only of a tunnel: what its rules have denied since its start; absent if nothing. */
+  /** Only for a tunnel: the messages that its rules have denied since the start; absent if there are none. */
   readonly denied?: readonly DeniedMessages[];
 }
 
 export interface RegionTunnel {
   readonly name: string;
-  /** By other region: the nats-servers of our cluster that reach it through this tunnel. */
+  /** For each other region: the nats-servers of our cluster that reach it through this tunnel. */
   readonly servers: Readonly<Record<string, readonly string[]>>;
 }
 
@@ -31,32 +39,48 @@ export interface DeniedMessages {
   readonly about: string;
   readonly direction: "outbound" | "inbound";
   readonly messages: number;
-  /** Those of them for which a queue group had been chosen. No other member has got them. */
+  /**
+   * How many of the denied messages were meant for a queue group. No other member of the group received them.
+   */
   readonly jobs: number;
-  /** The few accounts with the most. */
+  /** The few accounts with the most denied messages. */
   readonly accounts: readonly string[];
 }
 
-/** The messages that were dropped while they waited for the links to one peer. */
-export interface LinkLosses {
-  /** The region, leaf node, hub or server of the cluster. */
+/** An incident in which messages were lost, or may have been. */
+export interface RegionLoss {
+  /** The region whose servers have recorded it. */
+  readonly region: string;
+  /**
+   * The other end of the affected link: a region's name, "leaf nodes", "its hubs" or "its clients". "" if the
+   * loss was in the region's own servers or cluster.
+   */
   readonly about: string;
-  readonly messages: number;
-  /** Numbers of messages by max_age, max_pending, closed and unconfirmed; only those above 0. */
-  readonly causes: Readonly<Record<string, number>>;
-  /** The few accounts that have lost most. */
+  /** The times of the first and the latest loss. */
+  readonly start: string;
+  readonly end: string;
+  readonly causes: readonly string[];
+  /** The first few accounts that are known to be affected. */
   readonly accounts: readonly string[];
-  /** When the last message was dropped. */
-  readonly last: string;
+  /** The lost messages that were counted, and whether an unknown number may be lost besides. */
+  readonly messages: number;
+  readonly uncounted: boolean;
+  /** How long the link was down; 0 if it was not down, or the duration is unknown. */
+  readonly no_link_ms: number;
+  readonly servers: readonly string[];
+  /** True if another region reported the incident; this server has not verified it. */
+  readonly reported: boolean;
 }
 
 export interface RegionStatus {
   /** "" for a server without gateways. */
   readonly name: string;
-  /** The gateways between this server and the region. idle: no connection with it passes this tunnel. */
+  /** The state of the gateway connections to the region. idle: none of them passes through this tunnel. */
   readonly link: "own" | "up" | "idle" | "one way" | "down";
   readonly rtt?: string;
-  /** Only of a tunnel: the connections that pass it, and what compression has saved since its start. */
+  /**
+   * Only for a tunnel: the connections that pass through it, and the bytes sent and saved since the start.
+   */
   readonly connections?: { readonly outbound: number; readonly inbound: number };
   readonly sent?: Sent;
   /** Absent: the region has sent no report, so nothing is known but the link. */
@@ -65,27 +89,37 @@ export interface RegionStatus {
   readonly unknown?: string;
 }
 
-/** For another region, this is what it says of itself, and only of accounts that its rules share with us. */
+/**
+ * The state of a region. Another region reports these figures itself, and counts only the accounts that its
+ * rules share with us.
+ */
 export interface RegionReport {
   /** The gateway name of the server that forwards messages; "" if none does. */
   readonly active: string;
   /** Servers that are ready to take over. */
   readonly standbys: number;
-  /** Accounts that have a connection to the cluster in their configuration, and those that are connected. */
+  /**
+   * The number of accounts that are configured to connect to the cluster, and how many of them are connected.
+   */
   readonly accounts: number;
   readonly accounts_up: number;
 }
 
-/** One problem, or the same problem of many accounts. */
-export interface RegionProblem extends Omit<Problem, "account"> {
+/** One problem or notice. If many accounts have the same one, they share one entry. */
+export interface RegionProblem extends Omit<Problem, "account" | "notice"> {
   readonly region: string;
-  /** It keeps messages from crossing. The problems of a standby do not. */
+  /** True if the problem stops messages from crossing. A standby's problems are never critical. */
   readonly critical?: boolean;
   /** The servers that have found it: tunnels by their server names, others by their gateway names. */
   readonly servers: readonly string[];
-  /** The reason is the word of another region. The remedy is always our own text. */
+  /**
+   * True if the reason text comes from another region's report. The remedy is always this server's own text.
+   */
   readonly reported: boolean;
-  /** The first few accounts by name, and the number of all; none if it is not a problem of accounts. */
+  /**
+   * The first few affected accounts by name, and their total number. Empty and 0 if the problem is not about
+   * accounts.
+   */
   readonly accounts: readonly string[];
   readonly account_count: number;
 }

@@ -1,11 +1,14 @@
 // Parts shared by all monitoring responses: the head, Go's `omitempty`, paging and limits.
 
 import { dateOf } from "../../lib/clock.ts";
+import { dateText } from "../../lib/go-time.ts";
 import type { ResponseHead } from "../../monitoring-api/shapes/parts.ts";
-import { dateText } from "./format.ts";
 import type { MonitorSource } from "./source.ts";
 
-/** A JSON object that no part of Isthmus reads. The others have a type in src/monitoring-api/shapes. */
+/**
+ * An untyped JSON object, for responses that no part of Isthmus reads. The responses that Isthmus reads have
+ * types in src/monitoring-api/shapes.
+ */
 export type JsonObject = Record<string, unknown>;
 
 /** Maximum number of subscriptions or connections in one answer; clients fetch more with `offset`. */
@@ -14,8 +17,10 @@ export const LIST_MAX = 100_000;
 /** Default number of connections or subscriptions in one answer. Source: nats-server. */
 const LIST_LENGTH = 1_024;
 
-/** The fields without those that Go's `omitempty` omits. `Shape` comes from the place of the call, so the
- *  compiler refuses a field that the surrounding object does not have. */
+/**
+ * Returns the fields that Go's `omitempty` would keep. `Shape` is inferred from the call site, so the
+ * compiler rejects a field that the surrounding object does not have.
+ */
 export function omitEmpty<Shape = JsonObject>(
   fields: NoInfer<{ [Name in keyof Shape]?: Shape[Name] | null | undefined }>,
 ): Partial<Shape> {
@@ -34,7 +39,7 @@ export function head(source: MonitorSource): ResponseHead {
   return { server_id: core.options.client.serverId, now: dateText(dateOf(core.world.clock)) };
 }
 
-/** Offset and limit, corrected as in nats-server, and at most LIST_MAX lines. */
+/** Corrects the offset and the limit as nats-server does, and caps the limit at LIST_MAX. */
 export function page(offset: number, limit: number): { offset: number; limit: number } {
   return { offset: Math.max(0, offset), limit: limit <= 0 ? LIST_LENGTH : Math.min(limit, LIST_MAX) };
 }

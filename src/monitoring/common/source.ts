@@ -2,9 +2,13 @@
 
 import type { Running } from "../../config/running.ts";
 import type { BoundAddress } from "../../config/schema/address.ts";
+import type { Lasting } from "../../lib/lasting.ts";
 import type { Historyz, ServerEvent } from "../../monitoring-api/shapes/history.ts";
 import type { Core } from "../../server/core.ts";
 import type { Session } from "../../sessions/common/session.ts";
+import type { IncidentLog } from "../../status/incidents/incident-log.ts";
+import type { SelfCheckResults } from "../../status/self-check-results.ts";
+import type { TrafficPeriods } from "../../status/traffic/periods.ts";
 import type { OtherServers } from "./other-servers.ts";
 
 /** Resource usage of the process. */
@@ -33,19 +37,28 @@ export interface PeerCertificate {
   readonly digest: string;
 }
 
-/** What the server remembers, see monitoring/history. */
+/** The recorded traffic and events of this server; see monitoring/history. */
 export interface HistorySource {
-  /** The last samples of one series, or with "" of all. */
+  /** The last samples of the series `key`, or of all series if `key` is "". */
   traffic(key: string, samples: number): Pick<Historyz, "at" | "series">;
+  /** The traffic by subject; null if it is not counted. */
+  readonly subjects: TrafficPeriods | null;
   /** Newest first. */
   events(): readonly ServerEvent[];
 }
 
 export interface MonitorSource {
   readonly core: Core;
-  /** Filled from the system account. */
+  /** The other servers, as learned from the system account. */
   readonly servers: OtherServers;
   readonly history: HistorySource;
+  readonly incidents: IncidentLog;
+  /**
+   * Tracks how long each entry of /statusz has lasted across the periodic checks. Absent if there are no such
+   * checks; no entry then counts as lasting.
+   */
+  readonly lasting?: Lasting;
+  readonly selfChecks?: SelfCheckResults;
   running(): Running;
   process(): ProcessFigures;
   /** Why connections are not accepted; null when all listeners accept. */
@@ -58,7 +71,7 @@ export interface MonitorSource {
 
 /** The monitoring listener's own fields in /varz. */
 export interface MonitorListener extends BoundAddress {
-  /** 0 or absent without an HTTPS listener, as `port` is 0 without an HTTP listener. */
+  /** 0 or absent without an HTTPS listener. Likewise, `port` is 0 without an HTTP listener. */
   readonly securePort?: number;
   readonly basePath: string;
   /** Requests by endpoint, without the base path. */

@@ -5,17 +5,24 @@
 import type { Millis } from "../../lib/clock.ts";
 import { runSlice, type Sliced } from "./slices.ts";
 
-/** Monitoring time allowed per unit of other time, and the allowance that can build up for a burst. */
+/**
+ * Monitoring may use SHARE milliseconds for each millisecond that is not spent on monitoring. Unused
+ * allowance accumulates up to BURST_MILLIS.
+ */
 const SHARE = 0.2;
 const BURST_MILLIS = 250;
 
-/** A message waits for one slice at most. Slices grow with the age of an answer, so that a long one does not
- *  take ten times its work: each pause lasts at least a millisecond. */
+/**
+ * Length of a slice, which is the longest that a message has to wait. A slice lasts SLICE_OF_AGE of the time
+ * for which its response has been in progress, within these bounds. Slices must grow because each pause lasts
+ * at least a millisecond: with only the shortest slices, a long response would take ten times its CPU time.
+ */
 const SLICE_MILLIS_MIN: Millis = 0.1;
 const SLICE_MILLIS_MAX: Millis = 2;
 const SLICE_OF_AGE = 1 / 500;
 
-/** Maximum debt, so that one long answer does not block monitoring for a minute. */
+/** How far the allowance can fall below zero. It is limited so that one long answer does not block monitoring
+ *  for a minute. */
 const DEBT_MILLIS_MAX = 1_000;
 
 /** Maximum number of queued requests; further ones are rejected, since their clients would time out. */
@@ -26,7 +33,7 @@ export interface BudgetClock {
   sleep(millis: Millis): Promise<void>;
 }
 
-export const SYSTEM_CLOCK: BudgetClock = {
+const SYSTEM_CLOCK: BudgetClock = {
   now: () => performance.now(),
   sleep: (millis) => Bun.sleep(millis),
 };
@@ -34,18 +41,20 @@ export const SYSTEM_CLOCK: BudgetClock = {
 export class TimeBudget {
   #left: Millis = BURST_MILLIS;
   #at: Millis;
-  /** Number of answers that are not finished, and of those among them that are not begun. */
+  /** Number of unfinished responses, and how many of them have not started yet. */
   #open = 0;
   #waiting = 0;
   /** Settles when the last open work is finished. */
   #last: Promise<unknown> = Promise.resolve();
 
-  constructor(private readonly world: BudgetClock) {
+  constructor(private readonly world: BudgetClock = SYSTEM_CLOCK) {
     this.#at = world.now();
   }
 
-  /** Runs the work to its end. Returns the result if one slice was enough and nothing else waits, otherwise a
-   *  promise; null if too many wait. */
+  /**
+   * Runs the work to its end. Returns the result directly if nothing else is waiting and one slice was
+   * enough, and otherwise a promise. Returns null without running the work if too many requests are waiting.
+   */
   run<T>(work: () => Sliced<T>): T | Promise<T> | null {
     if (this.#open === 0 && this.#refilled() > 0) {
       const sliced = work();
@@ -74,7 +83,7 @@ export class TimeBudget {
   }
 
   /** Each pause is as long as the slice before it, so that monitoring takes at most half of the time.
-   *  `began`: start of the previous slice. */
+   *  `began`: when the work on this response began. */
   async #finish<T>(sliced: Sliced<T>, began: Millis): Promise<T> {
     for (let from = began; ; ) {
       await this.world.sleep(Math.ceil(this.world.now() - from));

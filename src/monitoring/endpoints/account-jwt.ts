@@ -1,10 +1,10 @@
 // Fields of JWT accounts and users in the monitoring responses. Source: monitoring.md, nats-server 2.15.
 
 import { dateOf } from "../../lib/clock.ts";
+import { dateText } from "../../lib/go-time.ts";
 import type { AccountDetail, IdentityFields } from "../../monitoring-api/shapes/clients.ts";
 import type { Core } from "../../server/core.ts";
 import type { ShownIdentity } from "../../server/statistics/ended.ts";
-import { dateText } from "../common/format.ts";
 import { omitEmpty } from "../common/response.ts";
 
 const MILLIS = 1_000;
@@ -32,8 +32,10 @@ export function accountFields(core: Core, account: string): Partial<AccountDetai
   };
 }
 
-/** Fields of /connz for one connection. Unlike nats-server, omits the JWT of a bearer user: it is enough to
- *  log in. */
+/**
+ * Fields of /connz for one connection. Unlike nats-server, omits the JWT of a bearer user, because anyone
+ * could log in with that JWT alone.
+ */
 export function identityFields(identity: ShownIdentity | null): IdentityFields {
   if (identity === null) return {};
   const { user, jwt } = identity;

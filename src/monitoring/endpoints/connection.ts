@@ -3,6 +3,7 @@
 
 import { type Clock, type Millis, NEVER } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
+import { dateText, rttText, timeText, uptimeText } from "../../lib/go-time.ts";
 import type { GatewayConnection } from "../../monitoring-api/shapes/gatewayz.ts";
 import type {
   ConnectionInfo,
@@ -18,11 +19,13 @@ import { Kind } from "../../sessions/common/kind.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import type { CompressibleSession } from "../../sessions/inter-server/compressible-session.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
-import { dateText, rttText, timeText, uptimeText } from "../common/format.ts";
 import { omitEmpty } from "../common/response.ts";
 import type { MonitorSource } from "../common/source.ts";
 
-/** For a closed connection, `now` is the time at which it closed. */
+/**
+ * Returns the fields that all connections have. For a closed connection, `now` is the time at which it
+ * closed.
+ */
 export function connectionFields(
   clock: Clock,
   session: Session | EndedSession,
@@ -46,7 +49,10 @@ export function connectionFields(
   };
 }
 
-/** A socket to another region. `rows`: the subjects in which that region has interest. */
+/**
+ * The fields of a gateway connection. `rows` is the number of subjects in which the remote region has
+ * interest.
+ */
 export function gatewayFields(
   source: MonitorSource,
   session: Session & { readonly serverId: string },
@@ -98,7 +104,10 @@ export function tlsFields(source: MonitorSource, session: Session, auth = false)
   };
 }
 
-/** For a disconnected remote: tools read the fields of `connection` without checking that it exists. */
+/**
+ * A placeholder `connection` for a disconnected remote, because tools read its fields without checking that
+ * it exists.
+ */
 export function noConnection(): ConnectionInfo {
   return {
     cid: 0,
@@ -124,9 +133,11 @@ export function pendingFields({ egress, pendingAge }: Session, now: Millis): Pen
   return { pending_bytes: pendingBytes, pending_age_ms: Math.round(pendingAge.millis(egress, now)) };
 }
 
-/** Bytes written to the transport, without the overhead of TLS and WebSocket. With compression also the bytes
- *  received, and for each direction the ratio of protocol bytes to wire bytes and the bytes saved, which are
- *  negative if framing costs more than compression saves. */
+/**
+ * Returns the bytes written to the transport, without the overhead of TLS and WebSocket. With compression, it
+ * adds the bytes received, and for each direction the compression ratio (protocol bytes to wire bytes) and
+ * the bytes saved. The saving is negative if framing costs more than compression saves.
+ */
 export function wireFields({ egress, encoder, decoder }: CompressibleSession): WireFields {
   const sent = { out_wire_bytes: egress.wireBytes };
   if (encoder === null || decoder === null) return sent;
@@ -155,7 +166,8 @@ export function inAccount(core: Core, name: string): (session: { readonly accoun
   return (session) => account !== 0 && session.account === account;
 }
 
-/** Connections after their handshake that are neither closing nor broken, sorted by id. */
+/** Returns the leaf node connections whose handshake is done, and that are neither closing nor waiting to be
+ *  resumed. They are sorted by id. */
 export function linkedLeafs(core: Core): LeafSession[] {
   return [...(core.leafs?.all ?? [])].filter(isLinked).sort((a, b) => a.id - b.id);
 }

@@ -4,6 +4,7 @@
 import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
+import { timeText } from "../../lib/go-time.ts";
 import type { Client, Connz } from "../../monitoring-api/shapes/clients.ts";
 import type { SubjectFields } from "../../monitoring-api/shapes/parts.ts";
 import { collides } from "../../protocol/subject/match.ts";
@@ -15,7 +16,6 @@ import { ClientSession } from "../../sessions/client/session.ts";
 import { Kind } from "../../sessions/common/kind.ts";
 import { LeafSession } from "../../sessions/leaf/session.ts";
 import { LeafSolicited } from "../../sessions/leaf/solicited.ts";
-import { timeText } from "../common/format.ts";
 import {
   declared,
   flag,
@@ -40,7 +40,7 @@ import { EVERY_SUBJECT, subscriptionLists, subscriptionsIn } from "./subject-lis
 
 const STATES = ["open", "closed", "all"] as const;
 
-/** A word in a URL, and its index in a body. */
+/** The option `state` is a name in a URL, but an index into STATES in a JSON body. */
 const STATE: Option<(typeof STATES)[number]> = {
   members: { state: "int" },
   read: ({ query, body }) => STATES[Number(body.get("state"))] ?? query.state(),
@@ -57,7 +57,7 @@ export const CONNZ_OPTIONS = declared(
     state: STATE,
     /** null: clients and leaf nodes. */
     kind: parsed(text("kind"), kindOf),
-    /** "" for each of these four: all. */
+    /** For each of the next four filters, "" selects all connections. */
     user: text("user", "user"),
     account: text("acc", "acc"),
     mqttClient: text("mqtt_client", "mqtt_client"),
@@ -78,7 +78,7 @@ function checkCombination({ sort, state, filterSubject, account }: ConnzOptions)
     throw new QueryError("filter by subject only valid with account filtering");
 }
 
-/** The names are those in the field `kind`. */
+/** Parses the option `kind`, whose values are those of the response field `kind`. */
 function kindOf(name: string): typeof Kind.Client | typeof Kind.Leaf | null {
   if (name === "") return null;
   if (name === "Client") return Kind.Client;
@@ -122,7 +122,7 @@ export function* connz(source: MonitorSource, options: ConnzOptions): Sliced<Con
   };
 }
 
-/** The subjects of the open connections among these, by id. */
+/** Returns the subjects of each open connection in `entries`, by connection id. */
 function* subjectsOf(core: Core, entries: readonly Listed[], subs: Subs): Sliced<Map<number, SubjectFields>> {
   if (subs === "detail") yield* core.forwarder.flushDeliveries();
   const budget = new Budget();
@@ -188,7 +188,10 @@ function userOf(session: Listed["session"]): string {
   return "user" in session ? session.user : "";
 }
 
-/** Only a login has one. The field of a solicited leaf node with the same name is our own identity. */
+/**
+ * Returns the identity with which the peer logged in. A solicited leaf node has none: its `identity` field
+ * holds our own.
+ */
 function identityOf(session: Listed["session"]): ShownIdentity | null {
   return "identity" in session && !(session instanceof LeafSolicited) ? session.identity : null;
 }

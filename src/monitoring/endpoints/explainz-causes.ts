@@ -5,7 +5,7 @@ import type { ProblemGroup, Report } from "../../protocol/report.ts";
 import { matches } from "../../protocol/subject/match.ts";
 import type { Core } from "../../server/core.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
-import { isStandby, lacksAccount, type ServerReport } from "../problems/all-regions.ts";
+import { isStandby, lacksAccount, type ServerReport } from "../../status/problems/all-regions.ts";
 
 interface ReportedCause {
   readonly reason:
@@ -15,7 +15,7 @@ interface ReportedCause {
     | "account-differs"
     | "refused-there"
     | "cause-unknown";
-  /** The close reason of the region's connection to its cluster; else "". */
+  /** If the cause is an outage of the region's connection to its cluster, the close reason; otherwise "". */
   readonly code: string;
 }
 
@@ -26,7 +26,9 @@ const LOGIN_CODES: ReadonlySet<string> = new Set<CloseReason>([
   "Account Mismatch",
 ]);
 
-/** Returns null if the region just has no subscriber. The report of a standby says nothing about that. */
+/**
+ * Returns null if the region simply has no subscriber, or if the report is from a standby, which cannot tell.
+ */
 export function reportedCause(
   core: Core,
   author: ServerReport,
@@ -42,7 +44,7 @@ export function reportedCause(
   if (core.gateways!.identities.differsAt(author.gateway, name))
     return { reason: "account-differs", code: "" };
   if (lacksAccount(core, author, account)) return { reason: "unknown-account", code: "" };
-  // A report names only the first accounts of a problem.
+  // A report lists only the first few accounts of a problem, so ours may be among the unlisted ones.
   const unnamed = outages.filter(({ accounts, count }) => count > accounts.length);
   if (unnamed.length === 1 && report.accountsUp === 0) return outageCause(unnamed[0]!);
   if (isDenied(report, name, subject)) return { reason: "refused-there", code: "" };
@@ -58,7 +60,8 @@ export function isDenied({ rules }: Report, account: string, subject: Uint8Array
   const rule = rules?.find(([name]) => name === account || name === "");
   if (rule === undefined) return false;
   const [, allow, deny] = rule;
-  // The lists are a peer's, and compiling them takes much longer than one pass.
+  // Match the entries one by one: the lists come from a peer, and compiling them costs more than a single
+  // pass.
   const isMatch = (entry: string): boolean => {
     const pattern = bytesOf(entry);
     return matches(pattern, 0, pattern.length, subject, 0, subject.length);

@@ -1,6 +1,7 @@
 // The parts of /explainz on gateways and leaf nodes: which of their patterns match the subject, and for each
 // remote cluster whether it would get the message, and why.
 
+import { rulesOf } from "../../border/rules.ts";
 import { MatchList } from "../../interest/store.ts";
 import { textOf } from "../../lib/bytes.ts";
 import { NEVER } from "../../lib/clock.ts";
@@ -12,11 +13,10 @@ import { InterestKind, Source } from "../../sessions/common/kind.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { type OutboundMode, shownMode } from "../../sessions/gateway/outbound-account.ts";
 import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
-import { rulesOf } from "../../sessions/gateway/rules.ts";
-import { remoteState } from "../common/remote.ts";
+import { receivedReports } from "../../status/problems/all-regions.ts";
+import { remoteState } from "../../status/remote-state.ts";
 import { omitEmpty } from "../common/response.ts";
 import { forEachInSlices, type Sliced } from "../common/slices.ts";
-import { receivedReports } from "../problems/all-regions.ts";
 import { reportedCause } from "./explainz-causes.ts";
 import type { Cost, ExplainedMessage } from "./explainz-cost.ts";
 import { costFields } from "./usage.ts";
@@ -31,6 +31,7 @@ const REASONS = {
   "one-hop": "messages from a gateway are not sent to other gateways",
   refused: "denied by rule",
   "equal-names": "this region or two others have a JetStream consumer or object store of this name",
+  imported: "the cluster imports this subject, so it crosses only in the exporting account",
   muted: "it reported no interest in this subject",
   "no-account": "it reported no interest in this account",
   "no-interest": "no interest",
@@ -92,7 +93,18 @@ export function explainGateways(
   });
 }
 
-/** The regions from which our rules accept no message with this subject and reply, and the rule of each. */
+/**
+ * Marks the message as not sent to any region. Used for a message from the cluster that the sidecar drops
+ * because of a stream import in the cluster.
+ */
+export function keptByImport(regions: readonly ExplainedRegion[]): ExplainedRegion[] {
+  return regions.map(({ name }) => explainedRegion(name, "imported", {}));
+}
+
+/**
+ * Returns the regions from which our rules would deny a message with this subject and reply, each with the
+ * denying rule.
+ */
 export function deniedRegions(
   core: Core,
   account: number,
@@ -110,7 +122,7 @@ export function deniedRegions(
   });
 }
 
-/** The regions at whose border the reply gets a tag. */
+/** Returns the regions for which the reply subject is tagged, so that the response can pass an allow list. */
 export function taggingRegions(core: Core, account: number, reply: Uint8Array, source: Source): string[] {
   const tagging = otherRemotes(core).filter(({ name }) => {
     const rules = rulesOf(core.gateways!.options, name, core);
@@ -121,7 +133,9 @@ export function taggingRegions(core: Core, account: number, reply: Uint8Array, s
   return [...new Set(tagging.map(({ name }) => regionOf(name)))];
 }
 
-/** No message goes to a server of our own region. */
+/**
+ * Returns the remotes in other regions. Servers of our own region are left out, because they get no messages.
+ */
 function otherRemotes({ gateways }: Core): GatewayRemote[] {
   if (gateways === null) return [];
   const own = gateways.options.identity.gateway;
@@ -181,7 +195,8 @@ export class Patterns {
   }
 }
 
-/** Covers gateways and leaf nodes only; clients have their patterns in their subscriptions. */
+/** Returns the patterns by which each gateway and leaf node has interest in the subject. Clients are left
+ *  out, because their patterns are read from their subscriptions. */
 export function* patternsOf(core: Core, account: number, subject: Uint8Array): Sliced<Patterns> {
   const { store, queues } = core;
   const matched = new MatchList();

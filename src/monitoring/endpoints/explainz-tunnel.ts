@@ -1,12 +1,13 @@
 // /explainz of a tunnel. The nats-servers decide by their interest whether a message is sent, and a tunnel
-// stores none. It says what happens to a message that is sent: the rules of both ends, the lane and the cost.
+// stores no interest. So the response says only what happens to a message if it is sent: the rules of both
+// ends, the lane and the cost.
 
+import { rulesOf } from "../../border/rules.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { ExplainedRegion, ExplainedSubject, Explainz } from "../../monitoring-api/shapes/explainz.ts";
 import { routingPrefixBytes } from "../../protocol/subject/reserved.ts";
 import type { Core } from "../../server/core.ts";
 import { shownMode } from "../../sessions/gateway/outbound-account.ts";
-import { rulesOf } from "../../sessions/gateway/rules.ts";
 import { linkOptionsOf } from "../../status/region-links.ts";
 import { outageAt, socketsTo } from "../../status/tunnel-outages.ts";
 import type { Destination } from "../../tunnel/destination.ts";
@@ -23,7 +24,7 @@ interface Asked extends Pick<Explainz, "account" | "subject" | "from" | "size"> 
   readonly reply: string;
 }
 
-/** Any account may be asked for, because a tunnel has no list of them. Throws QueryError for a kind of sender
+/** Accepts any account name, because a tunnel has no list of accounts. Throws QueryError for a kind of sender
  *  that a tunnel does not have. */
 export function explainTunnel(
   core: Core,
@@ -75,7 +76,10 @@ function explainRegion(core: Core, region: Destination, asked: Asked, cost: Cost
   });
 }
 
-/** Returns the name of the rule; "" if the message passes. Accounts that a rule names always have an id. */
+/**
+ * Returns the name of the rule that denies the message; "" if the message passes. The lookup by account id
+ * misses no rule, because every account that a rule names has an id.
+ */
 function denyingRule(core: Core, region: string, way: "in" | "out", { account, subject }: Asked): string {
   const { options } = core.tunnel!;
   if (account === options.systemAccount) return "";

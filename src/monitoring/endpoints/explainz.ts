@@ -36,17 +36,18 @@ import type { Core } from "../../server/core.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
 import { Kind, Source } from "../../sessions/common/kind.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
+import { problemsOfAccount } from "../../status/problems/problems.ts";
 import { declared, type OptionValue, parsed, text, uint } from "../common/options.ts";
 import { QueryError } from "../common/query.ts";
 import { head, omitEmpty } from "../common/response.ts";
 import type { Sliced } from "../common/slices.ts";
 import type { MonitorSource } from "../common/source.ts";
-import { problemsOfAccount } from "../problems/problems.ts";
 import { linkedLeafs } from "./connection.ts";
 import { Cost, type ExplainedMessage } from "./explainz-cost.ts";
 import {
   deniedRegions,
   explainGateways,
+  keptByImport,
   type Patterns,
   patternsOf,
   taggingRegions,
@@ -113,7 +114,14 @@ export function* explainz(source: MonitorSource, options: ExplainzOptions): Slic
   const tagged = taggingRegions(core, account, asked.reply, FROM[from]);
   const sender = from === "leaf" ? senderOf(core, account, leaf) : null;
   const explainer = new Explainer(core, asked, sender);
-  const found = yield* explainer.explain(account, bytesOf(subject), FROM[from], 0);
+  const explained = yield* explainer.explain(account, bytesOf(subject), FROM[from], 0);
+  // In a sidecar, `from=client` means a client of the cluster. The cluster's stream imports do not affect
+  // messages from our own leaf nodes.
+  const isFromCluster = from === "client" || (sender !== null && leadsToHub(sender));
+  const imports = core.inspector.keeping(name, bytesOf(subject));
+  const keptBy = imports.filter(({ type }) => type !== "stream" || isFromCluster || from === "gateway");
+  const isKept = isFromCluster && keptBy.some(({ type }) => type === "stream");
+  const found = isKept ? omitEmpty({ gateways: keptByImport(explained.gateways ?? []) }) : explained;
   return {
     ...head(source),
     account: name,
@@ -123,17 +131,19 @@ export function* explainz(source: MonitorSource, options: ExplainzOptions): Slic
     ...omitEmpty({ leaf: sender?.remoteName, standby_of: standbyOf(core, name) }),
     ...omitEmpty({
       problems: problemsOfAccount(core, name),
-      kept_by: core.inspector.keeping(name, bytesOf(subject)),
+      kept_by: keptBy,
     }),
     ...(reply === "" ? {} : { reply: replyFields(reply, asked.isMapped, tagged) }),
     ...found,
-    receivers: explainer.cost.receivers,
-    bytes: explainer.cost.bytes,
+    receivers: isKept ? 0 : explainer.cost.receivers,
+    bytes: isKept ? 0 : explainer.cost.bytes,
   };
 }
 
-/** The leaf node connection with this name. Without a name: a hub, else the oldest one; null if the account
- *  has none. Throws QueryError for an unknown name. */
+/**
+ * Returns the leaf node connection with this name, or throws QueryError. If `name` is "", returns a
+ * connection to a hub, or else the oldest connection, or null if the account has none.
+ */
 function senderOf(core: Core, account: number, name: string): LeafSession | null {
   const links = linkedLeafs(core).filter((link) => link.account === account);
   if (name === "") return links.find(leadsToHub) ?? links[0] ?? null;
@@ -160,7 +170,8 @@ class Explainer {
     this.#resolver = new Resolver(core);
   }
 
-  /** `depth`: number of accounts passed so far. `isMapped`: the account's mappings are already applied. */
+  /** `depth`: the number of service imports that the message has passed so far. `isMapped`: the account's
+   *  mappings are already applied. */
   *explain(
     account: number,
     subject: Uint8Array,
@@ -192,7 +203,7 @@ class Explainer {
     );
     const set =
       depth === 0 ? all : this.#resolver.withoutStreamImports(all, account, subject, 0, subject.length);
-    const patterns = yield* patternsOf(core, account, subject); // Reads them before it yields.
+    const patterns = yield* patternsOf(core, account, subject); // Reads the store before its first yield.
     const shown = textOf(subject);
     const queues: ExplainedQueue[] = [];
     for (const queue of set.queues) {
@@ -218,7 +229,7 @@ class Explainer {
     });
   }
 
-  /** The origin of the message behind this many service imports. */
+  /** The origin of the message after `depth` service imports. */
   #exceptAt(depth: number): Origin | null {
     const { sender } = this;
     return sender === null || depth === 0 ? sender : originBehindService(sender);
@@ -236,7 +247,7 @@ class Explainer {
     };
   }
 
-  /** Clients are preferred to leaf nodes; one of them is chosen at random. Empty if none can be. */
+  /** Explains a queue group; empty if it has no usable member. Clients are preferred to leaf nodes. */
   #queue(
     queue: QueueTarget,
     imported: readonly ImportedSubscription[],
@@ -346,7 +357,7 @@ class Explainer {
   }
 }
 
-/** False if it was removed since the receivers were looked up. */
+/** False if the subscription was removed after the receivers were looked up. */
 function isSubscribed({ row }: Subscription): boolean {
   return row !== 0;
 }

@@ -1,6 +1,7 @@
 // Accounts of one gateway connection in /gatewayz: interest mode, traffic and subjects.
 
 import type { Millis } from "../../lib/clock.ts";
+import { timeText } from "../../lib/go-time.ts";
 import type {
   GatewayAccountInfo,
   GatewayAccounts,
@@ -17,7 +18,6 @@ import { changesOf } from "../../sessions/gateway/mode-history.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { type OutboundAccount, shownMode } from "../../sessions/gateway/outbound-account.ts";
 import type { OutboundAccounts } from "../../sessions/gateway/outbound-accounts.ts";
-import { timeText } from "../common/format.ts";
 import { pick } from "../common/pick.ts";
 import type { Subs } from "../common/query.ts";
 import { type Budget, omitEmpty } from "../common/response.ts";

@@ -2,6 +2,7 @@
 // §9.1.
 
 import { NEVER } from "../../lib/clock.ts";
+import { timeText } from "../../lib/go-time.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import type {
   GatewayAccounts,
@@ -21,7 +22,6 @@ import { urlKey } from "../../sessions/gateway/options.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
 import { gatewayOptionsOf, statesOf, updateCounts } from "../../status/region-links.ts";
-import { timeText } from "../common/format.ts";
 import { declared, flag, type OptionValue, SUBS, text } from "../common/options.ts";
 import { remoteFields, remoteHistory } from "../common/remote.ts";
 import { Budget, head, omitEmpty } from "../common/response.ts";
@@ -39,7 +39,7 @@ import { usageFields } from "./usage.ts";
 
 export const GATEWAYZ_OPTIONS = declared(
   {
-    /** A gateway, or all of a region; "": all. */
+    /** The name of a gateway, or of a region to select all its gateways; "": all. */
     name: text("gw_name", "name"),
     /** Only with `accounts`. */
     subs: SUBS,
@@ -184,7 +184,7 @@ class GatewayView {
     let suppressed = 0;
     for (const state of session.accounts.kept.values()) suppressed += state.suppressed;
     const connection = { ...gatewayFields(this.source, session, session.interestCount), suppressed };
-    // While the connection is lost, messages wait and the counters go on.
+    // While a resumable link is disconnected, it buffers messages and keeps its counters; only `cid` is 0.
     return session.disconnectedAt === NEVER ? connection : { ...connection, cid: 0 };
   }
 }
@@ -193,7 +193,7 @@ function peerFields(session: GatewayInbound | GatewayOutbound): Partial<GatewayE
   return omitEmpty({ server_name: session.serverName, version: session.version });
 }
 
-/** Oldest first, limited to those kept. */
+/** Returns the recent changes of interest mode, oldest first. */
 function modeEvents(core: Core, { recent }: ModeHistory): ModeEvent[] {
   const last = new Map<number, number>();
   return recent.toArray().map(({ account, at, from, mode }) => {

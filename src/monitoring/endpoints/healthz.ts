@@ -2,10 +2,10 @@
 // listed in the details but do not make the server unhealthy: a restart would not help.
 
 import type { Healthz } from "../../monitoring-api/shapes/servers.ts";
+import { problemsOfServer } from "../../status/problems/problems.ts";
 import { declared, flag, text } from "../common/options.ts";
 import { type JsonObject, omitEmpty } from "../common/response.ts";
 import type { MonitorSource } from "../common/source.ts";
-import { problemsOfServer } from "../problems/problems.ts";
 import { recentlyClosed, recentlyResumed } from "./recently-closed.ts";
 import { whyInactive } from "./region.ts";
 
@@ -16,7 +16,7 @@ export interface Health {
 
 export const HEALTHZ_OPTIONS = declared(
   {
-    // Without JetStream, all but `details` are only checked.
+    // There is no JetStream, so all options except `details` are validated and then ignored.
     enabled: flag("js-enabled", "js-enabled"),
     enabledOnly: flag("js-enabled-only", "js-enabled-only"),
     serverOnly: flag("js-server-only", "js-server-only"),
@@ -34,12 +34,12 @@ export function healthz(source: MonitorSource, { details }: { readonly details: 
   const error = notReady ?? source.core.failover.conflicts.problem;
   const more = details && notReady === null ? detailsOf(source) : {};
   if (error === null) return { status: 200, body: { status: "ok", ...more } };
-  // As nats-server 2.15 answers in lame duck mode.
+  // This is the format in which nats-server 2.15 answers in lame duck mode.
   const why = details ? { errors: [{ type: "CONNECTION", error }] } : { error };
   return { status: 500, body: { status: "error", ...why, ...more } };
 }
 
-/** The problems, recently closed connections except normal closes, and those that went on. */
+/** The problems, the recent abnormal closes, and the connections that were recently resumed. */
 function detailsOf(source: MonitorSource): JsonObject {
   return omitEmpty({
     ...roleFields(source),
@@ -64,20 +64,37 @@ export function livez(): Health {
 export const READYZ_OPTIONS = declared({
   /** Also fail on a server that is not active: for a load balancer in front of clients and leaf nodes. */
   active: flag("active"),
-  /** Also fail on a server that was ready, but would not become so now: for `rollout` and `healthcheck`. */
+  /**
+   * Also fail if the server was ready once, but does not meet the conditions now. Used by `rollout` and
+   * `healthcheck`.
+   */
   now: flag("now"),
+  /**
+   * Do not fail because a standby's rules differ from the active server's. In a rolling update, the standby
+   * gets the new rules first.
+   */
+  anyRules: flag("any_rules"),
 });
 
-/** Why the server is not ready: src/server/readiness.ts, or a listener does not accept. null if it is. */
-export function whyNotReady(source: MonitorSource): string | null {
-  return source.notReady() ?? source.core.readiness.whyNot();
+/**
+ * Returns why the server is not ready: a listener does not accept, or src/server/readiness.ts has a reason.
+ * Returns null if it is ready.
+ */
+export function whyNotReady(source: MonitorSource, anyRules = false): string | null {
+  const { readiness } = source.core;
+  return source.notReady() ?? readiness.whyNot() ?? (anyRules ? null : readiness.otherRules());
 }
 
 /** /readyz: 503 with the reason until the server is ready, and again during shutdown. */
-export function readyz(source: MonitorSource, { active, now } = { active: false, now: false }): Health {
+export function readyz(
+  source: MonitorSource,
+  { active = false, now = false, anyRules = false } = {},
+): Health {
   const { core } = source;
   const error =
-    whyNotReady(source) ?? (now ? core.readiness.missing() : null) ?? (active ? whyInactive(core) : null);
+    whyNotReady(source, anyRules) ??
+    (now ? core.readiness.missing() : null) ??
+    (active ? whyInactive(core) : null);
   if (error === null) return { status: 200, body: { status: "ok", ...roleFields(source) } };
   return { status: 503, body: { status: "unavailable", error, ...roleFields(source) } };
 }

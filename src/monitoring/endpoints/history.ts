@@ -1,15 +1,18 @@
 // /historyz and /eventz: the traffic of the last hour, and what has happened.
 
-import type { Eventz, Historyz } from "../../monitoring-api/shapes/history.ts";
+import { lossAmount, lossPlace } from "../../monitoring-api/losses.ts";
+import type { Eventz, Historyz, ServerEvent } from "../../monitoring-api/shapes/history.ts";
+import type { RegionLoss } from "../../monitoring-api/shapes/statusz.ts";
+import { lossesOfRegions } from "../../status/problems/region-losses.ts";
 import { declared, type OptionValue, text } from "../common/options.ts";
 import { head } from "../common/response.ts";
 import type { MonitorSource } from "../common/source.ts";
 
-/** Five minutes. */
+/** Number of samples in the overview of all series: five minutes. */
 const OVERVIEW_SAMPLES = 60;
 
 export const HISTORYZ_OPTIONS = declared({
-  /** The whole hour of this series; "": the last minutes of all. */
+  /** The series to return for the whole hour; "": the last five minutes of all series. */
   series: text("series"),
 });
 
@@ -19,5 +22,13 @@ export function historyz(source: MonitorSource, { series }: OptionValue<typeof H
 }
 
 export function eventz(source: MonitorSource): Eventz {
-  return { ...head(source), events: source.history.events() };
+  const losses = lossesOfRegions(source.core, source.incidents.all).map(lossEvent);
+  const events = [...losses, ...source.history.events()];
+  return { ...head(source), events: events.sort((one, other) => Date.parse(other.at) - Date.parse(one.at)) };
+}
+
+function lossEvent(loss: RegionLoss): ServerEvent {
+  const { start: at, region, causes, reported } = loss;
+  const text = `${lossPlace(loss)}: ${lossAmount(loss)}`;
+  return { at, kind: "loss", region, text, cause: causes.join(", "), ...(reported ? { reported } : {}) };
 }

@@ -3,6 +3,7 @@
 
 import type { Clock } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
+import { rttText, timeText, uptimeText } from "../../lib/go-time.ts";
 import type { Leaf, LeafPeer, LeafRemoteInfo, Leafz } from "../../monitoring-api/shapes/leafz.ts";
 import type { Core } from "../../server/core.ts";
 import { LinkTotals, leafKey } from "../../server/statistics/totals.ts";
@@ -13,10 +14,10 @@ import type { LeafUrl } from "../../sessions/leaf/options.ts";
 import type { LeafRemote } from "../../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import { LeafSolicited } from "../../sessions/leaf/solicited.ts";
-import { rttText, timeText, uptimeText } from "../common/format.ts";
+import { remoteState } from "../../status/remote-state.ts";
 import { declared, flag, type Option, type OptionValue, text, uint } from "../common/options.ts";
 import { pick } from "../common/pick.ts";
-import { remoteFields, remoteHistory, remoteState } from "../common/remote.ts";
+import { remoteFields, remoteHistory } from "../common/remote.ts";
 import { Budget, head, omitEmpty } from "../common/response.ts";
 import { rowsOf, type Sliced } from "../common/slices.ts";
 import type { MonitorSource } from "../common/source.ts";
@@ -27,10 +28,10 @@ import { type PeerSubjects, peerSubjects } from "./peer-subjects.ts";
 import { recentlyClosed } from "./recently-closed.ts";
 import { SUBJECT_OPTIONS } from "./subject-list.ts";
 
-/** Minimum number of remotes shown on a page. */
+/** A paged response lists up to this many remotes, or up to `limit` if that is larger. */
 const REMOTES_SHOWN = 100;
 
-/** The same orders as in /connz, where both have the figure. */
+/** The sort keys. A key that also exists in /connz has the same name in both. */
 const ORDERS = {
   name: ({ link }) => link.remoteName,
   account: ({ account }) => account,
@@ -56,7 +57,7 @@ const SOLICITED: Option<boolean | null> = {
 
 export const LEAFZ_OPTIONS = declared(
   {
-    /** A list of subjects; as in nats-server, there is no detailed form. */
+    /** Whether to list the subjects. As in nats-server, there is no detailed form. */
     subs: flag("subs", "subscriptions"),
     /** The local account; "": all. */
     account: text("acc", "account"),
@@ -110,7 +111,7 @@ function chosenLinks(core: Core, { account, id, solicited }: LeafzOptions): Name
     .map((link) => ({ link, account: nameOf(core, link) }));
 }
 
-/** Remotes that are down come first, otherwise the order of the configuration. */
+/** Sorts remotes that are down first, and otherwise keeps the order of the configuration. */
 function worstFirst(remotes: readonly LeafRemote[]): LeafRemote[] {
   const isUp = (remote: LeafRemote): number =>
     Number(["connected", "standby", "disabled"].includes(remoteState(remote)));
@@ -121,7 +122,10 @@ function nameOf(core: Core, { account }: LeafSession): string {
   return core.accounts.text(account);
 }
 
-/** Begins with nats-server's fields in its order. `index`: that of its entry in `remotes`, if it has one. */
+/**
+ * Returns the entry of one leaf node, starting with nats-server's fields in nats-server's order. `index` is
+ * the position of its remote in `remotes`, if it has one.
+ */
 function leafRow(
   source: MonitorSource,
   link: LeafSession,
@@ -178,7 +182,7 @@ function peerFields(link: LeafSession, remote: number | undefined): LeafPeer {
   };
 }
 
-/** Number of closed connections per peer and account that ended by a loop, among those still kept. */
+/** Counts the recently closed connections that were closed because of a loop, by peer and account. */
 function loopsByPeer(core: Core): Map<string, number> {
   const loops = new Map<string, number>();
   for (const { session, reason } of core.past.recent.toArray()) {

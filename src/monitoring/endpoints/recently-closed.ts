@@ -1,13 +1,13 @@
-// Recently closed connections, except normal closes, and those that broke and were continued. They leave no
-// remote that could be shown as down. /healthz lists all of them, /gatewayz and /leafz with history the
-// closed ones of their kind.
+// Connections that recently closed abnormally, and connections that broke and were resumed. They need lists
+// of their own, because after a reconnect the state of the remote no longer shows that anything has happened.
+// /healthz lists both; /gatewayz and /leafz with `history` list the closed connections of their kind.
 
 import type { Millis } from "../../lib/clock.ts";
+import { timeText } from "../../lib/go-time.ts";
 import type { LogFields } from "../../lib/log.ts";
 import type { EndedLately } from "../../monitoring-api/shapes/parts.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
 import { remotesOf } from "../../status/region-links.ts";
-import { timeText } from "../common/format.ts";
 import type { JsonObject } from "../common/response.ts";
 import type { MonitorSource } from "../common/source.ts";
 
@@ -48,8 +48,10 @@ export function recentlyClosed({ core }: MonitorSource, only?: LogFields["kind"]
   return [...groups.values()];
 }
 
-/** One entry per remote whose connection broke and was continued by the next one. `reason`: why it broke
- *  last. */
+/**
+ * One entry per remote whose link broke and was resumed on a new connection. `reason` is the cause of the
+ * latest break.
+ */
 export function recentlyResumed({ core }: MonitorSource): JsonObject[] {
   const from = core.now() - LISTED_MILLIS;
   const resumed: JsonObject[] = [];
@@ -65,7 +67,7 @@ export function recentlyResumed({ core }: MonitorSource): JsonObject[] {
         reason = broken;
         last = timeText(core.world.clock, at);
       }
-      // After a new login, it goes on without having been broken.
+      // A link also resumes after a new login. That is not a break, so only "paused" sets a cause.
       if (what !== "dial failed") broken = what === "paused" ? why : null;
     }
     if (count > 0) resumed.push({ kind, peer: remote.name, reason, count, last });

@@ -1,17 +1,18 @@
 // Which server of our region is active, since when and why.
 
+import { timeText } from "../../lib/go-time.ts";
 import type { OwnRegion } from "../../monitoring-api/shapes/gatewayz.ts";
 import type { Core } from "../../server/core.ts";
-import { timeText } from "../common/format.ts";
 
-/** For /gatewayz. Empty if the gateway name has no slash. */
+/** The `region` field of /gatewayz. Empty if the gateway name has no slash. */
 export function regionFields({ pair, world }: Core): { region?: OwnRegion } {
   if (pair === null) return {};
   const { name, active, since, reason, servers } = pair.status;
   return { region: { name, active, since: timeText(world.clock, since), reason, servers } };
 }
 
-/** The server that forwards the account in our place; "" if we do it, or none does. */
+/** Returns the server that forwards the account's messages instead of this one; "" if this server forwards
+ *  them, or no server does. */
 export function standbyOf({ pair, failover }: Core, account: string): string {
   if (pair?.status.role === "standby") return pair.status.active;
   return failover.conflicts.serverIn(account);

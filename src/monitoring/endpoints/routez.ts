@@ -3,11 +3,11 @@
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
+import { rttText, timeText, uptimeText } from "../../lib/go-time.ts";
 import type { RouteConnection, RouteRemoteInfo, Routez } from "../../monitoring-api/shapes/routez.ts";
 import type { Core } from "../../server/core.ts";
 import type { RouteRemote } from "../../sessions/route/remotes.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
-import { rttText, timeText, uptimeText } from "../common/format.ts";
 import { declared, type OptionValue, SUBS } from "../common/options.ts";
 import { Budget, head, omitEmpty } from "../common/response.ts";
 import type { Sliced } from "../common/slices.ts";

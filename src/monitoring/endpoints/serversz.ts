@@ -1,8 +1,8 @@
 // /serversz: the other servers of the super-cluster, as they describe themselves in the system account.
 // nats-server has no such endpoint.
 
+import { timeText } from "../../lib/go-time.ts";
 import type { ListedServer, Serversz } from "../../monitoring-api/shapes/servers.ts";
-import { timeText } from "../common/format.ts";
 import { declared, type OptionValue, parsed } from "../common/options.ts";
 import type { OtherServer } from "../common/other-servers.ts";
 import { pick } from "../common/pick.ts";
@@ -12,7 +12,7 @@ import type { MonitorSource } from "../common/source.ts";
 import { listingOptions, type Orders, selectionOf } from "./listing.ts";
 
 const ORDERS = {
-  // A single server may have no cluster.
+  // A standalone server may have no cluster name, and is then sorted by its own name.
   cluster: ({ cluster, name }) => `${cluster || name}\n${name}`,
   name: ({ name }) => name,
   connections: ({ connections }) => connections,
@@ -35,7 +35,7 @@ export function* serversz(
   yield* forEachInSlices(all, (server) => {
     if (!isSilent(server)) present.add(ORDERS.cluster(server));
   });
-  // A server that was restarted has another id.
+  // A restarted server has a new id, so hide a silent entry if a live server has the same cluster and name.
   const listed = all.filter((server) => !isSilent(server) || !present.has(ORDERS.cluster(server)));
   const selection = selectionOf(listing, ORDERS, ({ name, cluster }) => [name, cluster]);
   const { items, total } = yield* pick(listed, selection);

@@ -1,6 +1,7 @@
 // /statusz: every region and every problem, as this server knows them.
 
 import { dateOf, NEVER } from "../../lib/clock.ts";
+import { dateText, rttText } from "../../lib/go-time.ts";
 import { printable } from "../../lib/printable.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import { PRODUCT_VERSION } from "../../lib/version.ts";
@@ -8,7 +9,9 @@ import type { Problem } from "../../monitoring-api/shapes/servers.ts";
 import type { RegionReport, RegionStatus, Statusz } from "../../monitoring-api/shapes/statusz.ts";
 import type { Core } from "../../server/core.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
-import { lossesOf } from "../../status/losses.ts";
+import { problemsOfRegions, reportsByRegion, type ServerReport } from "../../status/problems/all-regions.ts";
+import { type ProblemSource, problemsOfServer } from "../../status/problems/problems.ts";
+import { lossesOfRegions } from "../../status/problems/region-losses.ts";
 import {
   connectionsOf,
   gatewayOptionsOf,
@@ -18,10 +21,8 @@ import {
 } from "../../status/region-links.ts";
 import { socketsTo } from "../../status/tunnel-outages.ts";
 import { deniedMessagesOf, tunnelsOfRegion } from "../../status/tunnel-status.ts";
-import { dateText, rttText, timeText } from "../common/format.ts";
 import { omitEmpty } from "../common/response.ts";
-import { problemsOfRegions, reportsByRegion, type ServerReport } from "../problems/all-regions.ts";
-import { type ProblemSource, problemsOfServer } from "../problems/problems.ts";
+import type { MonitorSource } from "../common/source.ts";
 
 /** Why a region has no report. */
 const UNKNOWN = {
@@ -30,11 +31,11 @@ const UNKNOWN = {
   natsServers: "nats-servers send no report, so only the link is known",
 } as const;
 
-export function statusz(source: ProblemSource): Statusz {
+export function statusz(source: ProblemSource & Pick<MonitorSource, "incidents">): Statusz {
   const { core } = source;
   if (core.tunnel !== null) updateCounts(core);
-  const losses = lossesOf(core, (at) => timeText(core.world.clock, at));
-  const status = { ...statusOf(core, problemsOfServer(source)), ...omitEmpty({ losses }) };
+  const losses = lossesOfRegions(core, source.incidents.recent);
+  const status = { ...statusOf(source, problemsOfServer(source)), ...omitEmpty({ losses }) };
   if (core.tunnel === null) return status;
   return {
     ...status,
@@ -44,7 +45,10 @@ export function statusz(source: ProblemSource): Statusz {
 }
 
 /** `problems`: those of this server. */
-export function statusOf(core: Core, problems: readonly Problem[]): Statusz {
+export function statusOf(
+  { core, lasting }: Omit<ProblemSource, "running">,
+  problems: readonly Problem[],
+): Statusz {
   const reports = reportsByRegion(core, problems);
   const [own] = reports.values();
   const others = [...statesOf(core)].map(([name, { state }]): RegionStatus => {
@@ -65,7 +69,7 @@ export function statusOf(core: Core, problems: readonly Problem[]): Statusz {
     server_name: core.options.client.serverName,
     version: PRODUCT_VERSION,
     regions: [{ name, link: "own", report: ownFigures(own!) }, ...others],
-    problems: problemsOfRegions(core, reports),
+    ...problemsOfRegions(core, reports, lasting),
   };
 }
 
@@ -102,7 +106,10 @@ function figuresOf({ report: { active, standbys, accounts, accountsUp } }: Serve
   return { active, standbys, accounts, accounts_up: accountsUp };
 }
 
-/** The accounts are those of the active server. Heartbeats bring the roles sooner than its report. */
+/**
+ * The figures of our own region. Accounts come from the active server's report. Roles come from this server,
+ * because heartbeats update them sooner than reports do.
+ */
 function ownFigures(reports: readonly ServerReport[]): RegionReport {
   const { active, standbys } = reports.find(({ session }) => session === null)!.report;
   return { ...figuresOf(reports[0]!), active, standbys };

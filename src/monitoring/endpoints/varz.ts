@@ -5,18 +5,18 @@ import { isCredentialsFolder } from "../../config/blocks/users.ts";
 import type { Running } from "../../config/running.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
+import { dateText, nanosOf, timeText, uptimeText } from "../../lib/go-time.ts";
 import type { CountsByKind, Varz } from "../../monitoring-api/shapes/servers.ts";
 import type { Core } from "../../server/core.ts";
 import type { Totals } from "../../server/statistics/totals.ts";
 import { urlKey } from "../../sessions/gateway/options.ts";
 import { remotesOf } from "../../status/region-links.ts";
-import { dateText, nanosOf, timeText, uptimeText } from "../common/format.ts";
 import { type JsonObject, omitEmpty } from "../common/response.ts";
 import type { MonitorListener, MonitorSource } from "../common/source.ts";
 import { linkedLeafs } from "./connection.ts";
 import { countSubscriptions } from "./subsz.ts";
 
-/** nats-server's value without TLS. */
+/** The `tls_timeout` that nats-server reports for a listener without TLS. */
 const TLS_MILLIS: Millis = 2_000;
 
 export function varz(source: MonitorSource, listener: MonitorListener): Varz & JsonObject {
@@ -125,7 +125,10 @@ function clusterFields(core: Core, { configuration: { cluster } }: Running): Jso
   });
 }
 
-/** Only configured remotes, each with its configured and discovered URLs. Source: gateway.md §9.2. */
+/**
+ * The `gateway` field. It lists only configured remotes, each with its configured and discovered URLs.
+ * Source: gateway.md §9.2.
+ */
 function gatewayFields(core: Core, { configuration, notAfter }: Running): JsonObject {
   const { gateway } = configuration;
   if (gateway === null) return {};

@@ -2,13 +2,17 @@
 // slices, and kept only in memory; see decision 43.
 
 import { dateOf, type Millis } from "../../lib/clock.ts";
+import { Lasting } from "../../lib/lasting.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import { PRODUCT_VERSION } from "../../lib/version.ts";
 import type { EventKind, Historyz, ServerEvent } from "../../monitoring-api/shapes/history.ts";
 import type { Problem } from "../../monitoring-api/shapes/servers.ts";
+import { findingsOf } from "../../monitoring-api/status.ts";
 import type { Core } from "../../server/core.ts";
 import { CHANGE_REASONS, type ChangeCause } from "../../sidecar/failover/status.ts";
+import { keyOfEntry } from "../../status/problems/all-regions.ts";
 import { gatewayOptionsOf } from "../../status/region-links.ts";
+import { TrafficPeriods } from "../../status/traffic/periods.ts";
 import type { Sliced } from "../common/slices.ts";
 import type { HistorySource } from "../common/source.ts";
 import { statusOf } from "../endpoints/statusz.ts";
@@ -29,14 +33,18 @@ const CHANGE_KINDS: Readonly<Record<ChangeCause, EventKind>> = {
 };
 
 export class History implements HistorySource {
+  readonly subjects: TrafficPeriods | null;
+  /** Tracks how long each entry of /statusz has lasted across the samples. */
+  readonly lasting = new Lasting();
   readonly #timeline = new Timeline();
   readonly #status = new StatusEvents(this.#timeline);
   readonly #traffic: TrafficHistory;
   readonly #region: string;
-  /** What has happened until this time is in the timeline. */
+  /** The time up to which events have been added to the timeline. */
   #collectedAt: Millis = 0;
 
   constructor(private readonly core: Core) {
+    this.subjects = TrafficPeriods.start(core);
     this.#traffic = new TrafficHistory(core);
     this.#region = regionOf(gatewayOptionsOf(core)?.identity.gateway ?? "");
     this.#add(core.now(), "start", `${core.options.client.serverName}, version ${PRODUCT_VERSION}`);
@@ -45,8 +53,14 @@ export class History implements HistorySource {
   /** Call it every five seconds with this server's problems. One sample must end before the next. */
   *sample(problems: readonly Problem[]): Sliced<void> {
     yield* this.#traffic.sample();
+    yield* this.subjects?.advance() ?? [];
     yield;
-    this.#status.check(statusOf(this.core, problems), this.core.now());
+    const status = statusOf({ core: this.core, lasting: this.lasting }, problems);
+    this.lasting.check(
+      findingsOf(status).map((entry) => [keyOfEntry(entry), entry]),
+      this.core.now(),
+    );
+    this.#status.check(status, this.core.now());
     yield;
     this.#collect();
   }
@@ -57,7 +71,7 @@ export class History implements HistorySource {
     if (typeof result === "string")
       this.#add(now, "reload refused", "the configuration is unchanged", result);
     else {
-      // The keys of one entry of a list count once.
+      // Changes to several keys of the same list entry are shown as one.
       const keys = [...new Set(result.map((key) => key.replace(/\].*/s, "]")))];
       this.#add(now, "reload", keys.length === 0 ? "no changes" : `changed ${listText(keys)}`);
     }

@@ -1,31 +1,32 @@
-// Events from the changes of /statusz: problems that begin and end, and other regions' active servers.
+// Events from the changes of /statusz: its problems and notices, and other regions' active servers.
 
 import type { Millis } from "../../lib/clock.ts";
+import { Lasting } from "../../lib/lasting.ts";
 import type { RegionProblem, Statusz } from "../../monitoring-api/shapes/statusz.ts";
 import { listText, type Timeline } from "./timeline.ts";
 
-/** The problems of one kind in one region, whatever their number. */
-interface Tracked {
-  readonly problems: readonly RegionProblem[];
+/** The problems or notices of one kind in one region, whatever their number. */
+interface Group {
+  readonly title: "problem" | "notice";
+  readonly first: RegionProblem;
   /** The affected accounts, servers or subjects. */
   readonly scope: string;
-  /** When the scope was first found. */
-  readonly at: Millis;
-  /** Number of checks in a row that have found it. */
-  readonly checks: number;
-  /** The scope in the last event; null: there was none. */
-  readonly shown: string | null;
 }
 
 export class StatusEvents {
-  #tracked = new Map<string, Tracked>();
-  /** By other region. */
+  readonly #groups = new Lasting<Group>();
+  /** The same groups, keyed by group and scope together. This shows for how long a scope has been
+   *  unchanged. */
+  readonly #scopes = new Lasting<Group>();
+  /** For each group's key: the scope that the group's latest event showed. */
+  readonly #shown = new Map<string, string>();
+  /** The active server of each other region. */
   #active = new Map<string, string>();
 
   constructor(private readonly timeline: Timeline) {}
 
-  check({ regions, problems }: Statusz, now: Millis): void {
-    this.#checkProblems(problems, now);
+  check({ regions, problems, notices = [] }: Statusz, now: Millis): void {
+    this.#checkGroups([...groupsOf("problem", problems), ...groupsOf("notice", notices)], now);
     const before = this.#active;
     this.#active = new Map();
     for (const { name: region, link, report } of regions) {
@@ -38,34 +39,45 @@ export class StatusEvents {
     }
   }
 
-  /** As in the log, a problem counts when two checks in a row find it: a switchover causes short ones. */
-  #checkProblems(all: readonly RegionProblem[], now: Millis): void {
-    const before = this.#tracked;
-    this.#tracked = new Map();
-    const keyOf = ({ region, kind, reported }: RegionProblem) => JSON.stringify([region, kind, reported]);
-    for (const [key, problems] of Map.groupBy(all, keyOf)) {
-      const earlier = before.get(key);
-      const scope = scopeOf(problems);
-      const isSame = earlier?.scope === scope;
-      let shown = earlier?.shown ?? null;
-      const checks = (earlier?.checks ?? 0) + 1;
-      // While the scope changes, as when accounts return one by one, the event waits; the first one not long.
-      if (earlier !== undefined && shown !== scope && (isSame || (shown === null && checks > 2))) {
-        this.#add("problem", problems[0]!, scope, earlier.at);
-        shown = scope;
-      }
-      this.#tracked.set(key, { problems, scope, checks, at: isSame ? earlier.at : now, shown });
+  /**
+   * Adds events only for problems that last for several checks, because every switchover causes brief ones.
+   */
+  #checkGroups(groups: readonly (readonly [key: string, Group])[], now: Millis): void {
+    const { ended } = this.#groups.check(groups, now);
+    this.#scopes.check(
+      groups.map(([key, group]) => [key + group.scope, group]),
+      now,
+    );
+    for (const { key, value: group, since, checks } of this.#groups.all) {
+      // Delay the event while the scope keeps changing, as when accounts reconnect one by one. But a group's
+      // first event is delayed only until the third check.
+      const isOverdue = checks > 2 && !this.#shown.has(key);
+      const at = this.#scopes.get(key + group.scope)?.since ?? (isOverdue ? since : null);
+      if (at === null || this.#shown.get(key) === group.scope) continue;
+      this.#shown.set(key, group.scope);
+      this.#add(group, false, at);
     }
-    for (const [key, { problems, shown }] of before)
-      if (shown !== null && !this.#tracked.has(key)) this.#add("problem ended", problems[0]!, shown, now);
+    for (const { key, value: group } of ended) {
+      const scope = this.#shown.get(key);
+      if (scope !== undefined) this.#add({ ...group, scope }, true, now);
+      this.#shown.delete(key);
+    }
   }
 
-  #add(kind: "problem" | "problem ended", problem: RegionProblem, scope: string, at: Millis): void {
-    const { region, reported, reason } = problem;
-    const text = scope === "" ? problem.kind : `${problem.kind}: ${scope}`;
-    const why = kind === "problem" ? { cause: reason, ...(reported ? { reported } : {}) } : { cause: "" };
+  #add({ title, first, scope }: Group, hasEnded: boolean, at: Millis): void {
+    const { region, reported, reason } = first;
+    const kind = hasEnded ? (`${title} ended` as const) : title;
+    const text = scope === "" ? first.kind : `${first.kind}: ${scope}`;
+    const why = hasEnded ? { cause: "" } : { cause: reason, ...(reported ? { reported } : {}) };
     this.timeline.add(reported ? "other regions" : "problems", { at, kind, region, text, ...why });
   }
+}
+
+function groupsOf(title: Group["title"], all: readonly RegionProblem[]): [key: string, Group][] {
+  const groups = Map.groupBy(all, ({ region, kind, reported }) =>
+    JSON.stringify([title, region, kind, reported]),
+  );
+  return [...groups].map(([key, same]) => [key, { title, first: same[0]!, scope: scopeOf(same) }]);
 }
 
 function scopeOf(problems: readonly RegionProblem[]): string {

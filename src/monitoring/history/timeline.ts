@@ -2,17 +2,17 @@
 // another region's reports cannot push a failover out.
 
 import type { Clock, Millis } from "../../lib/clock.ts";
+import { timeText } from "../../lib/go-time.ts";
 import { Ring } from "../../lib/ring.ts";
 import type { ServerEvent } from "../../monitoring-api/shapes/history.ts";
-import { timeText } from "../common/format.ts";
 
-/** For each source. */
+/** Maximum number of events kept for each source. */
 export const EVENTS_MAX = 200;
 
 /** Longer texts are cut. */
 const TEXT_LENGTH_MAX = 400;
 
-/** Closed connections are one event while they repeat within this time. */
+/** Identical "closed" events are merged into one if they are less than this time apart. */
 const REPEAT_MILLIS: Millis = 60_000;
 
 export type EventOrigin = "server" | "problems" | "other regions" | "connections" | "modes";
@@ -54,13 +54,13 @@ export class Timeline {
   }
 }
 
-/** Such as "A, B, C and 200 more". `count`: the number of all, if `names` are only the first. */
+/** Such as "A, B, C and 200 more". `count`: the total number, if `names` has only the first few. */
 export function listText(names: readonly string[], count = names.length): string {
   const shown = names.slice(0, 3);
   return `${shown.join(", ")}${count > shown.length ? ` and ${count - shown.length} more` : ""}`;
 }
 
-/** Copies the beginning, because a slice would keep the whole text in memory. */
+/** Truncates a long text. Its beginning is copied, because a slice would keep the whole text in memory. */
 function cut(text: string): string {
   return text.length <= TEXT_LENGTH_MAX ? text : `${Buffer.from(text.slice(0, TEXT_LENGTH_MAX))}…`;
 }

@@ -15,8 +15,8 @@ import type { MetricsWriter } from "./catalogue.ts";
 import { type GatewayLink, gatewayLabels } from "./gateways.ts";
 import { type Labels, labelsOf, withLabels } from "./text.ts";
 
-/** Maximum number of accounts with series, counted per gateway and direction: each has about two dozen
- *  lines. */
+/** Maximum number of accounts that get series. An account counts once for each gateway and direction, and
+ *  takes about two dozen lines each time. */
 export const ACCOUNT_SERIES_MAX = 1_000;
 
 const OUTBOUND_MODES: readonly OutboundMode[] = [
@@ -29,10 +29,16 @@ const OUTBOUND_MODES: readonly OutboundMode[] = [
 const INBOUND_MODES: readonly InboundMode[] = ["Unknown", "Optimistic", "Transitioning", "InterestOnly"];
 
 const OUTBOUND_CAUSES: readonly TransitionCause[] = ["first", "switched", "again"];
-const INBOUND_CAUSES: readonly TransitionCause[] = ["handshake", "account-added", "leaf-joined", "threshold"];
+const INBOUND_CAUSES: readonly TransitionCause[] = [
+  "handshake",
+  "account-added",
+  "leaf-joined",
+  "threshold",
+  "rules-changed",
+];
 
-/** Accounts of this server come first, then those that remotes named; each group in order of first
- *  appearance. */
+/** Writes the series of accounts. This server's own accounts come first, then the accounts that only remotes
+ *  have named. Each group is in order of first appearance. */
 export function* scrapeAccounts(
   scrape: MetricsWriter,
   core: Core,
@@ -59,7 +65,10 @@ export function* scrapeAccounts(
   scrape.add("isthmus_metrics_left_out", labelsOf({ what: "accounts" }), total - shown.length);
 }
 
-/** A tunnel stores no interest, and follows the modes of both directions as a dialer does. */
+/**
+ * Writes the series of one account. A tunnel has no series for interest, because it stores none. In both
+ * directions, a tunnel uses the modes and causes of an outbound gateway connection.
+ */
 function scrapeSeries(scrape: MetricsWriter, core: Core, series: LinkAccount): void {
   const { gateway, direction, account } = series;
   const { totals, states } = totalsOfAccount(core, series);

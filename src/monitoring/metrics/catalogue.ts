@@ -29,7 +29,16 @@ const PROCESS = {
   isthmus_ready: gauge("", "1 while the server is ready, else 0. /readyz has the reason."),
   isthmus_problems: gauge(
     "region kind severity",
-    "Entries of `isthmus status`, also those that other regions report. `critical`: messages do not cross.",
+    "Problems in `isthmus status`, also those that other regions report. `critical`: messages do not cross.",
+  ),
+  isthmus_notices: gauge("region kind", "Notices in `isthmus status`. They put no message at risk."),
+  isthmus_loss_incidents: gauge(
+    "region",
+    "Incidents of the last hour in which a region has lost messages, or may have. Also for other regions.",
+  ),
+  isthmus_lost_messages: gauge(
+    "region",
+    "The lost messages of those incidents, as far as they were counted.",
   ),
   isthmus_start_time_seconds: gauge("", "Start time of the server, as Unix time."),
   isthmus_config_load_time_seconds: gauge("", "Time at which the configuration was loaded, as Unix time."),

@@ -15,8 +15,8 @@ import {
   stillCounted,
   totalsOfLink,
 } from "../../status/region-links.ts";
+import { outageOfRemote, remoteState } from "../../status/remote-state.ts";
 import { serverNameOf } from "../../status/tunnel-status.ts";
-import { outageOfRemote, remoteState } from "../common/remote.ts";
 import type { Sliced } from "../common/slices.ts";
 import type { MetricsWriter } from "./catalogue.ts";
 import { scrapeLanes } from "./lanes.ts";
@@ -52,7 +52,7 @@ function rank({ remote, connections }: GatewayLink): number {
   return connections.length > 0 ? 1 : 2;
 }
 
-/** A tunnel discovers no region. */
+/** Whether the remote is configured, not discovered. A tunnel has only configured remotes. */
 function isConfigured(remote: RegionRemote): boolean {
   return !("explicit" in remote) || remote.explicit;
 }
@@ -145,7 +145,10 @@ function scrapeTunneled(scrape: MetricsWriter, link: Labels, open: readonly Regi
   for (const [labels, { length }] of ends) scrape.add("isthmus_tunnel_connections", labels, length);
 }
 
-/** Those whose counters are not yet part of the closed connections' counters. */
+/**
+ * Returns the listed sessions that are still open, and so not yet included in the totals of closed
+ * connections.
+ */
 export function stillOpen<S extends Session>({ sessions }: Core, listed: readonly S[]): S[] {
   return listed.filter(({ id }) => sessions.has(id));
 }

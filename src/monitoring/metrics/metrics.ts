@@ -7,6 +7,7 @@ import { scrapeAccounts } from "./accounts.ts";
 import { METRICS } from "./catalogue.ts";
 import { scrapeGateways } from "./gateways.ts";
 import { scrapeLeafs } from "./leafs.ts";
+import { scrapeLosses } from "./losses.ts";
 import { scrapeProblems } from "./problems.ts";
 import { scrapeProcess } from "./process.ts";
 import { scrapeRegions } from "./regions.ts";
@@ -24,6 +25,8 @@ export function* metrics(source: MonitorSource, listener: MonitorListener): Slic
   scrapeProcess(text, source, listener, past);
   yield;
   scrapeProblems(text, source);
+  yield;
+  scrapeLosses(text, source);
   yield;
   scrapeRegions(text, core);
   yield* scrapeAccounts(text, core, yield* scrapeGateways(text, core));

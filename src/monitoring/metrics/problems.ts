@@ -1,21 +1,25 @@
-// The metric of the list of problems.
+// The metrics of problems and notices.
 
-import { problemsOfRegions, reportsByRegion } from "../problems/all-regions.ts";
-import { isKnownKind } from "../problems/kinds.ts";
-import type { ProblemSource } from "../problems/problems.ts";
-import { problemsOfServer } from "../problems/problems.ts";
+import type { RegionProblem } from "../../monitoring-api/shapes/statusz.ts";
+import { problemsOfRegions, reportsByRegion } from "../../status/problems/all-regions.ts";
+import { isKnownKind } from "../../status/problems/kinds.ts";
+import type { ProblemSource } from "../../status/problems/problems.ts";
+import { problemsOfServer } from "../../status/problems/problems.ts";
 import type { MetricsWriter } from "./catalogue.ts";
 import { labelsOf } from "./text.ts";
 
-/** Another region cannot make up labels: its name is that of a connection, and unknown kinds are one. */
+/**
+ * Peers cannot create arbitrary labels here: a region's name comes from its connection, not from its report,
+ * and all unknown kinds become "other".
+ */
 export function scrapeProblems(scrape: MetricsWriter, source: ProblemSource): void {
-  const problems = problemsOfRegions(source.core, reportsByRegion(source.core, problemsOfServer(source)));
-  const series = Map.groupBy(problems, ({ region, kind, critical }) =>
-    labelsOf({
-      region,
-      kind: isKnownKind(kind) ? kind : "other",
-      severity: critical ? "critical" : "warning",
-    }),
+  const reports = reportsByRegion(source.core, problemsOfServer(source));
+  const { problems, notices = [] } = problemsOfRegions(source.core, reports, source.lasting);
+  const labels = ({ region, kind }: RegionProblem) => ({ region, kind: isKnownKind(kind) ? kind : "other" });
+  const bySeverity = Map.groupBy(problems, (each) =>
+    labelsOf({ ...labels(each), severity: each.critical ? "critical" : "warning" }),
   );
-  for (const [labels, { length }] of series) scrape.add("isthmus_problems", labels, length);
+  for (const [series, { length }] of bySeverity) scrape.add("isthmus_problems", series, length);
+  for (const [series, { length }] of Map.groupBy(notices, (each) => labelsOf(labels(each))))
+    scrape.add("isthmus_notices", series, length);
 }

@@ -3,6 +3,7 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
+import { nanosOf, timeText } from "../../lib/go-time.ts";
 import type { AccountStat } from "../../monitoring-api/shapes/clients.ts";
 import { GLOBAL_ACCOUNT } from "../../server/auth/configured-users.ts";
 import type { Core } from "../../server/core.ts";
@@ -11,7 +12,6 @@ import type { CloseReason } from "../../sessions/common/close.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
 import { LeafSession } from "../../sessions/leaf/session.ts";
-import { nanosOf, timeText } from "../common/format.ts";
 import { type JsonObject, omitEmpty } from "../common/response.ts";
 import type { Sliced } from "../common/slices.ts";
 import { identityFields, nameTag } from "../endpoints/account-jwt.ts";
@@ -19,12 +19,13 @@ import { accstatz } from "../endpoints/accstatz.ts";
 import type { OwnServer } from "./own-server.ts";
 import type { SystemOptions } from "./service.ts";
 
-/** Minimum interval between full counts, which add up the traffic of all connections. */
+/** Minimum interval between two full counts. A full count computes each account's statistics, for which it
+ *  adds up the traffic of all connections. */
 const COUNT_MILLIS = 1_000;
 /** Interval at which unchanged counts are published again. */
 const REPEAT_MILLIS = 30_000;
 
-/** The count is published as soon as possible. */
+/** The value in `#nextCountAt` for a count that must be published as soon as possible. */
 const DUE: Millis = 0;
 
 /** Close reasons of failed or revoked logins. */
@@ -81,9 +82,11 @@ export class ConnectionEvents {
     if (session.account !== 0) this.#countChanged(account);
   }
 
-  /** Other servers apply the account's limit to the sum of all counts, and a client that leaves may connect
-   *  to one of them a millisecond later. So the new number leaves at once, with the traffic of the last full
-   *  count. */
+  /**
+   * Publishes a changed connection count at once, with the traffic figures of the last full count. The count
+   * must not wait, because other servers check the account's connection limit against the sum of all servers'
+   * counts. With a stale count, they could refuse a client that has just disconnected here.
+   */
   #countChanged(account: string): void {
     this.#nextCountAt.set(account, DUE);
     const last = this.#published.get(account);
@@ -107,7 +110,7 @@ export class ConnectionEvents {
 
   tick(now: Millis): void {
     if (now < this.#notBefore) return;
-    // Without a copy of the entries: this runs ten times a second, and garbage makes collections longer.
+    // Use forEach, which allocates no entries: this runs ten times a second, and garbage lengthens GC pauses.
     const due: string[] = [];
     this.#nextCountAt.forEach((at, account) => {
       if (at <= now) due.push(account);
@@ -120,7 +123,7 @@ export class ConnectionEvents {
       (account) => account !== GLOBAL_ACCOUNT && this.#wantedCounts(account).length > 0,
     );
     if (wanted.length === 0 || this.wiring.defer(() => this.#publishCounts(wanted))) return;
-    for (const account of wanted) this.#nextCountAt.set(account, DUE); // Too much is queued.
+    for (const account of wanted) this.#nextCountAt.set(account, DUE); // The queue is full; retry later.
   }
 
   *#publishCounts(accounts: readonly string[]): Sliced<void> {
@@ -152,7 +155,9 @@ export class ConnectionEvents {
       this.#publishLeafConnect(core.accounts.text(account));
   }
 
-  /** Other servers must then send all interest of this account (leafnode.md §18). */
+  /**
+   * Announces a leaf node in this account, which makes other servers send all its interest (leafnode.md §18).
+   */
   #publishLeafConnect(account: string): void {
     const core = this.#core;
     const subject = `$SYS.ACCOUNT.${account}.LEAFNODE.CONNECT`;

@@ -5,6 +5,7 @@ import { expiryOf } from "../../accounts/login.ts";
 import type { Permission } from "../../accounts/permissions/permission.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import { dateOf } from "../../lib/clock.ts";
+import { nanosOf } from "../../lib/go-time.ts";
 import { covers, matches } from "../../protocol/subject/match.ts";
 import { isLiteral, isValidSubject } from "../../protocol/subject/subject.ts";
 import { requestInfo } from "../../routing/imports/request-info.ts";
@@ -12,7 +13,6 @@ import type { InternalMessage } from "../../routing/receivers/system-subscriptio
 import type { Core } from "../../server/core.ts";
 import { ClientSession } from "../../sessions/client/session.ts";
 import { InterestKind } from "../../sessions/common/kind.ts";
-import { nanosOf } from "../common/format.ts";
 import { parsedObject, RequestError } from "../common/request-body.ts";
 import { type JsonObject, omitEmpty } from "../common/response.ts";
 import { Pace, type Sliced } from "../common/slices.ts";

@@ -1,7 +1,7 @@
 // The description of this server in its responses in the system account. Source: nats-server 2.15, events.go.
 
+import { timeText } from "../../lib/go-time.ts";
 import { base62 } from "../../lib/random.ts";
-import { timeText } from "../common/format.ts";
 import type { ServerProperties } from "../common/request-body.ts";
 import { type JsonObject, omitEmpty } from "../common/response.ts";
 import type { MonitorSource } from "../common/source.ts";

@@ -3,18 +3,18 @@
 
 import { keptText, textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
+import { timeText } from "../../lib/go-time.ts";
 import { base62 } from "../../lib/random.ts";
 import type { Handler, InternalMessage } from "../../routing/receivers/system-subscriptions.ts";
 import { Kind } from "../../sessions/common/kind.ts";
 import { jsonInSlices } from "../common/answer-text.ts";
-import { timeText } from "../common/format.ts";
 import { inBody, NO_OPTIONS } from "../common/options.ts";
 import { QueryError } from "../common/query.ts";
 import { isSelected, RequestError, readValues } from "../common/request-body.ts";
 import type { JsonObject } from "../common/response.ts";
 import { inOneStep, type Sliced } from "../common/slices.ts";
 import type { MonitorListener, MonitorSource } from "../common/source.ts";
-import { type BudgetClock, SYSTEM_CLOCK, TimeBudget } from "../common/time-budget.ts";
+import { TimeBudget } from "../common/time-budget.ts";
 import { type MonitorRequest, REQUESTS } from "../requests.ts";
 import { Commands } from "./commands.ts";
 import { ConnectionEvents } from "./events.ts";
@@ -35,7 +35,7 @@ type RunCommand = (payload: Uint8Array) => void | Promise<void>;
 
 const INBOX_CHARACTERS = 22;
 
-/** Subscribes and publishes from its construction on. */
+/** The service in the system account. It starts to subscribe and publish in its constructor. */
 export class SystemService {
   readonly #server: OwnServer;
   readonly #statsz: Statsz;
@@ -131,7 +131,8 @@ export class SystemService {
         if (count !== null && message.reply.length > 0) system.publish(message.reply, JSON.stringify(count));
       }),
     );
-    // Answered at once: in the system account other servers answer too, and clients take the first answer.
+    // This request is not deferred. If the client is in the system account, other servers answer it too, and
+    // the client takes the first answer.
     system.subscribeHere("$SYS.REQ.USER.*.INFO", (message) => {
       try {
         if (message.reply.length > 0) this.#respond(message, { data: userInfo(core, message) });
@@ -219,7 +220,8 @@ export class SystemService {
   #subscribeServerEvents(): void {
     const { core, servers } = this.options.source;
     const onStatistics: Handler = ({ payload }) => {
-      // A new server gets our statistics, and the accounts whose interest it must send in full.
+      // If the server is new, send it our statistics, and the accounts for which it must send all its
+      // interest.
       if (!servers.sent(payload, core.now())) return;
       this.#statsz.publish(false);
       this.#events.publishLeafConnects();
@@ -239,7 +241,10 @@ export class SystemService {
   }
 }
 
-/** For the log. Only the server to which a client is connected knows its user. */
+/**
+ * Describes the sender of a request for the log. The user is known only if the client is connected to this
+ * server.
+ */
 function senderOf({ from }: InternalMessage): string {
   switch (from?.kind) {
     case Kind.Client:
@@ -260,9 +265,8 @@ export function startSystemAccount(
   source: MonitorSource,
   listener: () => MonitorListener,
   planTurn: () => void,
-  clock: BudgetClock = SYSTEM_CLOCK,
 ): SystemService {
-  const budget = new TimeBudget(clock);
+  const budget = new TimeBudget();
   const defer = (work: () => Sliced<void>): boolean =>
     budget.run(function* () {
       yield* work();

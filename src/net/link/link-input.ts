@@ -1,6 +1,6 @@
-// The input half of a link: passes what a transport receives to its session. No input delays other
-// connections for long: in each turn a session reads for a limited time and number of lines, in whatever
-// chunks they came, and the rest waits while the transport is paused.
+// The input half of a link: passes what a transport receives to its session. To keep one connection from
+// delaying the others, a session reads only for a limited time and number of lines in each turn, however the
+// input was split into chunks. The rest is deferred, and the transport is paused meanwhile.
 
 import { freeBytes } from "../../lib/bytes.ts";
 import { type Clock, type Millis, NEVER } from "../../lib/clock.ts";
@@ -11,19 +11,21 @@ import { CHUNK_BYTES, DeferredInput, FIRST_CHUNK_BYTES } from "./deferred-input.
 import type { InputBudget } from "./input-budget.ts";
 import type { Transport } from "./transport.ts";
 
-/** Maximum time a turn spends on deferred input while no other connection has data. Timers are delayed no
- *  longer than this. */
-const IDLE_READ_MILLIS = 1;
+/** Minimum time that drain() allows one connection for its deferred input, unless the input budget ends
+ *  first. */
+const DRAIN_MILLIS = 1;
 
-/** Maximum number of slow lines, such as SUB, that are processed in one turn: one or two milliseconds. The
- *  rest of the input is deferred. */
+/** Maximum number of slow lines that a link processes in one turn; the rest of its input is deferred. A slow
+ *  line is one that the fast path does not handle, such as SUB. This many take one or two milliseconds in
+ *  total. */
 const LINES_MAX = 256;
 
-/** Maximum deferred bytes of a transport that cannot pause; with more, all of it is processed at once. */
+/** Maximum bytes of deferred input for a transport that cannot pause. Above this limit, all deferred input is
+ *  processed at once, regardless of the time that it takes. */
 const UNPAUSED_BYTES_MAX = 4 * 1024 * 1024;
 
-/** Maximum time to process input that arrived before the end: a peer that refuses us sends the reason
- *  last. */
+/** Maximum time for processing deferred input after the transport has closed. That input is worth reading,
+ *  because a peer that refuses us sends the reason last. */
 const LAST_INPUT_MILLIS = 5;
 
 export abstract class LinkInput {
@@ -33,18 +35,20 @@ export abstract class LinkInput {
   isAccepted = false;
   /** Shared by all links of a driver; null: only the number of lines is limited. */
   inputBudget: InputBudget | null = null;
-  /** Takes the input instead of the session, for what precedes the NATS protocol; null: the session gets
-   *  it. The chunk is valid until it returns. */
+  /** If set, gets the input instead of the session, for whatever precedes the NATS protocol. The chunk is
+   *  valid only during the call. */
   input: ((chunk: Uint8Array) => void) | null = null;
-  /** The transport is paused, and new input is deferred, until drain() has processed the old. */
+  /** While true, the transport is paused, and any new input is deferred too. drain() resets it when no
+   *  deferred input is left. */
   hasDeferredInput = false;
-  /** Deferred input as the transport brought it. */
+  /** Deferred input that is not decoded yet, so it may still be compressed or in WebSocket frames. */
   readonly #encodedInput = new DeferredInput();
-  /** Deferred input after all decoders, which comes before the other one. */
+  /** Deferred input that is already decoded. It is processed before `#encodedInput`. */
   readonly #plainInput = new DeferredInput();
-  /** Slow lines that may still be read before the input waits for the end of the turn. */
+  /** How many more slow lines may be read in this turn. At 0, the remaining input is deferred. */
   #linesLeft = LINES_MAX;
-  /** Why the transport closed, while earlier input is still processed; null while it is open. */
+  /** Why the transport has closed; null while it is open. The link closes with this reason once its
+   *  deferred input is processed. */
   protected closeReason: CloseReason | null = null;
 
   constructor(
@@ -62,14 +66,15 @@ export abstract class LinkInput {
     this.dataPart(chunk);
   }
 
-  /** The same for a transport that brings one read in many parts: they share one limit. */
+  /** Like data(), for a transport that delivers one read in many parts, which share one limit on lines. */
   dataPart(chunk: Uint8Array): void {
     const { session } = this;
     if (session === null) return;
-    // Small chunks are processed at once, since deferring them would pause the transport for little.
+    // Even a low-priority session processes a small chunk at once: deferring so little input is not worth
+    // pausing the transport.
     if (this.hasDeferredInput || (session.isLowPriority && chunk.length > CHUNK_BYTES) || this.mustWait)
       return this.#defer(chunk);
-    // A login is one line, but a slow one, and thousands may come together.
+    // Defer logins once the turn's time is spent: each is one slow line, and thousands may come together.
     const isLogin = this.isUnauthenticated && chunk.length <= UNKNOWN_LINE_BYTES;
     if (isLogin && this.inputBudget?.isSpent) {
       session.isLoginQueued = this.clock.now() < session.deadline;
@@ -77,44 +82,21 @@ export abstract class LinkInput {
     }
     const rest = this.#decode(session, chunk);
     if (rest > 0) this.#defer(chunk.subarray(-rest));
-    // Decoding takes time even if it completes no line.
+    // Check the time here too: decoding takes time even if it completes no line.
     else if (!session.wantsTls && this.inputBudget?.isOver()) this.pauseInput();
-    // The peer waits for our ClientHello, and no other event would flush this link.
+    // The session wants TLS, which only a flush starts. The peer sends nothing until it has our ClientHello,
+    // so no other event would flush this link.
     if (session.wantsTls) this.flush();
   }
 
-  /** Position in the arena for bytes read directly from the socket, followed by a call of arrived(); -1: the
-   *  bytes must come through data(). */
-  get room(): number {
-    const { session } = this;
-    return this.isClosed || session === null || this.hasDeferredInput ? -1 : session.inputOffset;
-  }
-
-  /** Whether the link's region has used up its time in this turn. */
+  /** Whether the link must defer all input in this turn; see InputBudget.mustWait(). */
   get mustWait(): boolean {
     return this.session !== null && this.inputBudget?.mustWait(this.session) === true;
   }
 
-  /** `count` bytes were read to that position. */
-  arrived(count: number): void {
-    const { session } = this;
-    if (session === null) return;
-    const now = this.#allow(session, LINES_MAX);
-    try {
-      session.arrived(count, now);
-    } catch (error) {
-      session.onException(error);
-    }
-    this.#deferRest(session);
-  }
-
-  /** Whether this link's input may wait while other links have data. */
-  get isLowPriority(): boolean {
-    return this.session?.isLowPriority ?? false;
-  }
-
-  /** Whether the input stays paused until the session has room for it. After the transport's end it does not:
-   *  little is left, and the session must learn of the end. */
+  /** Whether backpressure keeps the input paused, because there is no room for the session's messages. False
+   *  once the transport has closed: little input is left then, and the session learns of the close only after
+   *  reading that input. */
   get awaitsRoom(): boolean {
     return (
       this.session?.awaitsRoom === true && this.transport.pause !== undefined && this.closeReason === null
@@ -131,13 +113,14 @@ export abstract class LinkInput {
     return this.isAccepted && this.session?.isUnauthenticated === true;
   }
 
-  /** Processes deferred input for `millis`, or a millisecond if that is longer. Low-priority input also stops
-   *  when `isEnough` returns true. Must be called again while hasDeferredInput. */
-  drain(isEnough: () => boolean, millis: Millis = 0): void {
+  /** Processes deferred input for `millis` or DRAIN_MILLIS, whichever is longer, or until the input budget
+   *  ends. A low-priority session processes only one chunk, so that messages that have meanwhile arrived on
+   *  other connections do not wait. Call it again as long as `hasDeferredInput` is true. */
+  drain(millis: Millis = 0): void {
     const { session } = this;
     if (session === null || this.isClosed) return this.#clear(false);
-    if (session.isLowPriority) this.#read(session, IDLE_READ_MILLIS, isEnough);
-    else this.#read(session, Math.max(IDLE_READ_MILLIS, millis), () => this.inputBudget?.isOver() ?? false);
+    if (session.isLowPriority) this.#readChunk(session, CHUNK_BYTES);
+    else this.#read(session, Math.max(DRAIN_MILLIS, millis), () => this.inputBudget?.isOver() ?? false);
     if (this.#hasWork || this.awaitsRoom) return;
     session.isLoginQueued &&= Boolean(session.resumable?.request);
     session.deferredAt = this.clock.now();
@@ -149,7 +132,7 @@ export abstract class LinkInput {
 
   /** Processes all deferred input at once. */
   readAll(): void {
-    while (this.hasDeferredInput) this.drain(() => false);
+    while (this.hasDeferredInput) this.drain();
   }
 
   /** The transport is closed: processes some of the input that is still deferred. */
@@ -182,19 +165,25 @@ export abstract class LinkInput {
     return rest;
   }
 
-  /** Processes deferred input in chunks. Only time limits the plain ones: they are small. */
+  /** Processes deferred input in chunks of growing size. */
   #read(session: Session, millis: Millis, isEnough: () => boolean): void {
     const until = this.clock.now() + millis;
     for (let bytes = FIRST_CHUNK_BYTES; this.#hasWork; bytes = Math.min(bytes * 2, CHUNK_BYTES)) {
       if (this.awaitsRoom) break;
-      this.#linesLeft = LINES_MAX;
-      if (this.#plainInput.length > 0) {
-        const now = this.#allow(session, CHUNK_BYTES);
-        this.attempt(() => session.read(this.#plainInput.take(bytes), now));
-        this.#deferRest(session);
-      } else this.#encodedInput.putBack(this.#decode(session, this.#encodedInput.take(bytes)));
+      this.#readChunk(session, bytes);
       if (this.clock.now() >= until || isEnough()) break;
     }
+  }
+
+  /** Processes up to `bytes` bytes of deferred input. Input that is already decoded cannot expand, so one
+   *  chunk of it has few enough lines, and only the time limit applies. */
+  #readChunk(session: Session, bytes: number): void {
+    this.#linesLeft = LINES_MAX;
+    if (this.#plainInput.length > 0) {
+      const now = this.#allow(session, CHUNK_BYTES);
+      this.attempt(() => session.read(this.#plainInput.take(bytes), now));
+      this.#deferRest(session);
+    } else this.#encodedInput.putBack(this.#decode(session, this.#encodedInput.take(bytes)));
   }
 
   get unreadBytes(): number {
@@ -212,11 +201,13 @@ export abstract class LinkInput {
     this.#plainInput.clear();
   }
 
-  /** Defers the input that the session left. Other callers of the session, such as a finished login check,
-   *  have no limit, because they do not look at it. */
+  /** Defers the input that the session left unread, and lifts the session's limit on lines. The limit must
+   *  not stay set, because other code makes the session read too, for example when a login check finishes.
+   *  That code would not defer what the session leaves unread. */
   #deferRest(session: Session): void {
     this.#linesLeft = session.linesLeft;
-    // The login goes on with the resumable link, which a flush begins.
+    // Keep the handshake from timing out: the login continues on the resumable link, which the next flush
+    // starts.
     if (session.resumable?.request && session.egress.dirty) session.isLoginQueued = true;
     session.linesLeft = Number.POSITIVE_INFINITY;
     if (this.#linesLeft > 0 && !this.awaitsRoom) return;

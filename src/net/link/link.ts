@@ -16,12 +16,13 @@ import type { UnsentLimit } from "./unsent-limit.ts";
 
 const IGNORE = (): void => {};
 
-/** Output of up to this many bytes never waits for a later turn, with and without compression. */
+/** A flush of more pending bytes than this counts as slow, so the output budget may postpone it. The first
+ *  limit is for output that is compressed, the second for all other output. */
 const QUICK_COMPRESSED_BYTES = 256;
 const QUICK_BYTES = 512 * 1024;
 
-/** What a connection carries instead of a session: a resumable link, which may outlive it. Its input comes
- *  through `Link.input`. */
+/** A resumable link, as seen by the connection that carries it. Such a connection has no session of its own:
+ *  it passes its input to the resumable link through `Link.input`. The resumable link may outlive it. */
 export interface Carried {
   /** The transport has room again. */
   drained(): void;
@@ -33,19 +34,17 @@ export interface Carried {
 export class Link extends LinkInput {
   /** Shared by all links of a driver; null: slow output never waits. */
   outputBudget: OutputBudget | null = null;
-  /** File descriptor of a socket without TLS; -1: its bytes arrive only through data(). */
-  fd = -1;
-  /** Keeps the socket's queue short; null: it is as long as the system likes. */
+  /** Keeps the socket's kernel send queue short; null: the system's default applies. */
   unsentLimit: UnsentLimit | null = null;
   /** Set for the socket of a gateway or leaf node, on Linux. */
   tcp: TcpConnection | null = null;
   /** Details of the current TLS session; null without TLS. */
   tls: TlsDetails | null = null;
-  /** The current TLS settings for a new connection of this kind; null if Bun does not report the TLS of this
-   *  one. */
+  /** Returns the current TLS settings for a new connection of this kind; null if Bun does not report this
+   *  connection's TLS state. */
   tlsPolicy: (() => TlsPolicy) | null = null;
-  /** Begins TLS on the open transport and reports by secured() or over(). null: not supported by this
-   *  transport. */
+  /** Begins TLS on the open transport. Calls secured() on success, and closes the link on failure. null: not
+   *  supported by this transport. */
   startTls: (() => void) | null = null;
   /** Begins the resumable link that the session requested; null: not supported by this transport. */
   startResumable: (() => void) | null = null;
@@ -68,22 +67,25 @@ export class Link extends LinkInput {
     this.flush();
   }
 
-  /** Writes as much output as the transport takes. Slow output may have to wait for a later turn. */
+  /** Writes as much output as the transport takes. A slow flush (see #isSlow) is charged to the output
+   *  budget, and may be postponed to a later turn. `isSlow` treats the flush as slow whatever its size. */
   flush(isSlow = false): void {
     const { session, outputBudget } = this;
     if (session === null || outputBudget === null || !(isSlow || this.#isSlow(session)))
       return this.#flushNow();
-    // A flush also ends connections, and finds slow consumers.
+    // Never defer a flush that aborts a connection, detects a slow consumer, or sends heartbeats.
     const isUrgent = session.abort || session.egress.refuses || session.isUrgent;
     outputBudget.run(this.#flushNow, isUrgent, session.region);
   }
 
-  /** Whether the output waits for this thread, rather than for the peer. */
+  /** Whether the output budget has postponed this link's flush. The output then waits for our CPU time, not
+   *  for the peer to read. */
   get isOutputQueued(): boolean {
     return this.outputBudget?.isQueued(this.#flushNow) ?? false;
   }
 
-  /** After its writes, a flush begins a requested resumable link, or produces the next slice of a list. */
+  /** Whether a flush would be expensive: it writes or compresses much, begins a requested resumable link, or
+   *  produces the next slice of an interest snapshot. */
   #isSlow(session: Session): boolean {
     const { egress } = session;
     const compresses = egress.isEncoded || this.transport.chunkBytes !== undefined;
@@ -168,13 +170,11 @@ export class Link extends LinkInput {
   }
 
   #startResumable(): void {
-    this.fd = -1;
     if (this.startResumable === null) return this.close("Protocol Violation");
     this.startResumable();
   }
 
   #secure(): void {
-    this.fd = -1;
     if (this.startTls === null) return this.close("TLS Handshake Failure");
     this.#isSecuring = true;
     this.startTls();
@@ -183,7 +183,8 @@ export class Link extends LinkInput {
   #end(): void {
     const { session } = this;
     this.isClosed = true;
-    // A reset frees unsent messages at once. Before the login there are none.
+    // To abort, reset the connection, which frees unsent messages at once. Before the login there are no such
+    // messages, so the connection gets an orderly close.
     if (session?.abort && !session.isUnauthenticated) this.transport.terminate();
     else this.endOutput();
     this.attempt(() => session?.lost(session.closing ?? "Client Closed", this.clock.now()));
@@ -197,7 +198,7 @@ export class Link extends LinkInput {
     this.endOutput();
   }
 
-  /** Closes the transport in order, and ignores further input. */
+  /** Begins an orderly close of the transport, and ignores further input. */
   endOutput(): void {
     if (this.input === IGNORE) return;
     this.input = IGNORE;

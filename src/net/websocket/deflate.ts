@@ -2,9 +2,10 @@
 
 import { constants, createInflateRaw, deflateRawSync, inflateRawSync } from "node:zlib";
 import { grown } from "../../lib/grown.ts";
-import type { ZlibCodec } from "../link/zlib-codec.ts";
+import type { ZlibCodec } from "../../lib/zlib-codec.ts";
 
-/** The bytes that the sender leaves out, and an empty block that ends the stream. */
+/** Appended before inflating: the four bytes that the sender leaves out, then an empty block that ends the
+ *  stream. */
 const TAIL = Uint8Array.of(0, 0, 0xff, 0xff, 1, 0, 0, 0xff, 0xff);
 
 /** The part of the tail that a sender leaves out. */
@@ -13,10 +14,10 @@ const FLUSH_BYTES = 4;
 /** Maximum compression ratio of deflate. */
 const RATIO_MAX = 1_032;
 
-/** The fastest, as in nats-server. */
+/** The fastest compression level, as in nats-server. */
 const LEVEL = 1;
 
-/** Maximum compressed bytes for one call of Inflater.add(). They can become 4 MiB. */
+/** Maximum compressed bytes for one call of Inflater.add(). They can inflate to 4 MiB. */
 export const INFLATE_STEP_BYTES = 4 * 1024;
 
 const NOTHING = new Uint8Array(0);
@@ -27,7 +28,7 @@ export class Inflater {
   /** Compressed bytes so far. */
   inBytes = 0;
   #outBytes = 0;
-  /** One buffer: a list of chunks would grow with the number of frames, which may be empty. */
+  /** The compressed bytes, in one buffer: a list of chunks would grow with each frame, even an empty one. */
   #collected = NOTHING;
   #codec: ZlibCodec | null = null;
   #out = NOTHING;
@@ -80,7 +81,8 @@ export class Inflater {
 function inflated(parts: readonly Uint8Array[], bytesMax: number): Uint8Array | null {
   const message = Buffer.concat([...parts, TAIL]);
   try {
-    // The bounded function is much slower.
+    // inflateRawSync() can limit its output but is much slower, so use it only if the message could inflate
+    // to more than `bytesMax`.
     if (message.length * RATIO_MAX <= bytesMax) return Bun.inflateSync(message, { windowBits: -15 });
     return inflateRawSync(message, { maxOutputLength: bytesMax });
   } catch {

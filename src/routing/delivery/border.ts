@@ -1,7 +1,9 @@
-// What happens to the subject and the reply of a message at the border to a region: under an allow list,
-// replies get a tag and responses lose it (src/border/reply-tag.ts). And a region may use only its
-// own routing prefix. The reasons are in docs/develop/decisions/0035-allow-is-a-boundary.md.
+// Rewrites the subject and reply of messages that cross the border to a region. Under an allow list, the
+// reply of a request gets a tag, which lets the response pass the allow list. The tag is removed from the
+// response's subject when it crosses back (src/border/reply-tag.ts). A routing prefix in a reply is removed
+// unless it names the sending region. The reasons are in docs/develop/decisions/0035-allow-is-a-boundary.md.
 
+import type { SubjectRules } from "../../border/rules.ts";
 import { enteringHeaders } from "../../border/stream-headers.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { Frame } from "../../protocol/frame.ts";
@@ -13,7 +15,6 @@ import {
   readsLastAt,
 } from "../../protocol/subject/reserved.ts";
 import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
-import type { SubjectRules } from "../../sessions/gateway/rules.ts";
 import type { RoutingHost } from "../receivers/host.ts";
 import type { ReplyRouter } from "../receivers/reply-router.ts";
 import type { MessageView } from "./message-view.ts";
@@ -29,8 +30,9 @@ export class Border {
     private readonly host: Pick<RoutingHost, "seed" | "leafsOf" | "routes">,
   ) {}
 
-  /** @hot Returns a region's message as this side gets it; null if its reply is denied, which is counted. Its
-   *  subject has passed the rules. The result is valid until the next call. */
+  /** @hot Returns a region's message as local receivers must see it, valid until the next call. Returns null,
+   *  and counts the message, if its reply is denied. The caller has already checked the subject against the
+   *  rules. */
   enter(frame: Frame, from: GatewayInbound, now: Millis): Frame | null {
     const { buf, account, replyFrom, replyTo } = frame;
     const rules = from.accounts.state(account).in;
@@ -39,14 +41,16 @@ export class Border {
       return null;
     }
     const own = behindPrefixes(buf, replyFrom, replyTo);
-    // Without its prefix, the response follows interest.
+    // If the reply loses its routing prefix here, the response is routed by interest instead.
     const keepsPrefix =
       this.router.isWayBack(frame, from) && from.memory.budget.takeReply(buf, own, replyTo, now);
     const start = keepsPrefix ? replyFrom : own;
     return rules.tag === null && start === replyFrom ? frame : this.#change(frame, from, rules, start, now);
   }
 
-  /** Whether a server on this side would find another stored subject in the reply than the rules check. */
+  /** Reports whether the reply is an acknowledgement with an ambiguous `@`, and a connected leaf node or
+   *  route runs an old nats-server. That server would deliver to another subject than the one that the rules
+   *  checked. */
   #isMisread({ buf, account, replyFrom, replyTo }: Frame): boolean {
     if (!hasFurtherAt(buf, behindPrefixes(buf, replyFrom, replyTo), replyTo)) return false;
     const leafs = this.host.leafsOf(account).values();
@@ -56,7 +60,8 @@ export class Border {
     );
   }
 
-  /** The reply begins at `replyFrom`. */
+  /** Returns the frame with its tags, routing prefixes and headers adjusted for entry; null if its reply is
+   *  denied. The reply is kept from `replyFrom` on. */
   #change(
     frame: Frame,
     from: GatewayInbound,
@@ -85,17 +90,21 @@ export class Border {
     return rewrite(this.#frame, frame, changed, this.host.seed);
   }
 
-  /** A message with our prefix goes on to other regions, which would take it for one of ours. So it keeps the
-   *  prefix only while interest would not deliver it. A tag changes nothing: it can be used again. */
+  /** Returns how many bytes of routing prefix to remove from the subject of an entering message. If a message
+   *  keeps our prefix, we pass it on to other regions, and they trust it as if it came from us. So the prefix
+   *  is kept only while the response cannot be routed by interest. This also applies to a message with a
+   *  valid tag, because a tag can be replayed. */
   #prefixBytesToDrop(account: number, subject: Uint8Array, now: Millis): number {
     const bytes = behindPrefixes(subject, 0, subject.length);
     return bytes > 0 && this.router.needsPrefix(account, now) ? 0 : bytes;
   }
 }
 
-/** A responder publishes to the reply in our cluster, so the region must be allowed to do that itself. The
- *  exception is a stored message that one of our clients has asked for: clients read its metadata there.
- *  They also acknowledge there, so that subject must be one that may go to the region. */
+/** Reports whether an untagged reply may enter unchanged. A responder in our cluster will publish to the
+ *  reply, so the reply must be a subject that the region itself may publish to. The exception is the
+ *  `$JS.ACK.` reply of a stored message that one of our clients requested, because clients read the message's
+ *  metadata from that reply. Clients also send the acknowledgement to it, so the rules must allow that
+ *  subject towards the region. */
 function mayStay({ buf, replyFrom, replyTo }: Frame, rules: SubjectRules, isResponse: boolean): boolean {
   if (replyTo === replyFrom || rules.passes(buf, replyFrom, replyTo)) return true;
   const from = behindPrefixes(buf, replyFrom, replyTo);
@@ -104,7 +113,8 @@ function mayStay({ buf, replyFrom, replyTo }: Frame, rules: SubjectRules, isResp
   return rules.opposite.passes(buf, from, at < 0 ? replyTo : at);
 }
 
-/** Returns the view of a message that leaves under an allow list, and what to write before its reply. */
+/** Prepares a message for a region with an allow list: removes a tag from its subject, and tags its reply if
+ *  needed. Returns the new view, and the bytes to write before the view's reply. */
 export function leaving(
   { buf }: Frame,
   view: MessageView,
@@ -117,7 +127,8 @@ export function leaving(
     Object.assign(changed, { subjectBuf: subject, subjectFrom: 0, subjectTo: subject.length });
   const reply = rules.tagLeaving(buf, view.replyFrom, view.replyTo);
   if (reply === null) return [changed, prefix];
-  // A view has no other buffer for the reply, so all but its last byte goes into the prefix.
+  // A view's reply must lie in the frame's buffer. So the tagged reply is returned as part of the prefix,
+  // except for its last byte, which the view keeps.
   changed.replyFrom = view.replyTo - 1;
   return [changed, Buffer.concat([prefix, reply.subarray(0, -1)])];
 }

@@ -1,7 +1,9 @@
 // Delivers a message to a set of receivers: skips its origin, chooses the members of queue groups, and
-// remembers the way back of a request. The fast path does the same in src/routing/fast-path/deliver.as.
+// remembers the routing prefix of a request's reply. The fast path does the same in
+// src/routing/fast-path/deliver.as.
 
 import { allowsNamedSubjects } from "../../accounts/permissions/named-subjects.ts";
+import { Crossing, type TrafficMeter } from "../../border/traffic-meter.ts";
 import { SP } from "../../lib/ascii.ts";
 import { copyBytes, rangeEquals } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
@@ -15,7 +17,7 @@ import type { WayBack } from "../../sessions/common/routed-replies.ts";
 import { isSwitchoverGroup } from "../../sessions/common/switchover-group.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
-import type { NameClashes } from "../receivers/name-clashes.ts";
+import type { Clashes } from "../receivers/clashes.ts";
 import { isMemberSkipped, isSkipped, isWanted, type Origin } from "../receivers/origin.ts";
 import { isListed, longListOf } from "../receivers/queue-list.ts";
 import type { ReplyPrefixes } from "../receivers/reply-router.ts";
@@ -31,27 +33,28 @@ import type {
 import { type MessageView, type MessageViews, viewAs } from "./message-view.ts";
 import type { MessageWriter } from "./message-writer.ts";
 
-/** A sender on this side of the gateways. */
+/** A sender that is not a gateway. */
 export type LocalSender = ClientSession | LeafSession | RouteSession;
 
-/** Initial size for the names of groups on one line; most lines have few. */
+/** Initial size in bytes of a buffer for the queue group names of one line; most lines have few. */
 const NAMES_BYTES = 128;
 const NOTHING = new Uint8Array(0);
 
 export class Delivery {
-  /** The client that got the last group's message; null for a leaf node, or a client of another account. */
+  /** The client that #toQueueGroup() chose last; null if it chose another server or a client of another
+   *  account. */
   #chosen: ClientSession | null = null;
   #listed = new Uint8Array(NAMES_BYTES);
 
   constructor(
     private readonly random: Random,
     readonly writer: MessageWriter,
-    private readonly clashes: NameClashes,
+    private readonly clashes: Clashes,
   ) {}
 
   /** @hot Delivers to all clients, leaf nodes and other servers of the cluster with interest, and to one
    *  member of each queue group. Returns how many receivers there were. `from` sent the message; null for a
-   *  gateway. With `listed`, only groups that the frame names get it. */
+   *  gateway. With `listed`, only the queue groups that the frame names get the message. */
   fanOut(
     frame: Frame,
     { plain, queues, leafs, routes, imports }: TargetSet,
@@ -85,9 +88,10 @@ export class Delivery {
       : reached + this.toLeafs(frame, forServers, leafs, from, now, wayBack);
   }
 
-  /** Delivers to one member of the group: a client, else a leaf node. Other servers and leaf nodes are only
-   *  marked here. All clients have the same chance: those of this server, of other accounts and of other
-   *  servers. Skips `except` and everything of its origin. */
+  /** Delivers to one member of the queue group: a client if there is one, else a leaf node. A chosen route or
+   *  leaf node is only marked here; toRoutes() and toLeafs() write its line. Clients of this server, of
+   *  importing accounts and of other servers all have the same chance. Skips `except`, and all members in the
+   *  leaf node cluster that it belongs to. */
   #toQueueGroup(
     frame: Frame,
     forClients: MessageView,
@@ -112,7 +116,8 @@ export class Delivery {
     }
     const { name, leafs } = queue;
     if (this.#chooseServer(name, routes, except) || this.#chooseServer(name, leafs, except)) return true;
-    // All links are full. Their lanes pause the sender, or count the message as dropped.
+    // Every candidate's output is full. Choose one anyway: its lanes will pause the sender, or count the
+    // message as dropped.
     return this.#chooseServer(name, routes, except, true) || this.#chooseServer(name, leafs, except, true);
   }
 
@@ -128,7 +133,8 @@ export class Delivery {
     let left = -1;
     for (const member of members) {
       if (!takes(member, from, mayBeFull)) continue;
-      // Like the fast path, it draws no number if only one member can take the message.
+      // Draw no random number if only one member can take the message. The fast path shares the random
+      // generator and draws none in this case, so both paths make the same choices.
       if (left < 0) left = member.weight === sum ? 0 : below(this.random, sum);
       left -= member.weight;
       if (left >= 0) continue;
@@ -138,8 +144,8 @@ export class Delivery {
     return false;
   }
 
-  /** @hot Delivers to other servers of this cluster with plain interest, and to those that a group chose.
-   *  Returns how many. */
+  /** @hot Delivers to the routes that have plain interest, or that a queue group chose. Returns their
+   *  number. */
   toRoutes(
     frame: Frame,
     view: MessageView,
@@ -153,7 +159,8 @@ export class Delivery {
       const target = routes[i]!;
       const isChosen = target.chosenBytes > 0 || isWanted(target, origin);
       if (isChosen && target.session !== from && !isRefused(target.session, frame)) {
-        // The other server cannot follow a prefix if only our leaf node leads back.
+        // The other server cannot use a routing prefix to reach one of our leaf nodes. So if the request came
+        // from a leaf node, the route gets the reply without the prefix.
         const isUnprefixed = wayBack !== null && wayBack.leaf !== 0;
         this.writer.toRoute(frame, isUnprefixed ? unprefixed(view, target, wayBack) : view, target, origin);
         count++;
@@ -163,8 +170,8 @@ export class Delivery {
     return count;
   }
 
-  /** @hot Delivers to all leaf nodes with plain interest and to those that a group chose. Returns how
-   *  many. */
+  /** @hot Delivers to the leaf nodes that have plain interest, or that a queue group chose. Returns their
+   *  number. */
   toLeafs(
     frame: Frame,
     view: MessageView,
@@ -173,7 +180,7 @@ export class Delivery {
     now: Millis,
     wayBack: WayBack | null = null,
   ): number {
-    // A region's message may come over another server of the cluster.
+    // Only a region's message can be an echo (see isEcho), and it may also arrive over a route.
     const mayBeEcho = from === null || from.kind === Kind.Route;
     let count = 0;
     for (let i = 0; i < leafs.length; i++) {
@@ -181,7 +188,8 @@ export class Delivery {
       if (!target.plain && target.chosenBytes === 0) continue;
       const isOmitted = isSkipped(target, from) || (mayBeEcho && isEcho(frame, view, target.session, now));
       if (!isOmitted && !isRefused(target.session, frame)) {
-        // A hub would drop the prefix.
+        // A hub gets the reply without its routing prefix, because servers without gateways would drop the
+        // prefix.
         const isUnprefixed = wayBack !== null && !target.session.isHub;
         this.writer.toLeaf(frame, isUnprefixed ? unprefixed(view, target, wayBack) : view, target);
         count++;
@@ -191,9 +199,9 @@ export class Delivery {
     return count;
   }
 
-  /** @hot Delivers to remote clusters. Returns how many there were. `prefixes` are put before the reply; null
-   *  leaves it unchanged. With `listed`, only groups that the frame names get the message. Source: gateway.md
-   *  §7.2. */
+  /** @hot Delivers to remote clusters. Returns how many there were. One of `prefixes` is put before the
+   *  reply; with null, the reply is unchanged. With `listed`, only groups that the frame names get the
+   *  message. Source: gateway.md §7.2. */
   toGateways(
     frame: Frame,
     forServers: MessageView,
@@ -205,7 +213,8 @@ export class Delivery {
     let long: ReadonlySet<string> | null = null;
     for (let i = 0; i < gateways.length; i++) {
       const target = gateways[i]!;
-      if (isDenied(target, frame) || this.clashes.stopsReply(frame, target.session.gateway)) continue;
+      if (isDenied(target, frame, this.writer.host.meter)) continue;
+      if (this.clashes.stopsReply(frame, target.session.gateway)) continue;
       count++;
       const prefix =
         prefixes === null ? NOTHING : target.session.newReplyPrefix ? prefixes.current : prefixes.old;
@@ -222,8 +231,8 @@ export class Delivery {
     return count;
   }
 
-  /** @hot Copies those of the space-separated names that are in the frame's list too, or are the group of a
-   *  switchover. Returns their length in bytes. */
+  /** @hot Filters the space-separated queue group names into #listed: it keeps the groups that the frame also
+   *  names, and the switchover group. Returns the length of the result in bytes. */
   #list(frame: Frame, names: Uint8Array, long: ReadonlySet<string> | null): number {
     // Allocates only if no list was this long before.
     if (this.#listed.length < names.length) this.#listed = new Uint8Array(names.length);
@@ -242,8 +251,8 @@ export class Delivery {
   }
 }
 
-/** @hot Returns true, and counts the message, if the peer may not get a subject that it names besides its
- *  own. */
+/** @hot Returns true, and counts the message as refused, if its reply or headers name a subject that the leaf
+ *  node or route is not permitted to receive. */
 function isRefused(session: LeafSession | RouteSession, frame: Frame): boolean {
   const { out } = session.kind === Kind.Leaf ? session.permitted : session;
   if (allowsNamedSubjects(out, frame)) return false;
@@ -251,21 +260,25 @@ function isRefused(session: LeafSession | RouteSession, frame: Frame): boolean {
   return true;
 }
 
-/** @hot The same for the rules of a region. */
-function isDenied({ state }: GatewayTarget, frame: Frame): boolean {
+/** @hot Returns true, and counts a hit of the rule, if the message's reply or headers name a subject that a
+ *  rule denies to the region. */
+function isDenied({ session, state }: GatewayTarget, frame: Frame, meter: TrafficMeter | null): boolean {
   const rule = state.out.ruleAgainstNamed(frame);
-  if (rule >= 0) state.ruleHits = state.ruleHits.with(rule, 1);
-  return rule >= 0;
+  if (rule < 0) return false;
+  state.ruleHits = state.ruleHits.with(rule, 1);
+  meter?.count(Crossing.DeniedOutbound, session.gateway, state.account, frame, 1);
+  return true;
 }
 
-/** Subscribes to the reply at the server, and returns the view without the prefix. */
+/** Subscribes to the reply at the leaf node or route, so that the response comes back here. Returns a view
+ *  whose reply has no routing prefix. */
 function unprefixed(view: MessageView, { session }: LeafTarget | RouteTarget, wayBack: WayBack): MessageView {
   session.expectResponse(wayBack);
   return { ...view, replyFrom: view.replyFrom + wayBack.prefixBytes };
 }
 
-/** True if the hub has already delivered this response to its own subscribers, and the requester's cluster
- *  sends it back here. */
+/** True if the message is an echo: a response that came from this hub, and that the requester's cluster has
+ *  now sent back. The hub has already delivered it to its own subscribers. */
 function isEcho(frame: Frame, view: MessageView, session: LeafSession, now: Millis): boolean {
   const { prefixed } = session;
   if (prefixed.count === 0 || session.isHub) return false;
@@ -283,7 +296,8 @@ function takes(member: ServerMember, from: Origin | null, mayBeFull: boolean): b
   return (mayBeFull || !member.target.session.egress.full) && !isMemberSkipped(member, from);
 }
 
-/** Adds the group to those for which the server gets the message. */
+/** Records that the queue group chose this leaf node or route, so that the message's line will name the
+ *  group. */
 function mark(target: LeafTarget | RouteTarget, name: Uint8Array): void {
   const end = target.chosenBytes + name.length + 1;
   if (target.chosenBy.length < end) target.chosenBy = grown(target.chosenBy, Math.max(NAMES_BYTES, end));

@@ -2,14 +2,15 @@
 // it as sent or dropped.
 
 import type { ResponsePermissions } from "../../accounts/permissions/response-permissions.ts";
+import { Crossing } from "../../border/traffic-meter.ts";
 import { SP } from "../../lib/ascii.ts";
 import { textOf } from "../../lib/bytes.ts";
 import { Count } from "../../lib/counters.ts";
 import { SERVER_LINE_BYTES } from "../../lib/limits.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
+import type { SessionCore } from "../../sessions/common/core.ts";
 import type { Session } from "../../sessions/common/session.ts";
-import type { Backpressure } from "../../wan/backpressure.ts";
 import { isWanted } from "../receivers/origin.ts";
 import { addVolume, type GatewayTarget, type LeafTarget, type RouteTarget } from "../receivers/targets.ts";
 import { leaving } from "./border.ts";
@@ -18,12 +19,14 @@ import type { MessageView } from "./message-view.ts";
 
 const NOTHING = new Uint8Array(0);
 
-/** trace/trace-writer.ts extends it to record each receiver. */
+export type WriterHost = Pick<SessionCore, "backpressure" | "meter">;
+
+/** trace/trace-writer.ts extends this class to record each receiver of a traced message. */
 export class MessageWriter {
-  /** The message is only traced: other accounts and internal subscriptions do not get it. */
+  /** True for a trace-only message, which other accounts and internal subscriptions must not get. */
   traceOnly = false;
 
-  constructor(private readonly backpressure: Backpressure) {}
+  constructor(readonly host: WriterHost) {}
 
   /** @hot */
   toClient(frame: Frame, view: MessageView, subscription: Subscription): void {
@@ -41,7 +44,7 @@ export class MessageWriter {
     if (subscription.max > 0 && subscription.delivered >= subscription.max) session.expire(subscription);
   }
 
-  /** `origin` is that of a leaf node that sent the message, else "". */
+  /** `origin` is the cluster of the leaf node that sent the message; "" for other senders. */
   toRoute(frame: Frame, view: MessageView, target: RouteTarget, origin: string): void {
     const { session, account, chosenBy, chosenBytes } = target;
     const { counters } = session;
@@ -54,7 +57,7 @@ export class MessageWriter {
     counters[Count.OutMessages]!++;
     counters[Count.OutBytes]! += bytesFor(session, frame);
     addVolume(target.sent, 1, bytesFor(session, frame));
-    this.backpressure.written(session);
+    this.host.backpressure.written(session);
   }
 
   toLeaf(frame: Frame, view: MessageView, target: LeafTarget): void {
@@ -72,7 +75,7 @@ export class MessageWriter {
     counters[Count.OutMessages]!++;
     counters[Count.OutBytes]! += bytesFor(session, frame);
     if (session.answers !== null) grant(session.answers, frame, view);
-    this.backpressure.written(session);
+    this.host.backpressure.written(session);
   }
 
   /** `prefix` goes before the reply. The line names the groups queues[0, queuesBytes). */
@@ -90,18 +93,21 @@ export class MessageWriter {
     const { counters } = session;
     const room = roomForNames(view, account.length + prefix.length);
     const named = namedBytes(session, queues, queuesBytes, room, plain);
-    if (named < 0) return;
+    const { meter } = this.host;
+    meter?.count(Crossing.Written, session.gateway, state.account, frame, 1);
+    if (named < 0) return meter?.count(Crossing.Dropped, session.gateway, state.account, frame, 1);
     state.wireBytes += writeRemote(frame, view, target, prefix, queues, named);
     counters[Count.OutMessages]!++;
     counters[Count.OutBytes]! += bytesFor(session, frame);
     state.messages++;
     state.bytes += bytesFor(session, frame);
-    this.backpressure.written(session);
+    this.host.backpressure.written(session);
   }
 }
 
-/** Returns how many bytes of the groups' names fit into the line; less than 0 if it must not be sent at
- *  all: the output is full, the line too long, or it would name no group and there is no plain interest. */
+/** Returns how many bytes of queue group names fit into the line, and counts a drop if not all do. Returns -1
+ *  if the message must not be sent at all: the output is full, the line is too long even without names, or no
+ *  name fits and the receiver has no plain interest. */
 function namedBytes(
   { counters, egress }: Session,
   names: Uint8Array,
@@ -126,13 +132,15 @@ function bytesFor({ headers }: { readonly headers: boolean }, { headerBytes, siz
   return headers || headerBytes <= 0 ? size : size - headerBytes;
 }
 
-/** Returns how many bytes of a line are left for names of groups; less than 0 if the line is too long without
- *  any. Servers close the connection over a longer line, and would do so again for each such message. */
+/** Returns how many bytes of a line are left for queue group names; negative if the line is too long even
+ *  without them. The limit matters because a server closes the connection each time that it receives a line
+ *  above SERVER_LINE_BYTES. */
 function roomForNames({ subjectFrom, subjectTo, replyFrom, replyTo }: MessageView, more: number): number {
   return SERVER_LINE_BYTES - LINE_BYTES - (subjectTo - subjectFrom) - (replyTo - replyFrom) - more;
 }
 
-/** Returns the end of the last of the space-separated names that fits. */
+/** Returns the length of the longest part of names[0, bytes) that fits into `room` bytes and does not cut a
+ *  name. */
 function fitting(names: Uint8Array, bytes: number, room: number): number {
   if (bytes <= room) return bytes;
   let end = Math.max(room, 0);

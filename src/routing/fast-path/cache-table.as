@@ -1,6 +1,7 @@
-// Finds the cached receivers of a subject: its entry points to a plan, which many subjects may share. The
-// first message to a subject only leaves its tag in a slot without an entry, so subjects that never repeat
-// displace no others. src/routing/fast-path/cache-table.ts adds the entries.
+// Looks up the cached receivers of a subject. A hash table slot holds a tag (32 bits of the subject's hash)
+// and the address of an entry; the entry points to a plan, which many subjects may share. The first message
+// to a subject stores only the tag, in a slot that has no entry, so subjects that never repeat do not evict
+// cached ones. src/routing/fast-path/cache-table.ts adds the entries.
 
 import {
   CACHED,
@@ -21,12 +22,13 @@ import {
   WAYS,
 } from "./layout";
 
-/** Returns the plan of other subjects with the same receivers; 0 when the slow path is needed. The key is a
- *  subject of `subjectBytes`, followed by any groups. `slot` is that of the key; 0 if it is new. */
+/** Returns the plan that this subject can share with other subjects that have the same receivers; 0 when the
+ *  slow path is needed. The key is the subject followed by any queue groups. `slot` is the key's slot in the
+ *  table; 0 if it has none yet. */
 @external("host", "share")
 declare function share(subject: u32, subjectBytes: u32, key: u32, keyBytes: u32, slot: u32): u32;
 
-/** The way of a bucket at which the search for a slot to replace begins. */
+/** Rotating index of the slot in a bucket at which mark() starts to search for a slot to replace. */
 let turn: u32 = 0;
 
 const MIX: u64 = 0x9e3779b97f4a7c15;
@@ -51,7 +53,7 @@ export function seedOf(scope: u32): u64 {
   return (<u64>scope + load<u64>(SEED)) * MIX;
 }
 
-/** Keys are read in words, of which the last overlaps the one before it. */
+/** Hashes a cache key eight bytes at a time. The last word may overlap the previous one. */
 // @ts-ignore: decorator
 @inline
 export function hash(seed: u64, from: u32, length: u32): u64 {
@@ -62,12 +64,13 @@ export function hash(seed: u64, from: u32, length: u32): u64 {
     for (let at = from; at < last; at += 8) sum = mixed(sum, load<u64>(at));
     sum = mixed(sum, load<u64>(last));
   }
-  // Without this product, the last two bytes of a word would change only three bits of the bucket's number.
+  // Without this multiplication, the last two bytes of a word would change only three bits of the bucket's
+  // number.
   sum = (sum + length) * MIX;
   return sum ^ (sum >> 32);
 }
 
-/** Returns the first slot for a hash. */
+/** Returns the first slot of the hash's bucket. */
 // @ts-ignore: decorator
 @inline
 export function slotsOf(sum: u64): u32 {
@@ -131,8 +134,9 @@ export function find(sum: u64, scope: u32, from: u32, length: u32): u32 {
   return entry != 0 && isFor(entry, scope, from, length) ? load<u32>(entry, ENTRY_PLAN) : 0;
 }
 
-/** Returns the plan for a subject that `find` does not know, if other subjects have the same receivers: a
- *  subscriber to `orders.>` may receive a million subjects, and each response to a request has its own. */
+/** Returns the plan for a subject that `find` does not know, if other subjects have the same receivers; else
+ *  0. Sharing plans matters because a subscriber to `orders.>` may receive a million subjects, and because
+ *  each request has a reply subject of its own. */
 export function findShared(sum: u64, subject: u32, subjectBytes: u32, key: u32, keyBytes: u32): u32 {
   const slot = slotOf(sum);
   const plan = share(subject, subjectBytes, key, keyBytes, slot);
@@ -140,8 +144,8 @@ export function findShared(sum: u64, subject: u32, subjectBytes: u32, key: u32, 
   return plan;
 }
 
-/** Notes a message of the slow path. Returns UNSEEN for the first one with this key, CACHED if its entry is
- *  up to date, else the slot for its entry. */
+/** Records that the slow path has seen a message with this key. Returns UNSEEN the first time, CACHED if the
+ *  key's entry is up to date, else the slot in which the caller may store an entry. */
 export function sight(scope: u32, from: u32, length: u32): u32 {
   const sum = hash(seedOf(scope), from, length);
   const slot = slotOf(sum);
@@ -150,12 +154,14 @@ export function sight(scope: u32, from: u32, length: u32): u32 {
   return UNSEEN;
 }
 
-/** Stores the tag of a new subject: in the first empty slot, else in one without an entry. If all have
- *  entries, one gives way, and further new subjects take that slot from each other. */
+/** Stores the tag of a new subject: in the first empty slot, else in one without an entry. If all slots of
+ *  the bucket have entries, one entry is evicted. Later new subjects then reuse its slot, and evict no
+ *  further entries. */
 function mark(sum: u64): void {
   const first = slotsOf(sum);
   let slot = first;
-  // Slots are filled in order and never emptied one by one.
+  // Slots are filled in order and never emptied singly, so the bucket has an empty slot if its last one is
+  // empty.
   if (load<u64>(first + (WAYS - 1) * SLOT_BYTES) == 0) {
     while (load<u64>(slot) != 0) slot += SLOT_BYTES;
   } else {

@@ -1,6 +1,7 @@
 // The cache of the fast path: an entry for each subject, which points to a plan of its receivers. Subjects
 // with the same target set share one plan. An entry is added at the second message to a subject, and is valid
-// as long as its generations are unchanged. The memory for both only grows, until the cache is cleared.
+// as long as its generation counters are unchanged. The memory used by entries and plans only grows, until
+// the cache is cleared.
 
 import type { Generations } from "../../interest/generation.ts";
 import { bytesOf, copyBytes, latin1TextOf } from "../../lib/bytes.ts";
@@ -13,11 +14,13 @@ import type { OutputBuffers } from "./output-buffers.ts";
 import { allTargets, type FastPathPlan, fastPathPlan, type PlanUse } from "./plan.ts";
 import { flushPlan, onlySubscriptionOf, planBytes, writePlan } from "./plan-record.ts";
 
-/** The plans of one account in the memory. No message can use them once its version has changed. */
+/** One account's plans in WebAssembly memory. They are outdated once the account's version differs from
+ *  `version`. */
 interface AccountPlans {
   readonly version: number;
   readonly byAddress: Map<number, FastPathPlan>;
-  /** Of a plan for one subscription, only that is kept: its objects would double the memory for a subject. */
+  /** Plans with a single subscription, by address. Only the subscription is kept, because the plan's objects
+   *  would double the memory per subject. */
   readonly subscriptions: Map<number, Subscription>;
 }
 
@@ -26,23 +29,26 @@ export const BAR = bytesOf(" | ");
 const WORD = 2;
 const DOUBLE = 3;
 const CACHE_LINE = 64;
-/** Plans that are read between two pauses. */
+/** Number of plans that a generator processes before it yields. */
 const PLANS_AT_ONCE = 256;
-/** When less is free, the cache is full: it takes no new subjects, and renews those that it has. */
+/** The cache counts as full when fewer bytes are free. It then accepts no new subjects, and uses this reserve
+ *  to update the entries that it has. */
 const RESERVE_BYTES = 8 << 20;
-/** A full cache is cleared at most this often, while its reserve lasts. With more subjects than fit, it would
- *  otherwise be filled again and again, and no entry would be used. */
+/** Minimum time between two clearings of a full cache, unless the reserve runs out. With more subjects than
+ *  fit, the cache would otherwise be cleared and refilled constantly, and no entry would be reused. */
 const CLEAR_MILLIS = 60_000;
-/** A peer may name other groups in each message, and so make a plan of a shared set with each. Such a plan
- *  takes this much more of the cache, which then limits its key and its objects too. */
+/** Extra bytes charged to the cache for a plan of a shared set whose messages name queue groups. A peer can
+ *  create a new such plan with every message by varying the names. The charge makes the cache's size also
+ *  bound the keys and objects that these plans hold on the JavaScript heap. */
 const NAMED_PLAN_BYTES = 1024;
 
 export class CacheTable {
   readonly #layout: Layout;
   readonly #plans = new Map<number, AccountPlans>();
-  /** The addresses of the plans of shared sets: by source scope, and the groups that the messages name. */
+  /** Plan addresses for each shared target set, by source scope and the queue groups that the messages
+   *  name. */
   #shared = new WeakMap<TargetSet, Map<number | string, number>>();
-  /** From then on, the cache is cleared when it is full. */
+  /** Earliest time at which a full cache may be cleared. */
   #clearAt: Millis;
   #isFull = false;
 
@@ -56,7 +62,7 @@ export class CacheTable {
     this.#clearAt = now() + CLEAR_MILLIS;
   }
 
-  /** Messages of the last run, and bytes of their payloads. */
+  /** Number of messages that the last run forwarded. */
   get runMessages(): number {
     return this.memory.words[this.#layout.RUN_MESSAGES >> WORD]!;
   }
@@ -75,7 +81,8 @@ export class CacheTable {
       .reduce((sum, plans) => sum + plans.byAddress.size + plans.subscriptions.size, 0);
   }
 
-  /** @hot Writes the key of messages like the frame at KEY. Returns its length; 0 if it is too long. */
+  /** @hot Writes the frame's cache key (subject and queue groups) to KEY. Returns its length; 0 if it is too
+   *  long. */
   writeKey({ buf, subjectFrom, subjectTo, queuesFrom, queuesTo }: Frame): number {
     const { KEY, KEY_BYTES_MAX } = this.#layout;
     const { bytes } = this.memory;
@@ -87,7 +94,8 @@ export class CacheTable {
     return length;
   }
 
-  /** @hot Reports whether the subject of this slot may get an entry. */
+  /** @hot Reports whether an entry may be stored in this slot. A full cache only updates the entries that it
+   *  has. */
   admits(slot: number): boolean {
     return !this.#isFull || this.memory.words[(slot + this.#layout.SLOT_ENTRY) >> WORD] !== 0;
   }
@@ -124,8 +132,8 @@ export class CacheTable {
     return true;
   }
 
-  /** Returns the address of the plan for messages of this scope that name these groups, and makes it if
-   *  needed; 0 if the fast path cannot serve them. */
+  /** Returns the address of the plan for messages of this scope that name the queue groups in `use.list`.
+   *  Creates the plan if needed. Returns 0 if the fast path cannot serve these messages. */
   planFor(scope: number, set: TargetSet, use: PlanUse): number {
     const { buf, queuesFrom, queuesTo } = use.list;
     const isShared = set.isShared && use.mapped === null;
@@ -141,7 +149,13 @@ export class CacheTable {
     return address;
   }
 
-  /** Returns the address; 0 if there is no room, or a target has no output buffer record. */
+  /** @hot Returns the plan at this address, which a message of the account has just used. */
+  planAt(account: number, address: number): FastPathPlan | undefined {
+    return this.#plans.get(account)?.byAddress.get(address);
+  }
+
+  /** Writes the plan to memory and returns its address; 0 if there is no room, or if a target has no output
+   *  buffer record. */
   #store(plan: FastPathPlan, account: number, isNamed: boolean, moreBytes: number): number {
     const { memory, outputs } = this;
     if (allTargets(plan).some(({ session }) => outputs.addressOf(session) === 0)) return 0;
@@ -158,14 +172,15 @@ export class CacheTable {
     return address;
   }
 
-  /** Returns the address of zeroed memory that begins a cache line of the processor; 0 if there is none. */
+  /** Returns the address of zeroed memory, aligned to a CPU cache line; 0 if the heap is exhausted. */
   #allocate(bytes: number): number {
     const { HEAP, HEAP_BYTES, HEAP_USED } = this.#layout;
     const from = this.memory.words[HEAP_USED >> WORD]!;
     const to = from + Math.ceil(bytes / CACHE_LINE) * CACHE_LINE;
     this.#isFull ||= to > HEAP_BYTES - RESERVE_BYTES;
     if (to > HEAP_BYTES) {
-      // Not at once: the caller may hold the address of a plan.
+      // Do not clear the cache now, because the caller may still hold the address of a plan. The next call of
+      // clearIfDue() clears it.
       this.#clearAt = Number.NEGATIVE_INFINITY;
       return 0;
     }
@@ -174,12 +189,13 @@ export class CacheTable {
     return HEAP + from;
   }
 
-  /** Brings the counters of accounts and of other servers up to date, in one step. */
+  /** Brings the counters of accounts and of other servers up to date, without yielding. */
   flushCounters(): void {
     for (const { byAddress } of this.#plans.values()) this.#flush(byAddress);
   }
 
-  /** The same for the deliveries of subscriptions too. Yields where other work may run. */
+  /** Like flushCounters(), but also updates the delivery counts of all subscriptions. Yields where other work
+   *  may run. */
   *flushDeliveries(): Generator<void, void> {
     this.flushCounters();
     let count = 0;
@@ -191,16 +207,17 @@ export class CacheTable {
     }
   }
 
-  /** If the account's plans are outdated, adds their counts and lets go of their sessions and
-   *  subscriptions. */
+  /** If the account's plans are outdated, flushes their counters and drops the references to their sessions
+   *  and subscriptions. */
   releaseOutdated(account: number): void {
     const plans = this.#plans.get(account);
     if (plans === undefined || plans.version === this.generations.ofAccount(account)) return;
     this.#release(account, plans);
   }
 
-  /** Lets go of the plans that have a closed receiver. A client that closes outdates only the entries of its
-   *  subjects, and not the plans of its account. Yields where other work may run. */
+  /** Drops the plans that have a closed receiver. Releasing outdated plans is not enough: a closing client
+   *  invalidates only the entries of its subjects, not its account's plans. Yields where other work may
+   *  run. */
   *releaseClosed(): Generator<void, void> {
     let count = 0;
     for (const account of this.#plans.keys()) this.releaseOutdated(account);
@@ -222,7 +239,8 @@ export class CacheTable {
   #release(account: number, { byAddress, subscriptions }: AccountPlans): void {
     this.#flush(byAddress);
     this.#flush(subscriptions);
-    // Ends flushDeliveries and releaseClosed, for which these addresses may soon be those of other plans.
+    // Clearing the maps also stops a suspended flushDeliveries() or releaseClosed() from using these
+    // addresses, which may soon belong to other plans.
     byAddress.clear();
     subscriptions.clear();
     this.#plans.delete(account);
@@ -232,14 +250,14 @@ export class CacheTable {
     for (const [address, plan] of plans) flushPlan(this.memory, address, plan);
   }
 
-  /** @hot Makes room in a full cache, unless it was cleared a short time ago. Returns true if it did. */
+  /** @hot Clears a full cache, unless it was cleared recently. Returns true if the cache was cleared now. */
   clearIfDue(): boolean {
     if (!this.#isFull || this.now() < this.#clearAt) return false;
     this.clear();
     return true;
   }
 
-  /** Removes all entries and plans, after their counts are added. */
+  /** Removes all entries and plans, after flushing their counters. */
   clear(): void {
     for (const [account, plans] of this.#plans) this.#release(account, plans);
     this.#shared = new WeakMap();

@@ -1,5 +1,5 @@
-// Writes one message to the output buffers of all receivers in its plan. src/routing/delivery/delivery.ts does the
-// same for the slow path, and explains who gets a message.
+// Writes one message to the output buffers of all receivers in its plan. src/routing/delivery/delivery.ts
+// does the same for the slow path, and explains who gets a message.
 
 import {
   GROUP_BYTES,
@@ -32,14 +32,14 @@ import {
 @external("host", "acquire")
 declare function acquire(output: u32, size: u32): u32;
 
-/** Marks before the queue groups that a line names: `| names`, or `+ reply names` with a reply. */
+/** Markers that announce queue groups in a line: `| names`, or `+ reply names` if the message has a reply. */
 export const PIPE: u32 = 0x207c;
 export const PLUS: u32 = 0x202b;
 export const MARK_BYTES: u32 = 2;
-/** The size of no headers and a space. */
+/** The text `0 `: the header size in the line of a message without headers. */
 const ZERO: u32 = 0x2030;
 const ZERO_BYTES: u32 = 2;
-/** Above this many bytes a bulk copy is faster than vectors. */
+/** Above this many bytes, `memory.copy` is faster than a loop of SIMD loads and stores. */
 const BULK_BYTES: u32 = 512;
 /** Maximum number of bytes that a copy may write past its end. */
 const SLACK_BYTES: u32 = 32;
@@ -60,12 +60,11 @@ export function copy(to: u32, from: u32, length: u32): void {
   } while (from < end);
 }
 
-/**
- * Delivers a message to all targets of a plan and to one target of each of its queue groups. Returns false,
- * without having delivered anything, when one of them cannot receive it now. Each line has the prefix of its
- * target, the subject with its space, the reply with its space, the names of its target, and the bytes from
- * `tail` to `end`. `except` is the output buffer of a session that must not get the message, or 0.
- */
+/** Delivers a message to all targets of a plan and to one target of each of its queue groups. Returns false,
+ *  without having delivered anything, when one of them cannot receive it now. Each line consists of the
+ *  target's prefix, the subject and the reply (each with its space), the target's names (sid or queue
+ *  groups), and the bytes from `tail` to `end`. `except` is the output buffer of a session that must not get
+ *  the message, or 0. */
 export function deliver(
   plan: u32,
   subject: u32,
@@ -104,7 +103,8 @@ export function deliver(
   return true;
 }
 
-/** The same for a plan without groups, whose lines have all bytes from the subject to `end` unchanged. */
+/** Like deliver(), for a plan without queue groups. Each line copies the bytes from the subject to `end`
+ *  unchanged. */
 export function deliverWhole(
   plan: u32,
   subject: u32,
@@ -123,8 +123,8 @@ export function deliverWhole(
   return true;
 }
 
-/** The same for a plan with one target. Most messages are like this, and take a tenth less time without the
- *  loops. */
+/** Like deliverWhole(), for a plan with one target. This is the most common case, and it is a tenth faster
+ *  without the loops. */
 // @ts-ignore: decorator
 @inline
 export function deliverToOne(
@@ -155,7 +155,7 @@ function hasRoom(target: u32, bytes: u32, size: u32, except: u32): bool {
   return load<u32>(output) + need <= load<u32>(output, OUTPUT_LIMIT) || acquire(output, need) != 0;
 }
 
-/** Writes a line of deliverWhole. A client's sid goes between the subject and `rest`. */
+/** Writes one line for deliverWhole(). A client's sid goes between the subject and `rest`. */
 // @ts-ignore: decorator
 @inline
 function writeWhole(target: u32, subject: u32, rest: u32, end: u32, size: u32, hasHeader: u32): void {
@@ -168,8 +168,8 @@ function writeWhole(target: u32, subject: u32, rest: u32, end: u32, size: u32, h
   endLine(target, append(to, from, end - from), size);
 }
 
-/** Writes a line of deliver. A client's sid precedes the reply. The queue groups for a server follow it, and
- *  a mark precedes it. */
+/** Writes one line for deliver(). For a client, the sid goes before the reply. For a server, the queue groups
+ *  go after the reply, and their marker (`|` or `+`) before it. */
 // @ts-ignore: decorator
 @inline
 function writeParts(

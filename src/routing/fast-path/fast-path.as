@@ -1,6 +1,6 @@
-// The fast path: reads a batch of message lines from the receive buffer of a connection, and writes MSG,
-// RMSG or LMSG lines to the output buffers of all receivers, if these are cached. It stops at the first line
-// that is not usual, and the slow path reads that line again from its first byte.
+// The fast path: reads a batch of message lines from the receive buffer of a connection, and writes MSG, RMSG
+// or LMSG lines to the output buffers of all receivers, if the receivers are cached. It stops at the first
+// line that it cannot handle, and the slow path reads that line again from its first byte.
 // src/routing/fast-path/fast-path.ts calls `run`. Compiled by `bun run compile`.
 
 import { find, findShared, seedOf } from "./cache-table";
@@ -10,6 +10,8 @@ import {
   HAS_CUSTOM_REPLY,
   HAS_GROUPS,
   HAS_SUBJECT,
+  IS_METERED,
+  IS_NEVER_SAMPLED,
   KEY,
   LINE_BYTES,
   LINE_COUNT,
@@ -32,63 +34,73 @@ import {
   RUN_MESSAGES,
   RUN_NEEDS_FLUSH,
   RUN_PAYLOAD_BYTES,
+  SAMPLES_PER_BYTE,
 } from "./layout";
 import { readLines, writeKey } from "./lines";
 import { lookAhead } from "./look-ahead";
 
 export * from "./layout";
 export { sight } from "./cache-table";
-/** Exported only to keep the compiler from inlining them, which it does with every function that has one
- *  caller. The loops are faster apart, and without what few messages need. */
+/** These functions are exported only to keep the compiler from inlining them, as it does with every function
+ *  that has one caller. The loops are faster as separate functions, and without the code for rare cases. */
 export { findShared } from "./cache-table";
 export { deliver, deliverWhole } from "./deliver";
 export { readLines, readNames, writeKey } from "./lines";
 export { lookAhead } from "./look-ahead";
 
-/** Returns 0 if the slow path would change the reply from `from` to `to`, or stop its message. */
+/** Returns 0 if the slow path would change the reply at the addresses [from, to), or would drop the message
+ *  because of that reply. */
 @external("host", "keepsReply")
 declare function keepsReply(from: u32, to: u32): u32;
 
-/** The reply from `from` to `to` has a custom prefix, by which the lanes must recognise its responses. */
+/** Reports a reply with a custom inbox prefix, so that the lanes can recognise its responses. */
 @external("host", "sawCustomReply")
 declare function sawCustomReply(from: u32, to: u32): void;
+
+/** Reports the message in the line record `line` to the traffic meter, which counts it as `weight`
+ *  messages. */
+@external("host", "metered")
+declare function metered(plan: u32, line: u32, reply: u32, replyBytes: u32, weight: f64): void;
 
 const REFUSALS = REFUSES_REPLY | REFUSES_SERVER_REPLY | REFUSES_HEADERS;
 const LF: u32 = 0x0a;
 /** CR LF CR LF, with which a header block ends. */
 const BLOCK_END: u32 = 0x0a0d0a0d;
-/** `nats-tra`, `nats-sch`, `nats-con`, `nats-rol` and `nats-exp` as words, and the bits that make their
- *  letters lower case. */
+/** `nats-tra`, `nats-sch`, `nats-con`, `nats-rol` and `nats-exp` (the first eight bytes of header names) as
+ *  64-bit words. CASE_BITS converts such a word to lower case. */
 const NATS_TRA: u64 = 0x6172742d7374616e;
 const NATS_SCH: u64 = 0x6863732d7374616e;
 const NATS_CON: u64 = 0x6e6f632d7374616e;
 const NATS_ROL: u64 = 0x6c6f722d7374616e;
 const NATS_EXP: u64 = 0x7078652d7374616e;
 const CASE_BITS: u64 = 0x2020202020202020;
-/** Each batch has this many times the lines of the one before. Many runs end at their first lines, and the
- *  rest of that batch was read in vain. */
+/** Factor by which each batch of lines is larger than the previous one. Batches start small because many runs
+ *  stop at one of their first lines, and parsing the rest of that batch is wasted. */
 const GROWTH: u32 = 4;
-/**
- * After copying this many bytes, run() stops so that the output buffers can be flushed. The bytes are then
- * still in the processor's cache, and their blocks become free again. But it first reads at least SEND_BYTES,
- * so that each receiver gets enough to be worth a system call.
- */
+/** After copying this many bytes, run() stops so that the output buffers can be flushed. An early flush finds
+ *  the bytes still in the processor's cache, and frees the output blocks for reuse. But run() first reads at
+ *  least SEND_BYTES of input, so that each receiver gets enough to be worth a system call. */
 const FLUSH_BYTES: u32 = 1 << 20;
 const SEND_BYTES: u32 = 1 << 14;
 
-/** Of the current run: bytes copied to several receivers, and bytes of payloads. */
+/** Totals of the current run: bytes copied for messages with several receivers, and payload bytes. */
 let copied: u32 = 0;
 let payloadBytes: u32 = 0;
+/** The state of the random generator that chooses samples: Knuth's linear congruential generator of MMIX. */
+let sampler: u64 = 1;
+/** Countdown to the next sample. Each message subtracts its probability of being sampled. */
+let untilSample: f64 = 1;
 
-/** Of the headers `Nats-Expected-…`, which many publishers send, only two count. They differ from the others
- *  at these offsets: the `M` of `…-Last-Msg-Id`, and the last `-` of `…-Last-Subject-Sequence-Subject`. */
+/** Many publishers send `Nats-Expected-…` headers, but only two of these need the slow path. They are
+ *  recognised by the byte at these offsets: the `M` of `…-Last-Msg-Id`, and the last `-` of
+ *  `…-Last-Subject-Sequence-Subject`. */
 const LAST_ID_AT: u32 = 19;
 const QUERY_AT: u32 = 35;
 const LOWER_M: u32 = 0x6d;
 const HYPHEN: u32 = 0x2d;
 
-/** Reports whether a header may act on other subjects. Such messages take the slow path. It must find every
- *  line that src/protocol/subject-headers.ts counts, and every block that lacks its end. */
+/** Reports whether a header may act on other subjects. Such messages take the slow path. It must return true
+ *  for every header that src/protocol/subject-headers.ts counts, and for every unterminated header block. */
 // @ts-ignore: decorator
 @inline
 function mayNameSubject(line: u32): bool {
@@ -147,8 +159,8 @@ export function run(
   return at;
 }
 
-/** Delivers the messages of the records from LINES to `last`, and returns the first one that it does not
- *  deliver. Exported like the functions above. */
+/** Delivers the messages of the line records from LINES to `last`, and returns the first record that it did
+ *  not deliver. Exported only to prevent inlining. */
 export function deliverLines(last: u32, scope: u32, except: u32, flushFrom: u32): u32 {
   let line = LINES;
   for (; line < last; line += LINE_BYTES) {
@@ -185,8 +197,33 @@ export function deliverLines(last: u32, scope: u32, except: u32, flushFrom: u32)
     } else if (targets == 1) {
       if (!deliverToOne(plan, subject, rest, next, size, hasHeader, except)) break;
     } else if (!deliverWhole(plan, subject, rest, next, size, hasHeader, except)) break;
+    if (planFlags & IS_METERED) meter(plan, planFlags, line, reply, replyBytes);
     payloadBytes += size;
     if (targets > 1) copied += (next - load<u32>(line, LINE_SIZES)) * targets;
   }
   return line;
+}
+
+/** Decides whether to report a message to the traffic meter. The probability is proportional to the message's
+ *  size, and a reported message is weighted by the inverse of that probability. Source: Duffield, Lund and
+ *  Thorup, "Learn More, Sample Less", IEEE Transactions on Information Theory, 2005 (threshold sampling). */
+// @ts-ignore: decorator
+@inline
+function meter(plan: u32, planFlags: u32, line: u32, reply: u32, replyBytes: u32): void {
+  const bytes = <i32>(load<u32>(line, LINE_SIZE) + load<u32>(line, LINE_SUBJECT_BYTES));
+  const chance = <f64>bytes * load<f64>(SAMPLES_PER_BYTE);
+  if (chance >= 1 || (planFlags & IS_NEVER_SAMPLED) != 0) {
+    metered(plan, line, reply, replyBytes, 1);
+    return;
+  }
+  untilSample -= chance;
+  if (untilSample >= 0) return;
+  let samples: f64 = 0;
+  // The distance between samples is random, so that samples do not fall in step with a publisher that repeats
+  // a sequence of messages.
+  for (; untilSample < 0; samples++) {
+    sampler = sampler * 6364136223846793005 + 1442695040888963407;
+    untilSample += 0.5 + <f64>(<i32>(sampler >> 33)) / 2147483648.0;
+  }
+  metered(plan, line, reply, replyBytes, samples / chance);
 }

@@ -1,6 +1,5 @@
-// The fast path: forwards many messages at a time in WebAssembly, when their receivers are cached. This
-// file decides which messages it may take, and adds its counts to sessions and accounts. The WebAssembly code
-// is in src/routing/fast-path.
+// The fast path: WebAssembly (fast-path.as) forwards batches of messages whose receivers are cached. This
+// file decides which messages it may take, and adds its counts to sessions and accounts.
 
 import type { Generations } from "../../interest/generation.ts";
 import { bytesOf } from "../../lib/bytes.ts";
@@ -23,33 +22,39 @@ import type { Resolver } from "../receivers/resolve.ts";
 import { isUnreachable, type Sender, type TargetSet } from "../receivers/targets.ts";
 import { BAR, CacheTable } from "./cache-table.ts";
 import type { FastPathMemory } from "./memory.ts";
+import { Metering } from "./metering.ts";
 import { OutputBuffers } from "./output-buffers.ts";
 import { LINE_BYTES_MAX } from "./plan.ts";
 
-/** What decides, besides subject and account, who receives a message. Sources whose messages are treated
- *  alike share one number, the source scope. */
+/** A source scope is the part of the cache key that identifies the sender. Senders whose messages are routed
+ *  alike share one scope. This record is for a sender that needs a scope of its own, which is valid while the
+ *  sender's filter and account stay the same. */
 interface SourceScope {
   readonly filter: object;
   readonly account: number;
   readonly scope: number;
 }
 
-/** The first scope of senders with filters of their own. Smaller numbers are scopes of whole accounts. */
+/** Lowest number of a scope that belongs to one sender. Lower numbers are scopes that an account's senders
+ *  share. */
 const SENDER_SCOPE_MIN = 0x4000_0000;
 const SOURCE_BITS = 2;
-/** Values of `#prefixOf` besides the accounts that lines of gateways and routes name. */
+/** Special values of `#prefixOf`. Any other value is the id of the account that the lines of a gateway or
+ *  route name. */
 const LEAFS = 0;
 const NOBODY = -1;
 const DEDICATED_ROUTES = -2;
-/** With more leaf nodes in an account, messages of other servers' leaf nodes take the slow path. */
+/** If an account has more leaf nodes than this, messages that a route forwards from a leaf node take the slow
+ *  path. */
 const LEAFS_MAX = 64;
 /** Which lines of a source have headers; see fast-path.as. */
 const NO_HEADERS = 0;
 const SOME_HEADERS = 1;
 const ALL_SIZES = 2;
-/** Pending bytes of a peer that are worth a system call when output must be flushed. */
+/** When a run forces a flush, only peers with at least this many pending bytes are flushed. */
 const FLUSH_BYTES = 8 * 1024;
-/** Matches of this cost take less than half a millisecond. Reading the clock for each would add a fifth. */
+/** The clock is read each time the match cost adds up to this value, which takes under half a millisecond.
+ *  Reading the clock for every match would make matching a fifth slower. */
 const UNTIMED_COST_MAX = 1_024;
 /** The line prefix is read eight bytes at a time. */
 const PREFIX_SLACK_BYTES = 16;
@@ -57,9 +62,10 @@ const PREFIX_SLACK_BYTES = 16;
 export class FastPath {
   readonly #outputs: OutputBuffers;
   readonly #table: CacheTable;
+  readonly #metering: Metering;
   readonly #sharedScopes = new WeakMap<object, SourceScope>();
   #nextScope = SENDER_SCOPE_MIN;
-  /** The line prefix in the memory is for this account of a gateway or route, or for a value above. */
+  /** The account for which the line prefix in memory was written, or LEAFS, NOBODY or DEDICATED_ROUTES. */
   #prefixOf = NOBODY;
   /** The cluster of leaf nodes that the prefix names; "" if it names none. */
   #prefixOrigin = "";
@@ -69,7 +75,7 @@ export class FastPath {
   #account = 0;
   #scope = 0;
   #now: Millis = 0;
-  /** The match cost of the new subjects since the last look at the clock. */
+  /** Total match cost of new subjects since the clock was last read. */
   #untimedCost = 0;
   /** Number of messages that the fast path forwarded. */
   messages = 0;
@@ -90,6 +96,7 @@ export class FastPath {
     memory.words[memory.layout.SEED >> 2] = host.seed;
     this.#outputs = new OutputBuffers(memory);
     this.#table = new CacheTable(memory, this.#outputs, generations, () => host.now());
+    this.#metering = new Metering(memory, this.#table);
   }
 
   /** @hot Forwards messages from the front of a client's input. Returns how many. */
@@ -98,13 +105,13 @@ export class FastPath {
     return this.#run(from, from.account, window, now, 0, self, from.headers ? SOME_HEADERS : NO_HEADERS);
   }
 
-  /** @hot The same for a remote cluster, while its messages belong to this account. */
+  /** @hot Forwards a gateway's messages, up to the first one of another account. Returns how many. */
   fromGateway(from: GatewayInbound, account: number, window: LineReader, now: Millis): number {
     if (!this.host.hasAccount(account)) return 0;
     const state = from.accounts.state(account);
     this.#writeServer(account);
     const start = window.from;
-    // The slow path checks the size of headers.
+    // Under an allow list, larger messages take the slow path, which checks the size of their headers.
     const payloadMax = state.in.hasAllowList ? UNTRUSTED_HEADER_BYTES_MAX : window.payloadMax;
     const taken = this.#run(from, account, window, now, this.#prefixBytes, 0, SOME_HEADERS, payloadMax);
     state.messages += taken;
@@ -113,8 +120,7 @@ export class FastPath {
     return taken;
   }
 
-  /** @hot The same for another server of this cluster, while it sends messages of clients or of leaf nodes of
-   *  one cluster. */
+  /** @hot Forwards a route's messages, up to the first with another account or origin. Returns how many. */
   fromRoute(from: RouteSession, account: number, window: LineReader, now: Millis): number {
     if (!this.host.hasAccount(account)) return 0;
     const { originKey, share } = from;
@@ -124,7 +130,8 @@ export class FastPath {
     return this.#run(from, account, window, now, this.#prefixBytes, 0, headers);
   }
 
-  /** The cache ignores origins, so it could send a leaf node a message that must skip it. */
+  /** True if one of our leaf nodes may have to be skipped for messages of this origin. The fast path cannot
+   *  skip it, because the origin is not part of the cache key. */
   #maySkipLeaf(account: number, originKey: string): boolean {
     const leafs = this.host.leafsOf(account);
     return (
@@ -132,16 +139,16 @@ export class FastPath {
     );
   }
 
-  /** @hot The same for a leaf node. */
+  /** @hot Forwards messages from the front of a leaf node's input. Returns how many. */
   fromLeaf(from: LeafSession, window: LineReader, now: Millis): number {
     if (this.#prefixOf !== LEAFS) this.#writePrefix(LEAFS, "", "LMSG ");
     return this.#run(from, from.account, window, now, this.#prefixBytes);
   }
 
-  /** Reports a message of the slow path with its receivers. From the second one on, a subject is cached, so
-   *  that the fast path can take the next. `frame` is `received`, or its copy after a fixed mapping. Returns
-   *  false if the subject should be cached for the slow path: it is not new, and its messages cannot take the
-   *  fast path. */
+  /** Offers a slow-path message and its receivers to the cache, which stores a subject at its second message.
+   *  `frame` is `received`, or its copy after a fixed mapping. Returns true if the subject is new, or has now
+   *  been stored. Returns false if the fast path has seen the subject before but cannot serve this message;
+   *  the slow path should then put the subject into its own cache. */
   offer(from: Sender, received: Frame, frame: Frame, set: TargetSet): boolean {
     const { account, hash, buf, subjectFrom, subjectTo } = frame;
     const table = this.#table;
@@ -175,13 +182,13 @@ export class FastPath {
     this.#table.flushCounters();
   }
 
-  /** Adds them to subscriptions too. Yields where other work may run. */
+  /** Like flushCounters(), but also updates subscriptions. Yields where other work may run. */
   flushDeliveries(): Generator<void, void> {
     return this.#table.flushDeliveries();
   }
 
-  /** Call it before a subscription gets a maximum: its deliveries are brought up to date, and the slow path
-   *  counts from then on. */
+  /** Call it before a subscription gets a message limit. It updates the subscription's delivery count, and
+   *  moves the subscription to the slow path, which enforces the limit. */
   onMaxMessages(subscription: Subscription): void {
     if (!subscription.onFastPath) return;
     const { account } = subscription.session;
@@ -190,13 +197,13 @@ export class FastPath {
     subscription.onFastPath = false;
   }
 
-  /** The session is closed. */
+  /** Stops all writes to a session that has closed. */
   sessionEnded(session: Session): void {
     this.#outputs.close(session);
     if (this.#outputs.isWorn) this.#table.clear();
   }
 
-  /** Lets go of closed sessions. Yields where other work may run. */
+  /** Drops references to closed sessions. Yields where other work may run. */
   releaseClosed(): Generator<void, void> {
     this.#from = null;
     return this.#table.releaseClosed();
@@ -220,7 +227,9 @@ export class FastPath {
     this.#account = account;
     this.#scope = this.#scopeFor(from, account);
     this.#now = now;
+    this.#metering.begin(this.host.meter, from, account);
     const to = code.run(at, end, prefix, this.#scope, self, headers, payloadMax, lineMax);
+    this.#metering.end();
     this.#outputs.release(from.source);
     const messages = this.#table.runMessages;
     if (messages > 0) {
@@ -229,13 +238,13 @@ export class FastPath {
       from.counters[Count.InBytes]! += this.#table.runPayloadBytes;
       this.messages += messages;
     }
-    // Last, because a flush may close slow consumers, and the source may be one of them.
+    // Flush last, because a flush may close slow consumers, and the sender may be one of them.
     if (this.#table.needsFlush || this.#outputs.outOfBlocks) this.#flushLarge();
     return messages;
   }
 
-  /** @hot Returns the shared plan for a subject of the current source, and caches a subject that has a slot;
-   *  0 if the message must take the slow path. */
+  /** @hot Returns the plan that a subject can share with others that have the same receivers, and caches it
+   *  if the subject has a slot. Returns 0 if the message must take the slow path. */
   #share(subject: number, length: number, key: number, keyBytes: number, slot: number): number {
     const table = this.#table;
     if (table.clearIfDue() || !this.#hasTimeToMatch()) return 0;
@@ -248,7 +257,7 @@ export class FastPath {
     const source = sourceOf(from);
     if (mayBeServers(buf, start, end) || !maySend(from, account, buf, start, end)) return 0;
     if (source === Source.Local && traffic.mappingOf(account, buf, start, end) !== undefined) return 0;
-    // Each new subject of such a region may need a "no interest".
+    // Outside interest-only mode, the slow path may have to answer a new subject with "no interest".
     if (from.kind === Kind.GatewayInbound && from.accounts.state(account).mode !== "InterestOnly") return 0;
     const set = this.resolver.shared(account, source, buf, start, end);
     const hash = hashBytes(hashStart(seed, account), buf, start, end);
@@ -265,7 +274,9 @@ export class FastPath {
     return plan;
   }
 
-  /** @hot A match may take milliseconds, and the session looks at the time only after a slow message. */
+  /** @hot Reports whether the sender has time left for another match. The fast path must check this itself,
+   *  because a match may take milliseconds, and the session checks the clock only after a slow-path
+   *  message. */
   #hasTimeToMatch(): boolean {
     this.#untimedCost += 1 + this.host.interest.matchBudget.of(this.#account);
     if (this.#untimedCost < UNTIMED_COST_MAX) return true;
@@ -273,8 +284,8 @@ export class FastPath {
     return !this.#from!.isOutOfTime();
   }
 
-  /** @hot Reports whether the slow path would pass on this reply of the current source as it is. The plan
-   *  decides what depends on the receivers. */
+  /** @hot Reports whether the slow path would forward this reply of the current sender unchanged. Conditions
+   *  that depend on the receivers are covered by the plan's flags instead. */
   #keepsReply(from: number, to: number): boolean {
     const { arena, clashes, replyWindow } = this.host;
     const buf = arena.bytes;
@@ -290,8 +301,8 @@ export class FastPath {
     this.host.world.flushLarge?.(FLUSH_BYTES);
   }
 
-  /** @hot A sender has a scope of its own if its messages are treated differently from those of its kind: by
-   *  permissions, rules, remembered replies, or because they may need a "no interest". */
+  /** @hot Returns the sender's source scope. Senders of one kind share a scope, unless permissions, rules,
+   *  remembered replies or the need to answer "no interest" make one sender's messages different. */
   #scopeFor(from: Sender, account: number): number {
     if (from.kind === Kind.Route) return sharedScope(account, Source.Route);
     if (from.kind === Kind.GatewayInbound) {
@@ -311,15 +322,15 @@ export class FastPath {
     return scope;
   }
 
-  /** `origin`: the cluster of the leaf nodes that sent the messages; "" for others. */
+  /** Writes the line prefix of a gateway or route. `origin`: the cluster of the sending leaf nodes, or "". */
   #writeServer(whose: number, origin = ""): void {
     if (this.#prefixOf === whose && this.#prefixOrigin === origin) return;
     const account = whose === DEDICATED_ROUTES ? "" : `${this.host.accounts.text(whose)} `;
     this.#writePrefix(whose, origin, origin === "" ? `RMSG ${account}` : `LMSG ${origin} ${account}`);
   }
 
-  /** Writes the prefix with which each line must begin. A name that is too long leaves it empty, which
-   *  matches no line. */
+  /** Writes the prefix with which each line must begin. If the text is too long, the prefix is left as zero
+   *  bytes, which match no line, so the messages take the slow path. */
   #writePrefix(whose: number, origin: string, text: string): void {
     const { bytes, layout } = this.memory;
     const prefix = bytesOf(text);
@@ -340,16 +351,18 @@ function sharedScope(account: number, source: Source): number {
   return (account << SOURCE_BITS) | source;
 }
 
-/** @hot Reports whether the sender may publish each message with this subject as it is. Permissions to
- *  respond (allow_responses) are counted for each message, and a response loses its tag. */
+/** @hot Reports whether every message of the sender with this subject is permitted, and keeps its subject.
+ *  False for responses that only allow_responses permits (each must be counted), and for subjects with a tag
+ *  to remove. */
 function maySend(sender: Sender, account: number, buf: Uint8Array, from: number, to: number): boolean {
   if (sender.kind !== Kind.GatewayInbound) return sender.in.allows(buf, from, to);
   const rules = sender.accounts.state(account).in;
   return rules.passes(buf, from, to) && !rules.hasTag(buf, from, to);
 }
 
-/** @hot Only the slow path answers "no responders" for a server that cannot be reached, and handles a reply
- *  that the sender or a leaf node remembers: its response gets the prefix back, or is an echo. */
+/** @hot Returns false if the subject needs the slow path. It does if imports apply, if a server is
+ *  unreachable (a request may need "no responders"), or if the subject is a remembered reply (the response
+ *  must get its routing prefix back, or may be an echo). */
 function mayTake(
   { imports, gateways, leafs }: TargetSet,
   sender: Sender,

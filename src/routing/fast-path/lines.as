@@ -1,5 +1,5 @@
-// Reads PUB, HPUB, RMSG, LMSG and HMSG lines into records. It stops at the first line that is not usual.
-// src/protocol/line-reader.ts does the same for the slow path.
+// Reads PUB, HPUB, RMSG, LMSG and HMSG lines into records. It stops at the first line that needs the slow
+// path. src/protocol/line-reader.ts does the same for the slow path.
 
 import { hash, isSame } from "./cache-table";
 import { copy, MARK_BYTES, PIPE, PLUS } from "./deliver";
@@ -40,8 +40,9 @@ const ALL_SIZES: u32 = 2;
 const BAR: u32 = 0x207c20;
 const BAR_BYTES: u32 = 3;
 
-/** Writes a record for each whole message from `at`, from LINES up to `full`. Returns the end of the records.
- *  `seed` is that of the scope; the other parameters are those of `run`. */
+/** Parses the complete messages from `at` on, and writes a record for each, from LINES up to the address
+ *  `full`. Returns the end of the records. `seed` is the scope's hash seed; the other parameters are
+ *  described at run(). */
 export function readLines(
   full: u32,
   at: u32,
@@ -79,7 +80,7 @@ export function readLines(
     store<u32>(line, length, LINE_SUBJECT_BYTES);
     store<u32>(line, 0, LINE_NAMES_BYTES);
     store<u64>(line, hash(seed, subject, length), LINE_HASH);
-    // The reply, or the queue groups that the message names, and the reply.
+    // The optional reply and queue groups.
     if (<u32>load<u8>(p) - 0x30 > 9) {
       const mark = prefix == 0 ? 0 : <u32>load<u16>(p);
       if (mark != PIPE) flags |= replyFlags(mark == PLUS ? p + MARK_BYTES : p);
@@ -109,7 +110,7 @@ export function readLines(
       }
       if (p - digits - 1 >= DIGITS_MAX || header > size || (first == H && header == 0)) break;
       store<u32>(line, header, LINE_HEADER_BYTES);
-      // An empty header block is sent on as a message without one.
+      // A message with a header size of 0 is forwarded as a message without headers.
       if (header == 0) store<u32>(line, digits, LINE_TAIL);
       flags |= header == 0 ? HAS_GROUPS : REFUSES_HEADERS;
     }
@@ -136,7 +137,8 @@ function wordEnd(p: u32, end: u32): u32 {
   return p;
 }
 
-/** Returns the flags of a line with the reply at `p`. Those of servers begin with `$` or `_`, but not `_I`. */
+/** Returns the flags of a line with the reply at `p`. Server-generated replies begin with `$` or `_`, but not
+ *  `_I`. */
 // @ts-ignore: decorator
 @inline
 function replyFlags(p: u32): u32 {

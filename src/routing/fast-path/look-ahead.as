@@ -1,6 +1,6 @@
-// Loads what the next messages need into the processor's cache. With many subjects, a message waits for its
-// slot, then for its entry, then for its plan. Here the waits of several messages overlap. Nothing depends on
-// the result.
+// Prefetches what the next messages need into the CPU cache. With many subjects, each message would stall on
+// a cache miss for its slot, then for its entry, then for its plan. Prefetching lets the misses of several
+// messages overlap. It affects only speed.
 
 import { slotOf, slotsOf } from "./cache-table";
 import {

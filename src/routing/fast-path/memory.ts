@@ -34,6 +34,10 @@ export type Layout = Readonly<
     | "HEAP_USED"
     | "TOUCHED"
     | "SEED"
+    | "SAMPLES_PER_BYTE"
+    | "LINE_SUBJECT"
+    | "LINE_SUBJECT_BYTES"
+    | "LINE_SIZE"
     | "UNSEEN"
     | "CACHED"
     | "ENTRY_SCOPE"
@@ -63,6 +67,8 @@ export type Layout = Readonly<
     | "REFUSES_SERVER_REPLY"
     | "REFUSES_HEADERS"
     | "CHECKS_REPLY"
+    | "IS_METERED"
+    | "IS_NEVER_SAMPLED"
     | "HAS_SUBJECT"
     | "HAS_GROUPS",
     number
@@ -87,9 +93,11 @@ interface Code {
 
 type Share = (subject: number, subjectBytes: number, key: number, keyBytes: number, slot: number) => number;
 
+type Metered = (plan: number, line: number, reply: number, replyBytes: number, weight: number) => void;
+
 const PAGE_BYTES = 65_536;
 
-/** Compiled once, so that all cores benefit when the JIT optimizes it. */
+/** Compiled once, so that all servers in this process share the code that the JIT has optimized. */
 const MODULE = moduleOf(Uint8Array.fromBase64(FAST_PATH_CODE));
 
 export class FastPathMemory {
@@ -110,16 +118,19 @@ export class FastPathMemory {
   /** See fast-path.as. */
   keepsReply: (from: number, to: number) => boolean = () => false;
   sawCustomReply: (from: number, to: number) => void = () => {};
+  metered: Metered = () => {};
 
   private constructor(module: WebAssembly.Module, arenaBytes: number) {
-    // The layout is only known from an instance, and an instance needs its memory first. So the first
-    // instance is discarded.
+    // The layout is only known from an instance, and an instance needs its memory first. So a throwaway
+    // instance with one page of memory is created just to read the layout.
     const host = {
       acquire: (output: number, size: number) => (this.acquire(output, size) ? 1 : 0),
       share: ((subject, length, key, keyBytes, slot) =>
         this.share(subject, length, key, keyBytes, slot)) as Share,
       keepsReply: (from: number, to: number) => (this.keepsReply(from, to) ? 1 : 0),
       sawCustomReply: (from: number, to: number) => this.sawCustomReply(from, to),
+      metered: ((plan, line, reply, replyBytes, weight) =>
+        this.metered(plan, line, reply, replyBytes, weight)) as Metered,
     };
     const layout = layoutOf(new WebAssembly.Instance(module, { env: { memory: memoryOf(1) }, host }));
     const memory = memoryOf(Math.ceil((layout.ARENA + arenaBytes) / PAGE_BYTES));

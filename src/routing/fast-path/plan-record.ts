@@ -11,7 +11,7 @@ import { allTargets, type FastPathPlan, type FastPathTarget } from "./plan.ts";
 
 /** Length of `| `, or of `+ ` before the reply: what precedes the groups on a line. */
 const MARK_BYTES = 2;
-/** Length of `0 `, the size of no headers. */
+/** Length of `0 `, the header size of a message without headers. */
 const ZERO_BYTES = 2;
 const WORD = 2;
 const DOUBLE = 3;
@@ -68,18 +68,22 @@ export function writePlan(
   put(address + layout.PLAN_FLAGS, flagsOf(layout, plan) | (isNamed ? layout.HAS_GROUPS : 0));
 }
 
-/** Most flags say which messages take the slow path although a plan exists. */
+/** Returns the plan's flags. Most flags mark a kind of message that must take the slow path even though its
+ *  subject has a plan. */
 function flagsOf(layout: Layout, plan: FastPathPlan): number {
   const all = allTargets(plan);
-  // The sender of a request gets a no-responders status, or its reply a tag.
+  // Requests need the slow path if it must send "no responders", or add a tag to the reply.
   let flags = all.length === 0 || plan.tagsReplies ? layout.REFUSES_REPLY : 0;
   if (!plan.takesServerReplies) flags |= layout.REFUSES_SERVER_REPLY;
-  if (plan.isMapped) flags |= layout.HAS_SUBJECT | layout.HAS_GROUPS;
+  if (plan.mapped !== null) flags |= layout.HAS_SUBJECT | layout.HAS_GROUPS;
   if (plan.groups.length > 0) flags |= layout.HAS_GROUPS;
+  const { withheld = [], refused = [] } = plan.omitted ?? {};
+  if (plan.isOfRegion || plan.regions.length > 0 || withheld.length > 0) flags |= layout.IS_METERED;
+  if (refused.length > 0) flags |= layout.IS_NEVER_SAMPLED;
   for (const { session, state, names, sizesHeaders } of all) {
-    // The receiver gets permission to respond.
+    // With allow_responses, the slow path must grant the receiver permission to respond.
     if ("answers" in session && session.answers !== null) flags |= layout.REFUSES_REPLY;
-    // A recent reply gets a prefix on the way to a region.
+    // On the way to a region, a reply that matches a recent subscription needs a routing prefix.
     if (state !== null) flags |= layout.CHECKS_REPLY;
     if (!session.headers) flags |= layout.REFUSES_HEADERS;
     if (names.length > 0 || sizesHeaders) flags |= layout.HAS_GROUPS;
@@ -92,13 +96,14 @@ function namesBytes({ subscription, names }: FastPathTarget): number {
   return subscription === null ? names.length : subscription.sidLength + 1;
 }
 
-/** The most that a target adds to a line, in bytes. */
+/** Returns the most bytes that the head of a target's line needs. The head is all that is not copied from the
+ *  message: the prefix, the sid or queue groups, their marker, and a header size of 0. */
 function headOf(target: FastPathTarget): number {
   return target.prefix.length + namesBytes(target) + MARK_BYTES + ZERO_BYTES;
 }
 
-/** Returns how many lines of one message may go to each session, and the total length of their prefixes and
- *  names. A group counts as one line. */
+/** Returns, for each session, the most protocol lines that one message can produce, and the most bytes that
+ *  their heads need (see `headOf`). A queue group produces at most one line. */
 function roomsOf(plan: FastPathPlan): Map<Session, { lines: number; headsBytes: number }> {
   const rooms = new Map<Session, { lines: number; headsBytes: number }>();
   const add = (session: Session, headBytes: number): void => {
@@ -115,8 +120,8 @@ function roomsOf(plan: FastPathPlan): Map<Session, { lines: number; headsBytes: 
   return rooms;
 }
 
-/** Returns the subscription if it is the only receiver and nothing else counts the plan's messages. Most
- *  subjects that share no plan are like this. */
+/** Returns the plan's subscription if it is the only receiver, and no region counts the messages as omitted;
+ *  else null. This is the usual case for subjects that have a plan of their own. */
 export function onlySubscriptionOf({ targets, groups, omitted }: FastPathPlan): Subscription | null {
   return targets.length === 1 && groups.length === 0 && omitted === null ? targets[0]!.subscription : null;
 }
@@ -145,7 +150,8 @@ export function flushPlan(memory: FastPathMemory, address: number, plan: FastPat
   flushGroups(memory, address, plan, payload / hits);
 }
 
-/** Adds the deliveries of each group member, whose messages have the mean size of all. */
+/** Adds the delivery counts of each queue group member. Bytes are not counted per member, so they are
+ *  estimated from `meanBytes`, the mean payload size. */
 function flushGroups(
   { floats, layout }: FastPathMemory,
   address: number,

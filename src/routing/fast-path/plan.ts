@@ -1,6 +1,6 @@
-// Decides which messages the fast path may serve, and builds their plan: targets and line prefixes, without
-// the subject. The slow path handles imports, subscriptions with a maximum, and leaf nodes that several
-// groups may choose.
+// Decides which messages the fast path may serve, and builds their plan: the targets, and the text that each
+// target's lines have before the subject. The slow path handles imports, subscriptions with a maximum, and
+// subjects for which several queue groups may choose the same leaf node or route.
 
 import { bytesOf, textOf } from "../../lib/bytes.ts";
 import { SERVER_LINE_BYTES } from "../../lib/limits.ts";
@@ -29,15 +29,15 @@ import {
 
 export interface FastPathTarget {
   readonly session: ClientSession | LeafSession | RouteSession | GatewayOutbound;
-  /** The line up to the subject, in its form with headers. */
+  /** The line up to the subject, as written for a message with headers. */
   readonly prefix: Uint8Array;
   /** The groups that the line names, each followed by a space. */
   readonly names: Uint8Array;
-  /** The first byte of a line without headers; 0 if such a line begins with the second byte of the prefix. */
+  /** First byte of a line without headers, which replaces the prefix's `H`; 0 if the `H` is just omitted. */
   readonly first: number;
-  /** Lines have the size of the headers, also if there are none. */
+  /** True if lines always include the header size, even for messages without headers. */
   readonly sizesHeaders: boolean;
-  /** Size of the largest message that the output may send, in bytes. */
+  /** Size in bytes of the largest message that the fast path may write to this target. */
   readonly sizeMax: number;
   /** The subscription of a client, which counts deliveries; null for a server. */
   readonly subscription: Subscription | null;
@@ -51,15 +51,21 @@ type ServerTarget = LeafTarget | RouteTarget;
 /** The receivers of each message. */
 export interface FastPathPlan {
   readonly targets: readonly FastPathTarget[];
-  /** One member of each of these groups receives it too. */
+  /** Queue groups. One member of each group also receives the message. */
   readonly groups: readonly (readonly FastPathTarget[])[];
-  /** The prefixes of the targets end with the subject that a mapping gives the message. */
-  readonly isMapped: boolean;
-  /** Replies such as `$JS.ACK.…@subject` stay as they are, and no allow list applies to them. */
+  /** The message's subject after a mapping; null if no mapping applies. Each target's prefix ends with this
+   *  subject. */
+  readonly mapped: Uint8Array | null;
+  /** The sender is a region. */
+  readonly isOfRegion: boolean;
+  /** The gateway names of the regions among the targets. */
+  readonly regions: readonly string[];
+  /** True if server-generated replies such as `$JS.ACK.…@subject` can be forwarded unchanged and
+   *  unchecked. */
   readonly takesServerReplies: boolean;
   /** The sender or a receiver is a region with an allow list, so replies may need a tag. */
   readonly tagsReplies: boolean;
-  /** null if no region counts the messages as not sent. */
+  /** The regions that count each message as suppressed or refused; null if there are none. */
   readonly omitted: Omitted | null;
 }
 
@@ -67,9 +73,9 @@ export interface FastPathPlan {
 export interface PlanUse {
   readonly from: Sender;
   readonly account: number;
-  /** The queue groups that they name. */
+  /** The queue groups that the messages name. */
   readonly list: QueueList;
-  /** Their subject after a mapping; null without one. */
+  /** The messages' subject after a mapping; null if no mapping applies. */
   readonly mapped: Uint8Array | null;
 }
 
@@ -83,8 +89,8 @@ const L = 0x4c;
 const ANY_SIZE = Number.MAX_SAFE_INTEGER;
 /** Sets with more targets take the slow path, which is as fast for them. */
 const TARGETS_MAX = 256;
-/** Maximum lengths of prefix and names, and of a received line. Together they fit in a line that servers
- *  accept. */
+/** Maximum length in bytes of a target's prefix plus names, and of a received line. Their sum stays within
+ *  the line length that servers accept. */
 const HEAD_BYTES_MAX = SERVER_LINE_BYTES / 2;
 export const LINE_BYTES_MAX = SERVER_LINE_BYTES - HEAD_BYTES_MAX - LINE_BYTES;
 const PLAIN = {
@@ -99,16 +105,17 @@ const PLAIN = {
 /** Returns the receivers of these messages; null if they must take the slow path. */
 export function fastPathPlan(set: TargetSet, use: PlanUse): FastPathPlan | null {
   const { from, account, mapped } = use;
-  const { plain, queues, leafs, routes, gateways, imports, suppressed, refused } = set;
-  // Before any target is built: each message to a set without a plan comes here again.
+  const { plain, queues, leafs, routes, gateways, imports, suppressed, refused, withheld } = set;
+  // Check the cheap conditions first: a set that gets no plan is checked again for every message.
   if (imports !== null || set.isTagged || set.clash !== null || plain.length > TARGETS_MAX) return null;
   // Most subjects with a plan of their own have only plain subscriptions of clients.
   const hasOthers = queues.length + leafs.length + routes.length + gateways.length > 0;
   const others = hasOthers ? serversAndGroups(set, use) : NO_OTHERS;
   if (others === null) return null;
-  // Unlike a spread, concat() leaves no spare room in the list, which may be kept for each of many subjects.
+  // Unlike a spread, concat() allocates no spare capacity. That saves memory, because each of many subjects
+  // may keep such a list.
   const targets = hasOthers ? plain.map(toClient).concat(others.targets) : plain.map(toClient);
-  const omitted = suppressed.length + refused.length === 0 ? null : { suppressed, refused };
+  const omitted = suppressed.length + refused.length === 0 ? null : { suppressed, refused, withheld };
   const isOfRegion = from.kind === Kind.GatewayInbound;
   const tagsReplies =
     gateways.some(({ state }) => state.out.opposite.hasAllowList) ||
@@ -116,12 +123,18 @@ export function fastPathPlan(set: TargetSet, use: PlanUse): FastPathPlan | null 
   const receivers =
     mapped === null ? { targets, groups: others.groups } : withSubject(targets, others.groups, mapped);
   const all = allTargets(receivers);
-  // The slow path answers the region with "no interest".
+  // A region's message without receivers needs the slow path, which answers with "no interest".
   if ((isOfRegion && all.length === 0) || all.length > TARGETS_MAX || all.some(isUnusual)) return null;
   for (const { subscription } of all) if (subscription !== null) subscription.onFastPath = true;
   const takesServerReplies =
     (isOfRegion || (from.kind !== Kind.Client && !from.in.hasAllowList)) && all.every(takesServerReply);
-  return { ...receivers, isMapped: mapped !== null, takesServerReplies, tagsReplies, omitted };
+  const regions = gateways.length === 0 ? NONE : targets.flatMap(gatewayNameOf);
+  const subject = mapped === null ? null : Uint8Array.from(mapped);
+  return { ...receivers, mapped: subject, isOfRegion, regions, takesServerReplies, tagsReplies, omitted };
+}
+
+function gatewayNameOf({ session }: FastPathTarget): string[] {
+  return session.kind === Kind.GatewayOutbound ? [session.gateway] : [];
 }
 
 function withSubject(
@@ -143,7 +156,9 @@ function takesServerReply({ session, state }: FastPathTarget): boolean {
 function serversAndGroups(set: TargetSet, { from, list, mapped }: PlanUse): Receivers | null {
   const { plain, queues, leafs, routes, gateways } = set;
   const origin = from.kind === Kind.Leaf ? from.originKey : "";
-  // Servers name the groups that a message is for, but cannot know those of a mapped subject.
+  // A client's message is for all queue groups. A server's message is only for the groups that its line
+  // names, unless the line names none and we map the subject: the sender cannot know the groups of the mapped
+  // subject.
   const isForAll = from.kind === Kind.Client || (mapped !== null && list.queuesTo === list.queuesFrom);
   const long = isForAll ? null : longListOf(list);
   const isNamed = (name: Uint8Array): boolean => isForAll || isListed(list, name, 0, name.length, long);
@@ -163,11 +178,13 @@ function serversAndGroups(set: TargetSet, { from, list, mapped }: PlanUse): Rece
         elsewhere.length > 0
           ? elsewhere
           : behind.filter((member) => from.kind !== Kind.Leaf || !isMemberSkipped(member, from));
-      // A region may have members; the slow path looks for them.
+      // No member in this region can take the message. Another region may have members, which only the slow
+      // path looks for.
       if (able.length === 0) return null;
       if (able.length + clients.length > 1) {
         choices.push({ name, clients, able });
-        // Each member is a target of its own, and the server itself reports how many it has.
+        // The plan gets one target for each unit of weight. The peer chooses the weight, so the total must be
+        // limited.
         for (const { weight } of able) members += weight;
         if (members > TARGETS_MAX) return null;
       } else {
@@ -200,7 +217,8 @@ export function allTargets({ targets, groups }: Receivers): readonly FastPathTar
   return groups.length === 0 ? targets : targets.concat(...groups);
 }
 
-/** True if the target's deliveries are counted one by one, or its prefix is too long for the fast path. */
+/** True if the target needs the slow path: its subscription has a message limit, or its prefix and names are
+ *  too long. */
 function isUnusual({ subscription, prefix, names }: FastPathTarget): boolean {
   const headBytes = prefix.length + names.length + (subscription?.sidLength ?? 0);
   return (subscription?.max ?? 0) > 0 || headBytes > HEAD_BYTES_MAX;
@@ -210,7 +228,7 @@ function toClient(subscription: Subscription): FastPathTarget {
   return { ...PLAIN, session: subscription.session, prefix: HMSG, first: 0, subscription };
 }
 
-/** `origin` is that of a leaf node that sends the message, else "". */
+/** Reports whether the target has plain interest. `origin`: the cluster of the sending leaf node, or "". */
 function isPlain(target: ServerTarget, origin: string): boolean {
   return "plain" in target ? target.plain : isWanted(target, origin);
 }
@@ -235,7 +253,7 @@ function toServer(target: ServerTarget, names: readonly Uint8Array[], origin: st
   return { ...PLAIN, session, prefix, names: line(...names), sent, ...how };
 }
 
-/** A server with more members is chosen more often. */
+/** Returns one target per remote member, so that a server with more members is chosen more often. */
 function byWeight(able: readonly ServerMember[], name: Uint8Array, origin: string): FastPathTarget[] {
   return able.flatMap(({ target, weight }) => {
     const one = toServer(target, [name], origin);

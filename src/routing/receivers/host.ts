@@ -1,4 +1,4 @@
-// What routing uses of the server besides the core that sessions use: connections, subscriptions, imports.
+// What routing needs from the server in addition to SessionCore: connections, subscriptions and imports.
 
 import type { MatchBudget, MatchBudgetHost } from "../../border/budgets/match-budget.ts";
 import type { SubscriptionTable } from "../../sessions/client/subscriptions.ts";
@@ -7,7 +7,7 @@ import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { ImportTable } from "../imports/import-table.ts";
-import type { NameClashes } from "./name-clashes.ts";
+import type { Clashes } from "./clashes.ts";
 import type { ReplyWindow } from "./reply-window.ts";
 import type { SystemSubscriptions } from "./system-subscriptions.ts";
 import type { RouteTable } from "./targets.ts";
@@ -21,22 +21,22 @@ export interface RoutingHost extends SessionCore {
   readonly outbounds: readonly GatewayOutbound[];
   readonly traffic: ImportTable;
   readonly system: SystemSubscriptions;
-  readonly clashes: NameClashes;
+  readonly clashes: Clashes;
   readonly world: {
     /** Flushes the output of peers with at least this many pending bytes. */
     flushLarge?(leastBytes: number): void;
   };
   /** The active leaf node connections of an account. */
   leafsOf(account: number): ReadonlySet<LeafSession>;
-  /** Those of them that may get the interest of this holder. */
+  /** The account's active leaf node connections that may receive the interest of this holder. */
   leafsFor(account: number, holder: number): ReadonlySet<LeafSession>;
-  /** Any leaf node connection that still has rows. */
+  /** Returns the leaf node connection with this id, even an inactive one, as long as it has interest rows. */
   leaf(id: number): LeafSession | undefined;
   readonly pair: {
     /** On a standby, its connection to the cluster in this account. */
     standbyHub(account: number): LeafSession | undefined;
   } | null;
   readonly routes: RouteTable;
-  /** The subjects that were subscribed to recently, to which replies may arrive. */
+  /** Recent subscriptions. A reply that matches one of them needs a routing prefix. */
   readonly replyWindow: ReplyWindow;
 }

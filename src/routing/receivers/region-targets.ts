@@ -1,6 +1,8 @@
 // Decides for each region whether it gets a subject: by its rules, its interest mode and its queue groups.
 
+import { Crossing } from "../../border/traffic-meter.ts";
 import { bytesOf, textOf } from "../../lib/bytes.ts";
+import { regionOf } from "../../lib/region-name.ts";
 import type { OutboundAccount } from "../../sessions/gateway/outbound-account.ts";
 import type { RoutingHost } from "./host.ts";
 import {
@@ -10,6 +12,7 @@ import {
   type QueueTarget,
   type Refusal,
   type Resolving,
+  type Withheld,
 } from "./targets.ts";
 
 /** A subject, and the interest that matches it. */
@@ -22,14 +25,15 @@ export interface SubjectMatch extends Resolving {
   readonly regionGroups: Map<number, Set<number>>;
 }
 
-/** Adds the regions to the set. A queue group without members on this side goes to the nearest region that
- *  has some. */
+/** Adds the regions to the set. A queue group without members in this region is served by the nearest region
+ *  that has members. */
 export function addRegions(host: RoutingHost, match: SubjectMatch): void {
   const { set, account, groups, plainRegions, regionGroups } = match;
   const served = new Set(groups.keys());
   const gateways: GatewayTarget[] = [];
   const suppressed: OutboundAccount[] = [];
   const refused: Refusal[] = [];
+  const withheld: Withheld[] = [];
   for (const session of host.outbounds) {
     if (session.isRegionPeer || set.clash?.blocks(session.gateway) === true) continue;
     const state = session.state(account);
@@ -37,6 +41,7 @@ export function addRegions(host: RoutingHost, match: SubjectMatch): void {
     const rule = out.isOpen ? -1 : check(match, (buf, from, to) => out.denyingRule(buf, from, to));
     if (rule >= 0) {
       refused.push({ state, rule });
+      withheld.push({ region: regionOf(session.gateway), crossing: Crossing.DeniedOutbound });
       continue;
     }
     const own = claim(regionGroups.get(session.id) ?? NONE, served);
@@ -46,6 +51,7 @@ export function addRegions(host: RoutingHost, match: SubjectMatch): void {
     const plain = isOptimistic(state) ? check(match, wants) : wants(match.buf, match.from, match.to);
     if (!plain && own.length === 0) {
       suppressed.push(state);
+      withheld.push({ region: regionOf(session.gateway), crossing: Crossing.Unwanted });
       continue;
     }
     if (out.tag !== null && check(match, (buf, from, to) => out.hasTag(buf, from, to))) set.isTagged = true;
@@ -55,10 +61,23 @@ export function addRegions(host: RoutingHost, match: SubjectMatch): void {
   set.gateways = gateways;
   set.suppressed = suppressed;
   set.refused = refused;
+  if (withheld.length > 0) set.withheld = oncePerRegion(withheld, gateways);
 }
 
-/** Returns the groups that are not served yet, and adds them to `served`. No closure of addRegions() may
- *  refer to that set: the checks of a cached target set would keep it alive. */
+/** Returns one entry of `withheld` for each region that gets the message through none of its gateways. This
+ *  is needed because a region with two sidecars has two gateways, and the standby's gateway never has
+ *  interest. */
+function oncePerRegion(withheld: readonly Withheld[], gateways: readonly GatewayTarget[]): Withheld[] {
+  return withheld.filter(
+    ({ region }, index) =>
+      withheld.findIndex((first) => first.region === region) === index &&
+      !gateways.some(({ session }) => regionOf(session.gateway) === region),
+  );
+}
+
+/** Returns the groups that are not served yet, and adds them to `served`. This is a separate function so that
+ *  no closure in addRegions() captures `served`: cached target sets store those closures, and would keep it
+ *  in memory. */
 function claim(queues: Iterable<number>, served: Set<number>): number[] {
   const own = [...queues].filter((queue) => !served.has(queue));
   for (const queue of own) served.add(queue);

@@ -2,6 +2,7 @@
 // goes. forward.ts then delivers it. src/README.md follows a request and its response step by step. Source:
 // gateway.md §4, leafnode.md §18.
 
+import { Crossing } from "../../border/traffic-meter.ts";
 import { bytesOf, rangeEquals } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { hash4, hash6 } from "../../lib/digest.ts";
@@ -18,7 +19,7 @@ import { countDenied } from "../../sessions/gateway/outbound-account.ts";
 import type { RoutingHost } from "./host.ts";
 import type { GatewayTarget, LeafTarget, RouteTarget, TargetSet } from "./targets.ts";
 
-/** The prefixes that name one cluster. */
+/** The routing prefixes that identify one cluster, in the current and the old format. */
 export interface ReplyPrefixes {
   /** `_GR_.<cluster>.<server>.`, with hashes of six characters. */
   readonly current: Uint8Array;
@@ -38,11 +39,12 @@ export type ReplyDestination =
 
 /** The request left from this cluster: the subscribers of the reply get the response, without the prefix. */
 const HERE = { to: "here" } as const;
-/** The cluster is not connected here, but may be behind a leaf node that has interest in the prefix. */
+/** We have no gateway to the cluster that the prefix names, but that cluster may be behind a leaf node with
+ *  interest in the prefix. */
 const INTERESTED_LEAFS = { to: "interested leafs" } as const;
-/** The way back is not connected. */
+/** The requester's region or leaf node is not connected. */
 const LOST = { to: "lost" } as const;
-/** A rule or a permission forbids the way back. */
+/** A rule or a permission forbids sending the response to the requester. */
 const DENIED = { to: "denied" } as const;
 
 /** Where the hash of the server is in a current prefix. */
@@ -51,11 +53,11 @@ const SERVER = { from: 12, to: 18 } as const;
 const NO_QUEUE = new Uint8Array(0);
 
 export class ReplyRouter {
-  /** Those of this server. */
+  /** The routing prefixes of this server. */
   readonly prefixes: ReplyPrefixes;
-  /** Until then, responses may come that only this server can deliver. */
+  /** Time until which responses with this server's prefix are expected. Only this server can deliver them. */
   responsesDueUntil: Millis = 0;
-  /** Those of regions, kept because they take SHA-256. */
+  /** Routing prefixes by remote gateway; cached because they need SHA-256. */
   readonly #regionPrefixes = new WeakMap<GatewayInbound | GatewayOutbound, ReplyPrefixes>();
 
   constructor(
@@ -66,7 +68,8 @@ export class ReplyRouter {
     this.prefixes = prefixesOf(cluster, serverId);
   }
 
-  /** @hot Returns the prefixes for the frame's reply on gateways; null if it is sent as it is. */
+  /** @hot Returns the routing prefixes to put before the frame's reply when it is sent to a gateway; null if
+   *  the reply needs none. */
   prefixesFor({ buf, account, replyFrom, replyTo }: Frame, now: Millis): ReplyPrefixes | null {
     if (replyTo === replyFrom || routingPrefixBytes(buf, replyFrom, replyTo) > 0) return null;
     const isRecent = this.host.replyWindow.covers(account, buf, replyFrom, replyTo, now);
@@ -79,7 +82,8 @@ export class ReplyRouter {
     return this.prefixes;
   }
 
-  /** Reports whether responses are due that interest would not deliver: in and just after a switchover. */
+  /** Reports whether we expect responses that cannot be routed by interest, and so need their routing prefix.
+   *  This happens during and just after a switchover. */
   needsPrefix(account: number, now: Millis): boolean {
     const { switchoverGroups, pair } = this.host;
     return (
@@ -88,7 +92,8 @@ export class ReplyRouter {
     );
   }
 
-  /** @hot Reports whether the reply of a region's message has one prefix, which names that region. */
+  /** @hot Reports whether the reply of a region's message has exactly one routing prefix, which names that
+   *  region. */
   isWayBack({ buf, replyFrom, replyTo }: Frame, from: GatewayInbound): boolean {
     const start = replyFrom + routingPrefixBytes(buf, replyFrom, replyTo);
     if (start === replyFrom || routingPrefixBytes(buf, start, replyTo) > 0) return false;
@@ -109,22 +114,25 @@ export class ReplyRouter {
     return { to: "leaf", target: plainTarget(session) };
   }
 
-  /** Returns where a response goes whose subject has a prefix. Counts it if a rule of a region denies it. */
+  /** Returns the destination of a response whose subject has a routing prefix. Counts the response if a rule
+   *  of a region denies it. */
   byPrefix(frame: Frame, source: Source): ReplyDestination {
     const { account, buf, subjectFrom, subjectTo } = frame;
     if (namesCluster(this.prefixes, buf, subjectFrom, subjectTo))
       return source === Source.Gateway ? this.#toServer(frame) : HERE;
-    // Regions and routes send responses to the right cluster themselves.
+    // Do not relay a response from a region or route: those servers send responses directly to the cluster
+    // that the prefix names.
     if (source !== Source.Local) return LOST;
     const target = this.#regionOf(account, buf, subjectFrom, subjectTo);
     if (target === undefined) return INTERESTED_LEAFS;
     if (target.state.out.passes(buf, subjectFrom, subjectTo)) return { to: "region", target };
     countDenied(target.state, buf, subjectFrom, subjectTo);
+    this.host.meter?.count(Crossing.DeniedOutbound, target.session.gateway, account, frame, 1);
     return DENIED;
   }
 
-  /** A region sends a response to any server of this cluster. That server passes it to the one that the
-   *  prefix names, if it has a route there. */
+  /** A region may send a response to any server of this cluster. Returns the route to the server that the
+   *  prefix names, or HERE if there is no such route. */
   #toServer({ account, buf, subjectFrom, subjectTo }: Frame): ReplyDestination {
     if (routingPrefixBytes(buf, subjectFrom, subjectTo) !== ROUTING_PREFIX_BYTES) return HERE;
     const { routes } = this.host;
@@ -160,8 +168,9 @@ export class ReplyRouter {
   }
 }
 
-/** Returns whether the set has receivers besides the sender and the requester's side, and if so, whether its
- *  interest leads to the requester too. */
+/** Classifies the interest in a response. "none": only the sender or the requester's side has interest.
+ *  "others": other receivers have interest, but the requester's side has none. "with requester": both other
+ *  receivers and the requester's side have interest. */
 export function othersWant(
   { plain, queues, leafs, routes, gateways, imports }: TargetSet,
   from: Session,
@@ -184,7 +193,7 @@ export function othersWant(
     : "others";
 }
 
-/** A leaf node that gets a response, whatever its interest. */
+/** Returns a target that sends a response to the leaf node regardless of its interest. */
 export function plainTarget(session: LeafTarget["session"]): LeafTarget {
   return { session, isImported: false, plain: true, chosenBy: NO_QUEUE, chosenBytes: 0 };
 }
@@ -196,7 +205,8 @@ function prefixesOf(cluster: string, serverId: string): ReplyPrefixes {
   };
 }
 
-/** Whether the prefix of buf[from, to) has the same cluster as these, with any server. */
+/** Reports whether the routing prefix of buf[from, to) names the same cluster as the given prefixes. The
+ *  server hash is ignored. */
 function namesCluster({ current, old }: ReplyPrefixes, buf: Uint8Array, from: number, to: number): boolean {
   const isCurrent = routingPrefixBytes(buf, from, to) === ROUTING_PREFIX_BYTES;
   const prefix = isCurrent ? current : old;

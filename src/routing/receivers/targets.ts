@@ -1,5 +1,7 @@
 // The target set: all receivers of one subject in one account.
 
+import type { Crossing, MeteredMessage, TrafficMeter } from "../../border/traffic-meter.ts";
+import type { Millis } from "../../lib/clock.ts";
 import type { ClientSession } from "../../sessions/client/session.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
 import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
@@ -9,7 +11,6 @@ import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { InterestSource } from "../../sessions/route/remote-interest.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
 import type { ServiceImport } from "../imports/imports.ts";
-import type { Clash } from "./clash.ts";
 import type { Handler } from "./system-subscriptions.ts";
 
 /** A connection from which messages come. */
@@ -38,7 +39,8 @@ export interface RouteTable {
   /** Connections whose handshake is done. */
   readonly ready: readonly RouteSession[];
   volumesOf(account: number): Volumes;
-  /** The owner of interest rows; undefined if it has none any more. */
+  /** Returns the route and origin that the owner id of an interest row stands for; undefined if that owner
+   *  has no rows left. */
   source(owner: number): InterestSource | undefined;
 }
 
@@ -46,16 +48,17 @@ export interface RouteTable {
 export interface ServerMember {
   readonly target: LeafTarget | RouteTarget;
   readonly weight: number;
-  /** The cluster of leaf nodes, which does not get its own messages back; "" for clients. */
+  /** The leaf node cluster of the members, which must not get its own messages back; "" for clients. */
   readonly origin: string;
 }
 
-/** A queue group with members on this side; one of them gets the message. */
+/** A queue group with members in this region; one of them gets the message. */
 export interface QueueTarget {
   readonly name: Uint8Array;
   /** Clients of this server. */
   readonly members: Subscription[];
-  /** Other servers of this cluster with clients in the group, which have the same chance. */
+  /** Other servers of this cluster with clients in the group, which are as likely to be chosen as local
+   *  clients. */
   readonly routes: ServerMember[];
   /** Leaf nodes, of this server or behind another one. They are chosen if there is no client. */
   readonly leafs: ServerMember[];
@@ -64,7 +67,7 @@ export interface QueueTarget {
 /** A leaf node, which gets one line for all its subscriptions and groups. */
 export interface LeafTarget {
   readonly session: LeafSession;
-  /** It is in another account, which imports the message by a stream. */
+  /** True if the leaf node is in another account, and gets the message through a stream import. */
   readonly isImported: boolean;
   /** True if it has plain interest: it gets the message even if no group chooses it. */
   plain: boolean;
@@ -76,13 +79,13 @@ export interface LeafTarget {
 /** Another server of this cluster, which gets one line for all its subscriptions and groups. */
 export interface RouteTarget {
   readonly session: RouteSession;
-  /** `account ` as it is in the line; empty if the connection is for this account alone. */
+  /** The account name and a space, as written in the line; empty on a route dedicated to this account. */
   readonly account: Uint8Array;
   /** Counts the messages of the account over all routes. */
   readonly sent: Volume;
-  /** The origins with plain interest there: "" for clients, else clusters of leaf nodes. */
+  /** The origins with plain interest on that server: "" for clients, else clusters of leaf nodes. */
   readonly origins: string[];
-  /** As for a leaf node. */
+  /** Scratch space for one message: the groups that chose this route, each followed by a space. */
   chosenBy: Uint8Array;
   chosenBytes: number;
 }
@@ -91,7 +94,7 @@ export interface RouteTarget {
 export interface GatewayTarget {
   readonly session: GatewayOutbound;
   readonly state: OutboundAccount;
-  /** `account ` as it is in the line. */
+  /** The account name and a space, as written in the line. */
   readonly account: Uint8Array;
   /** True if it has plain interest. */
   readonly plain: boolean;
@@ -99,19 +102,19 @@ export interface GatewayTarget {
   readonly queues: Uint8Array | null;
 }
 
-/** The stream to the other server has been without a connection for a second. */
+/** Reports whether the resumable link to the other server has been without a connection for a second. */
 export function isUnreachable({ session }: GatewayTarget | LeafTarget): boolean {
   return session.isUnreachable;
 }
 
-/** A subscription of another account, by a stream import. */
+/** A subscription in another account that gets the message through a stream import. */
 export interface ImportedSubscription {
   readonly subscription: Subscription;
   /** The message's subject in that account. */
   readonly subject: Uint8Array;
 }
 
-/** A leaf node of another account, by a stream import. */
+/** A leaf node in another account that gets the message through a stream import. */
 export interface ImportedLeaf {
   readonly target: LeafTarget;
   readonly subject: Uint8Array;
@@ -146,7 +149,7 @@ export interface Refusal {
 }
 
 /** The regions that do not get a message. */
-export type Omitted = Pick<TargetSet, "suppressed" | "refused">;
+export type Omitted = Pick<TargetSet, "suppressed" | "refused" | "withheld">;
 
 /** @hot Counts messages for the regions that did not get them. */
 export function countOmitted({ suppressed, refused }: Omitted, messages: number): void {
@@ -155,6 +158,24 @@ export function countOmitted({ suppressed, refused }: Omitted, messages: number)
     const { state, rule } = refused[i]!;
     state.ruleHits = state.ruleHits.with(rule, messages);
   }
+}
+
+/** A region none of whose servers gets a message, and why. */
+export interface Withheld {
+  readonly region: string;
+  readonly crossing: Crossing.DeniedOutbound | Crossing.Unwanted;
+}
+
+/** @hot Reports a message to the meter for the regions that did not get it. */
+export function meterWithheld(
+  meter: TrafficMeter | null,
+  { withheld }: Omitted,
+  account: number,
+  message: MeteredMessage,
+  weight = 1,
+): void {
+  for (let i = 0; meter !== null && i < withheld.length; i++)
+    meter.count(withheld[i]!.crossing, withheld[i]!.region, account, message, weight);
 }
 
 /** A rule or permission that was applied to a subject, and its result. */
@@ -171,8 +192,9 @@ export interface Resolving {
   readonly to: number;
 }
 
-/** Applies a rule or permission to the subject. Every decision that reads the subject itself must be made
- *  here, so that only subjects with the same results share the set. */
+/** Applies a rule or permission to the subject. It also records the check and its result in the set, so that
+ *  only subjects with the same results share the set. Every decision that depends on the subject's bytes must
+ *  therefore go through this function. */
 export function check<T>(
   { set, buf, from, to }: Resolving,
   test: (buf: Uint8Array, from: number, to: number) => T,
@@ -182,10 +204,11 @@ export function check<T>(
   return result;
 }
 
-/** Stands for each empty list: a subject that is not cached needs a new set for each message. */
+/** The shared empty list. It saves allocations, because an uncached subject needs a new set for each
+ *  message. */
 export const NONE = [] as const;
 
-/** Valid until a generation changes. */
+/** The receivers of a subject. Valid until a generation counter that it depends on changes. */
 export class TargetSet {
   readonly plain: Subscription[] = [];
   queues: readonly QueueTarget[] = NONE;
@@ -198,18 +221,29 @@ export class TargetSet {
   suppressed: readonly OutboundAccount[] = NONE;
   /** Gateways to which a rule denies the subject. */
   refused: readonly Refusal[] = NONE;
-  /** The subject has a name of JetStream that several regions claim; see name-clashes.ts. */
-  clash: Clash | null = null;
-  /** Because of its name of JetStream, it passes between this side and no region. */
+  /** The regions in `suppressed` and `refused`, except those that get the subject through another of their
+   *  gateways. */
+  withheld: readonly Withheld[] = NONE;
+  /** Set if the subject names a JetStream consumer or bucket that several regions claim; see clashes.ts. */
+  clash: ClashingName | null = null;
+  /** True if the subject's JetStream name keeps its messages from crossing any gateway. */
   isKeptApart = false;
-  /** Regions have received plain interest that matches, so they must not get "no interest" for the subject.
-   *  Also true if the subscriber may not get this message. */
+  /** True if matching plain interest was advertised to regions, so they must not get "no interest" for the
+   *  subject. This holds even if the subscriber is not permitted to get this message. */
   isAnnounced = false;
   /** The subject loses its tag on the way to a region; see border.ts. */
   isTagged = false;
   /** Other subjects may have the same set; see shared-sets.ts. */
   isShared = false;
-  /** What it counts towards CACHED_GROUPS_MAX; 0 for nearly all subjects. */
+  /** How much this set counts towards CACHED_GROUPS_MAX; 0 for nearly all subjects. */
   weight = 0;
   readonly checks: SubjectCheck[] = [];
+}
+
+/** The name of a JetStream consumer or bucket that several regions claim. */
+export interface ClashingName {
+  /** When a message last used the name; null: never. */
+  usedAt: Millis | null;
+  /** Whether messages with the name must not pass between this region and that gateway. */
+  blocks(gateway: string): boolean;
 }

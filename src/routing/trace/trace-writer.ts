@@ -6,15 +6,14 @@ import type { Frame } from "../../protocol/frame.ts";
 import { TRACE_DISABLED } from "../../protocol/subject-headers.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
 import type { Session } from "../../sessions/common/session.ts";
-import type { Backpressure } from "../../wan/backpressure.ts";
 import type { MessageView } from "../delivery/message-view.ts";
-import { MessageWriter } from "../delivery/message-writer.ts";
+import { MessageWriter, type WriterHost } from "../delivery/message-writer.ts";
 import type { GatewayTarget, LeafTarget, RouteTarget } from "../receivers/targets.ts";
 import { HeaderCopy, moved } from "./header-copy.ts";
 import { DESTINATION, HOP, NOT_SENT, NOT_TRACED_THERE, nameOf, TRACE_PROTO, type Trace } from "./trace.ts";
 
-/** Larger messages get no hop number, in bytes. They may be close to a limit further on, which is unknown
- *  here. */
+/** Messages above this size in bytes get no hop number header. The added header could push them over a later
+ *  server's max_payload, which is unknown here. */
 const NUMBERED_BYTES_MAX = 16_384;
 
 export interface TraceNames {
@@ -31,9 +30,9 @@ export class TraceWriter extends MessageWriter {
   constructor(
     private readonly trace: Trace,
     private readonly names: TraceNames,
-    backpressure: Backpressure,
+    host: WriterHost,
   ) {
-    super(backpressure);
+    super(host);
     this.traceOnly = trace.only;
   }
 
@@ -66,7 +65,7 @@ export class TraceWriter extends MessageWriter {
     const traced = this.#toServer(frame, target.session, frame.account);
     if (traced === null) return;
     const seen = moved(view, frame, traced);
-    // The destination is a reply too.
+    // The trace destination acts like a reply, so under an allow list it needs a tag too.
     const destination = bytesOf(this.trace.destination);
     const isTraced = frame.account === this.trace.account;
     const tagged = isTraced ? target.state.out.tagLeaving(destination, 0, destination.length) : null;
@@ -81,7 +80,8 @@ export class TraceWriter extends MessageWriter {
     );
   }
 
-  /** Returns the message for a server; null if it gets none. It does not grow above `sizeMax` bytes. */
+  /** Returns the message to send to a server, with its trace headers adjusted; null if the server must not
+   *  get it. The changes do not make the message larger than `sizeMax` bytes. */
   #toServer(
     frame: Frame,
     session: Session,

@@ -15,7 +15,7 @@ export interface TracePublisher {
   traced(trace: Trace): void;
 }
 
-/** Delivers the current message; null for the usual delivery. */
+/** Delivers the current message; with a null `delivery`, the message is not traced. */
 type Deliver = (delivery: Delivery | null) => void;
 
 export class Tracer {
@@ -34,7 +34,7 @@ export class Tracer {
       queueName: (queue: number) => host.queues.text(queue),
       subscriptionSubject: (subscription: Subscription) => textOf(host.subscriptions.subject(subscription)),
     };
-    deliver(new Delivery(host.random, new TraceWriter(trace, names, host.backpressure), host.clashes));
+    deliver(new Delivery(host.random, new TraceWriter(trace, names, host), host.clashes));
     host.system.traced(trace);
   }
 }

@@ -1,4 +1,4 @@
-// What the owners of clients, gateways, leaf nodes and routes share. Each adds what it needs of the others.
+// The context that Clients, Gateways, Leafs and Routes share. Each extends it with what else it needs.
 
 import type { Clock, Millis } from "../../lib/clock.ts";
 import type { Log } from "../../lib/log.ts";
@@ -22,8 +22,8 @@ export interface PeerContext extends SessionCore {
   readonly logins: Logins;
   readonly system: System;
   readonly cleanup: InterestCleanup;
-  /** Returns what a new session gets. `link`: for a connection that sends messages to another server.
-   *  `namesAccounts`: each of these messages names its account. */
+  /** Creates the id and output buffer of a new session. `link`: for a connection that sends messages to
+   *  another server. `namesAccounts`: each of these messages names its account. */
   connection(socket: OpenSocket, pendingMax: number, link?: LinkOptions, namesAccounts?: boolean): Connection;
   /** Removes a closed connection and counts it. */
   ended(session: Session, reason: CloseReason, now: Millis): void;
@@ -36,8 +36,11 @@ export interface PeerWorld {
   dial(request: DialRequest): void;
   dialLeaf(request: LeafDialRequest): void;
   dialRoute(remote: RouteRemote): void;
-  /** Makes one more call of `Core.tick` after this time. Absent: it is called at each deadline. */
+  /** Requests one extra call of `Core.tick` after this time. Absent: the driver ticks at each deadline
+   *  anyway. */
   wakeIn?(millis: Millis): void;
+  /** Input that arrived before this time has been read. Absent: all input is read at once. */
+  readUntil?(): Millis;
 }
 
 /** What the network code knows of a new connection. */

@@ -7,7 +7,6 @@ import type { GatewayInfo } from "../../protocol/documents.ts";
 import { CommandWriter, gossipLine, infoLine, PONG_LINE } from "../../protocol/gateway-writer.ts";
 import type { Forwarder } from "../../routing/forward.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
-import { PLAIN_LINK, type ResumableOptions } from "../../sessions/common/resumable.ts";
 import { type GatewayLogin, type GatewayRefusal, refusalOf } from "../../sessions/gateway/admission.ts";
 import type { GatewayHost, OwnInfo } from "../../sessions/gateway/host.ts";
 import { GatewayInbound } from "../../sessions/gateway/inbound.ts";
@@ -29,6 +28,7 @@ import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
 import { AccountIdentities, type IdentitiesContext } from "../../sidecar/account-identities.ts";
 import type { Pair } from "../../sidecar/failover/failover.ts";
+import { PLAIN_LINK, type ResumableOptions } from "../../wan/resumable/options.ts";
 import type { OpenSocket, PeerContext } from "../common/context.ts";
 import { closeOlderInbounds } from "../common/returning-peers.ts";
 import type { Routes } from "../routes/routes.ts";
@@ -38,10 +38,10 @@ import { ReachedRegions } from "./reached-regions.ts";
 import { RegionStateLog, regionStates } from "./region-states.ts";
 import { reviewGateways } from "./review-gateways.ts";
 
-/** In milliseconds, more than any round trip. */
+/** The round trip time assumed for an unreachable gateway; longer than any real one. */
 const UNREACHABLE_DISTANCE: Millis = 1e9;
 
-/** More than the time from a leaf node's connection to its interest. */
+/** An upper bound of the time from a leaf node's connection until interest is exchanged with it. */
 const LEAF_HANDSHAKE_MILLIS: Millis = 10_000;
 
 const OVER_LIMIT: GatewayRefusal = {
@@ -77,7 +77,7 @@ export class Gateways implements GatewayHost {
   readonly completeWriter: CommandWriter;
   /** Up to date after `countUsage`. */
   readonly usage: WireUsage;
-  /** The last INFO lines, with the options and routes that they show. Those are replaced, never changed. */
+  /** Cached INFO lines, with the options and routes they were built from. Both are replaced on a change. */
   #info: (OwnInfo & { readonly options: GatewayOptions; readonly routes: unknown }) | null = null;
 
   constructor(
@@ -120,6 +120,7 @@ export class Gateways implements GatewayHost {
       optionsOf(options.links, name),
       true,
     );
+    connection.egress.lanes!.dropMeter.gateway = name;
     const session = new GatewayOutbound(connection, name, url, options, core, this);
     const known = remotes.all.get(name);
     if (known?.state === "dialing" && known.next === null && known.uses(url)) remotes.opened(known, session);
@@ -138,9 +139,13 @@ export class Gateways implements GatewayHost {
     const before = this.options;
     this.options = options;
     this.budgets.reconfigure();
+    this.core.forwarder.flushCounters();
     reviewGateways(this.core, this, before, now);
+    this.identities.rulesChanged(before);
     this.identities.reconfigure();
     this.core.regionsChanged();
+    // The next heartbeat tells the peer the digest of the new rules, so send it soon.
+    this.core.pair?.stepSoon();
   }
 
   /** Counts what was sent so far, and begins a new day when it is time. Call `flushCounters` before. */
@@ -161,8 +166,8 @@ export class Gateways implements GatewayHost {
     this.countUsage();
   }
 
-  /** Called for a new local account: sends all of its interest to remotes that received "no interest" for
-   *  it. */
+  /** Called for a new local account. Switches it to interest-only mode on each inbound connection, which
+   *  sends its interest snapshot and cancels an earlier "no interest". */
   accountAdded(account: number): void {
     this.identities.accountAdded(this.core.accounts.text(account));
     for (const session of this.inbounds) session.switchAccount(account, "account-added");
@@ -177,19 +182,19 @@ export class Gateways implements GatewayHost {
     this.regions.advertise(session);
   }
 
-  /** The prefix keeps servers from taking the line for one about another server. */
+  /** The `GW` prefix keeps the receiver from mistaking this INFO for gossip about a server of the cluster. */
   #advertiseToRoute({ egress }: RouteSession, serverId: string, name: string, urls: readonly string[]): void {
     egress.text(gossipLine(`GW${serverId}`, name, urls));
   }
 
-  /** Another server of this cluster announced a region. A nats-server passes on what any region has said. */
+  /** Another server of this cluster announced a region. A nats-server only relays the regions' gossip. */
   advertisedByRoute({ isIsthmus }: RouteSession, name: string, urls: readonly string[], now: Millis): void {
     if (isIsthmus) this.remotes.learn(name, urls, now);
     else this.remotes.learnFromRegion(name, urls, now);
     this.remotes.tick(now);
   }
 
-  /** Advertises to the regions the URLs of this cluster, which have changed. */
+  /** Call it when the URLs of this cluster have changed: advertises the new ones to the regions. */
   announceUrls(): void {
     for (const session of this.inbounds) session.announceUrls();
   }
@@ -214,7 +219,8 @@ export class Gateways implements GatewayHost {
   }
 
   resumableOptions(cluster: string): ResumableOptions {
-    // The end of a peer's connection must be noticed, and old heartbeats must not be sent again.
+    // The link to the other server of our region is never resumable: a disconnect must be noticed, and old
+    // heartbeats must not be resent.
     if (isOwnRegion(this.options.identity.gateway, cluster)) return PLAIN_LINK;
     return optionsOf(this.options.resumable, cluster);
   }
@@ -256,7 +262,7 @@ export class Gateways implements GatewayHost {
     this.remotes.prompted(gateway, now);
   }
 
-  /** `to` is null for another server of this cluster. */
+  /** Returns the gateways to announce to the gateway `to`; null stands for a server of this cluster. */
   gossip(to: string | null): { serverId: string; name: string; urls: readonly string[] }[] {
     const out: { serverId: string; name: string; urls: readonly string[] }[] = [];
     for (const remote of this.remotes.all.values()) {
@@ -286,7 +292,7 @@ export class Gateways implements GatewayHost {
     session.confirmed = true;
     this.core.pair?.linked(session);
     this.remotes.ready(session, now);
-    // Regions that logged in before it answered have not heard of it.
+    // Regions that logged in before this gateway answered have not been told about it.
     if (entryOf(this.options, session.gateway) !== undefined)
       for (const inbound of this.inbounds) inbound.announceGateways(session.gateway);
     this.core.world.log.info(
@@ -366,12 +372,12 @@ export class Gateways implements GatewayHost {
     this.usage.count(ownConnection(session));
     this.core.ended(session, reason, now);
     if (session.ready) this.core.regionsChanged();
-    // Cache entries still refer to the session for a while.
+    // Free the accounts' state now, because cache entries keep the session in memory for a while.
     session.accounts.clear();
   }
 
-  /** The account has leaf nodes now: sends its whole interest to all gateways, and asks for theirs. Source:
-   *  leafnode.md §18. */
+  /** Called when a leaf node joins the account. Sends the account's whole interest to all gateways, and asks
+   *  for their interest in it. Source: leafnode.md §18. */
   leafJoined(account: number): void {
     for (const session of this.inbounds) session.switchAccount(account, "leaf-joined");
     for (const session of this.outbounds) session.askForInterest(account);
@@ -383,7 +389,8 @@ function budgetUserOf(session: GatewayInbound | GatewayOutbound): BudgetUser {
   return { session, gateway, budget: memory.budget, heldBytes: memory.heldBytes };
 }
 
-/** Queue groups are served by the nearest cluster, and by a silent one only if there is no other. */
+/** The distance by which queue groups choose a cluster. A cluster that does not answer counts as farthest, so
+ *  it is chosen only as a last resort. */
 function distanceOf({ keepalive, isUnreachable, isOverdue, isDoubted }: GatewayOutbound): Millis {
   return isUnreachable || isOverdue || isDoubted ? UNREACHABLE_DISTANCE : keepalive.distanceMillis;
 }

@@ -1,21 +1,22 @@
 // Which regions exchange messages with this cluster, and through which of their servers. A server of another
-// region opens one connection to this cluster, at any of its servers, so those share their lists.
+// region opens one connection to this cluster, at any of its servers, so the servers of this cluster share
+// their lists of inbound gateways.
 
+import { rulesOf } from "../../border/rules.ts";
 import { hash6 } from "../../lib/digest.ts";
 import { namesServer, regionOf } from "../../lib/region-name.ts";
 import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import type { GatewayOptions } from "../../sessions/gateway/options.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import type { GatewayRemotes } from "../../sessions/gateway/remotes.ts";
-import { rulesOf } from "../../sessions/gateway/rules.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
 import type { PeerContext } from "../common/context.ts";
 import type { Routes } from "../routes/routes.ts";
 
-/** A presence subscription must fit into a protocol line. */
+/** Maximum number of regions in a presence subscription, which must fit into a protocol line. */
 const HASHES_MAX = 128;
 
-/** The gateway connections, as their owner has them now. */
+/** The current gateway connections and options; `Gateways` implements it. */
 export interface GatewayState {
   readonly options: GatewayOptions;
   readonly remotes: GatewayRemotes;
@@ -50,8 +51,9 @@ export class ReachedRegions {
     return this.#accepted.includes(cluster);
   }
 
-  /** For presence subscriptions: our region, and those that may exchange messages of the account with it,
-   *  configured or connected. Empty if there are none, and this server is alone in its region. */
+  /** Returns the region hashes for a presence subscription: that of our region, and those of the configured
+   *  or connected regions that may exchange messages of the account with us. Returns an empty list if there
+   *  is no such region and our gateway name does not have the form `region/server`. */
   hashesOf(account: number): readonly string[] {
     const { options } = this.gateways;
     const own = options.identity.gateway;
@@ -64,8 +66,9 @@ export class ReachedRegions {
     return [...new Set([own, ...open.sort()].map(regionOf))].slice(0, HASHES_MAX).map(hash6);
   }
 
-  /** Call it at each tick. A server of another region that becomes active may have replaced a silent peer,
-   *  which an idle link does not show. So that peer must answer a PING before it gets queue groups again. */
+  /** Call it at each tick. When a server of another region becomes active, the reason may be that the
+   *  previously active server of that region has failed. On an idle link we would not notice that failure. So
+   *  the previously active server must answer a PING before it is preferred for queue groups again. */
   doubtReplaced(): void {
     const before = this.#forwarding;
     this.#forwarding = this.gateways.outbounds.filter(
@@ -78,13 +81,14 @@ export class ReachedRegions {
       if (changed.includes(regionOf(one.gateway)) && before.includes(one)) one.doubt();
   }
 
-  /** A standby of that region has sent interest only in the system account. */
+  /** Whether the remote server has interest outside the system account. A standby has none. */
   wantsMessages({ accounts, interestCount }: GatewayOutbound): boolean {
     const { plainRows = 0, queueRows = 0 } = accounts.get(this.core.system.account) ?? {};
     return interestCount > plainRows + queueRows;
   }
 
-  /** Each server of this cluster dials every region. */
+  /** The gateways that this cluster dials. This server's outbound connections suffice, because each server of
+   *  the cluster dials every region. */
   get #dialed(): string[] {
     return this.gateways.outbounds.map(({ gateway }) => gateway);
   }
@@ -93,7 +97,8 @@ export class ReachedRegions {
     return [...this.#acceptedHere, ...this.core.routes.servers.flatMap(({ regionServers }) => regionServers)];
   }
 
-  /** By name, which belongs to the login. A server id could be that of another region's server. */
+  /** The names of the gateways that are connected to this server. Names are used because the login verifies
+   *  them, whereas a server could claim the server id of another region's server. */
   get #acceptedHere(): string[] {
     const ready = [...this.gateways.inbounds].filter((session) => session.ready);
     return [...new Set(ready.map(({ gateway }) => gateway))];

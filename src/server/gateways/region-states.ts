@@ -2,6 +2,7 @@
 // servers, so a stopped standby does not change its state.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
+import { Lasting } from "../../lib/lasting.ts";
 import type { Log } from "../../lib/log.ts";
 import { isOwnRegion, namesServer, regionOf } from "../../lib/region-name.ts";
 import type { Session } from "../../sessions/common/session.ts";
@@ -12,7 +13,8 @@ export interface RegionState {
   /** up: one of its gateways is connected in both directions, and makes progress. */
   readonly state: "up" | "one way" | "down";
   readonly configured: boolean;
-  /** The names of its gateways, sorted. The region's own name stands for URLs that have not answered yet. */
+  /** The names of its gateways, sorted. A configured URL that has not answered yet has no gateway name, and
+   *  is listed under the region's name. */
   readonly gateways: readonly string[];
 }
 
@@ -30,7 +32,8 @@ export function regionStates({ gateways, routes }: Links): Map<string, RegionSta
   const own = options.identity.gateway;
   const dialed = liveNames(outbounds.filter(({ confirmed }) => confirmed));
   const accepted = liveNames([...inbounds].filter(({ ready }) => ready));
-  // A region connects to any one server of our cluster, and nats-servers do not report its connections.
+  // A region connects to any one server of our cluster. A nats-server does not report its inbound gateways,
+  // so assume that it has one from every gateway that we have dialed.
   for (const { isIsthmus, regionServers } of routes.servers)
     for (const name of isIsthmus ? regionServers : dialed) accepted.add(name);
   const names = [...new Set([...remotes.all.keys(), ...accepted])].filter((name) => !isOwnRegion(own, name));
@@ -44,7 +47,8 @@ export function regionStates({ gateways, routes }: Links): Map<string, RegionSta
   return states;
 }
 
-/** Leaves out resumable links that wait for their next connection, and links that make no progress. */
+/** Returns the gateway names of these sessions, without resumable links that wait for their next connection
+ *  and without links that make no progress. */
 function liveNames(sessions: readonly (Session & { readonly gateway: string })[]): Set<string> {
   const live = sessions.filter(
     ({ disconnectedAt, progress }) => disconnectedAt === NEVER && !progress.isStalled,
@@ -52,10 +56,14 @@ function liveNames(sessions: readonly (Session & { readonly gateway: string })[]
   return new Set(live.map(({ gateway }) => gateway));
 }
 
-/** Logs when a region of several servers is reached or lost. The lines of single gateways do not say that. */
+/** Logs when a region of several servers is reached or lost. The log lines of the individual gateways do not
+ *  show that. */
 export class RegionStateLog {
-  /** By region: the number of checks in a row that found it lost. Absent until it is first reached. */
-  readonly #misses = new Map<string, number>();
+  /** The regions that were reached before. Only these can be lost. */
+  readonly #reached = new Set<string>();
+  /** A region counts as lost only if more than one check finds it down. One such check alone may have seen
+   *  just a reconnect, as after a reload. */
+  readonly #lost = new Lasting<RegionState>();
   #checksAt: Millis = 0;
 
   constructor(
@@ -66,24 +74,18 @@ export class RegionStateLog {
   tick(now: Millis): void {
     if (now < this.#checksAt) return;
     this.#checksAt = now + CHECK_MILLIS;
-    const states = this.states();
-    for (const region of this.#misses.keys()) if (!states.has(region)) this.#misses.delete(region);
-    for (const [region, { state, gateways }] of states)
-      if (gateways.some(namesServer)) this.#check(region, state === "up");
-  }
-
-  /** A single miss is a reconnection, as after a reload. */
-  #check(region: string, isUp: boolean): void {
-    const { log } = this;
-    const about = { kind: "gateway", peer: region } as const;
-    const misses = this.#misses.get(region);
-    if (isUp) {
-      if (misses === undefined || misses > 1) log.info(`Region "${region}" can be reached`, about);
-      this.#misses.set(region, 0);
-    } else if (misses !== undefined) {
-      const why = "none of its servers is connected in both directions";
-      if (misses === 1) log.warn(`Region "${region}" cannot be reached: ${why}`, about);
-      this.#misses.set(region, misses + 1);
+    const states = new Map([...this.states()].filter(([, { gateways }]) => gateways.some(namesServer)));
+    for (const region of this.#reached) if (!states.has(region)) this.#reached.delete(region);
+    const lost = [...states].filter(([region, { state }]) => state !== "up" && this.#reached.has(region));
+    const { begun, ended } = this.#lost.check(lost, now);
+    const why = "none of its servers is connected in both directions";
+    for (const { key: peer } of begun)
+      this.log.warn(`Region "${peer}" cannot be reached: ${why}`, { kind: "gateway", peer });
+    for (const { key } of ended) this.#reached.delete(key);
+    for (const [peer, { state }] of states) {
+      if (state !== "up" || this.#reached.has(peer)) continue;
+      this.#reached.add(peer);
+      this.log.info(`Region "${peer}" can be reached`, { kind: "gateway", peer });
     }
   }
 }

@@ -1,13 +1,15 @@
-// What a reload does to open gateway connections: they get the new limits, and close or log in again if the
-// new options require it.
+// What a reload does to open gateway connections: they get the new limits and rules, and close or log in
+// again if the new options require it.
 
 import { isDeepStrictEqual } from "node:util";
 import { loginFor } from "../../accounts/passwords.ts";
 import { INTEREST_KEY, MEMORY_KEY } from "../../border/budgets/region-budget.ts";
+import { configuredRules, rulesOf } from "../../border/rules.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { configuredFor, isOwnRegion } from "../../lib/region-name.ts";
 import { refusalOf } from "../../sessions/gateway/admission.ts";
 import { GatewayInbound } from "../../sessions/gateway/inbound.ts";
+import { changeInboundRules } from "../../sessions/gateway/inbound-rules.ts";
 import {
   comparesAccounts,
   type GatewayOptions,
@@ -19,19 +21,20 @@ import {
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { limitsKeyOf } from "../../sessions/gateway/region-limits.ts";
 import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
-import { rulesFor } from "../../sessions/gateway/rules.ts";
 import { withLogin } from "../../sessions/gateway/trust.ts";
 import type { PasswordChecks } from "../auth/password-checks.ts";
 import type { PeerContext } from "../common/context.ts";
 import type { GatewayState } from "./reached-regions.ts";
+
+type GatewaySession = GatewayInbound | GatewayOutbound;
 
 interface OptionsChange {
   readonly before: GatewayOptions;
   readonly after: GatewayOptions;
 }
 
-/** Closes connections to removed regions, those whose login is now refused, and those whose subject rules
- *  have changed: only a new connection gets all interest again. */
+/** Closes connections to removed regions, those whose login is now refused, and those that must reconnect.
+ *  Flush the fast path's counters before calling this, because they refer to the old rules by index. */
 export function reviewGateways(
   { sessions, logins }: Pick<PeerContext, "sessions" | "logins">,
   gateways: GatewayState,
@@ -47,10 +50,14 @@ export function reviewGateways(
     session.setLimits(pendingMaxOf(after, session.gateway), after.pingMillis, after.pingMax, now);
     session.egress.lanes?.configure(optionsOf(after.links, session.gateway));
     const isForgotten = session instanceof GatewayOutbound && remotes.remoteOf(session) === undefined;
-    if (isForgotten || isRemoved(before, after, session.gateway) || reconnects(session, change))
-      session.close("Configuration Changed");
+    const isGone = isForgotten || isRemoved(before, after, session.gateway);
+    const closes = isGone || reconnects(session, change);
+    // A connection that is about to close gets the new rules too, because it still sends its queued messages.
+    if (!isGone && hasOtherRules(session, change)) changeRules(session, after);
+    if (closes) session.close("Configuration Changed");
   }
-  // Without a new login, the region would close the resumable link as soon as it drops our old password.
+  // Log in again with the new credentials, or the region would close the resumable link as soon as it stops
+  // accepting our old password.
   for (const remote of remotes.all.values()) {
     if (remote.state === "connected" && hasNewLogin(remote, change)) remotes.renew(remote, now);
   }
@@ -74,22 +81,59 @@ function reviewLogin(
   });
 }
 
-/** Whether the connection's region stays, with other rules for this direction, another answer to whether the
- *  identities of accounts are compared, or more room for the interest that was refused. */
-export function reconnects(
-  session: GatewayInbound | GatewayOutbound,
-  { before, after }: OptionsChange,
-): boolean {
+/** Whether the reload changes the rules of this connection. Always false within our own region, where no
+ *  messages cross, and for an inbound connection that has not logged in: it gets its rules at its login. */
+function hasOtherRules({ gateway }: GatewaySession, { before, after }: OptionsChange): boolean {
+  const isOfRegion = gateway !== "" && !isOwnRegion(after.identity.gateway, gateway);
+  const [old, next] = [before, after].map(({ rules }) => configuredRules(rules, gateway));
+  return isOfRegion && !isDeepStrictEqual(old, next);
+}
+
+function changeRules(session: GatewaySession, options: GatewayOptions): void {
+  const { core, host, gateway, memory } = session;
+  const rules = rulesOf(options, gateway, core);
+  core.generations.moved();
+  if (session instanceof GatewayOutbound) {
+    session.isUntrusted = memory.budget.isUntrusted;
+    return session.setRules(rules);
+  }
+  session.source.isUntrustedRegion = memory.budget.isUntrusted;
+  session.rules = rules;
+  for (const [account, state] of session.accounts) {
+    // If the account was already open, its identity need not be compared with the region's again.
+    const next = state.in.isClosed ? host.identities.rulesOf(session, account) : rules.in(account);
+    changeInboundRules(session, account, next, "rules-changed");
+  }
+  // A region gets no gossip while it has rules, so send the gossip now that they are gone.
+  if (configuredRules(options.rules, gateway) === null) session.announceGateways();
+}
+
+/** Whether the connection must be reopened although its region stays configured. That is the case if the
+ *  comparison of account identities is turned on or off, if interest that we refused would fit the new
+ *  limits, or if the new rules cannot be applied to the open connection. */
+export function reconnects(session: GatewaySession, change: OptionsChange): boolean {
   const { gateway } = session;
-  if (isRemoved(before, after, gateway)) return false;
-  // A connection that has not sent its name yet could belong to any region.
-  if (gateway === "") return !isDeepStrictEqual(before.rules, after.rules);
+  const { before, after } = change;
+  if (gateway === "" || isRemoved(before, after, gateway)) return false;
   if (comparesAccounts(before, gateway) !== comparesAccounts(after, gateway)) return true;
-  // No messages cross between the servers of one region.
   if (isOwnRegion(after.identity.gateway, gateway)) return false;
-  if (session instanceof GatewayOutbound && getsMoreRoom(session, { before, after })) return true;
-  const way = session instanceof GatewayInbound ? "in" : "out";
-  return !isDeepStrictEqual(rulesFor(before.rules, gateway, way), rulesFor(after.rules, gateway, way));
+  if (session instanceof GatewayOutbound && getsMoreRoom(session, change)) return true;
+  return hasOtherRules(session, change) && !canChangeRules(session, change);
+}
+
+/** Whether the new rules can be applied without reconnecting, which is nearly always the case. See
+ *  docs/develop/decisions/0057-rules-change-on-open-connections.md. */
+function canChangeRules(session: GatewaySession, { after }: OptionsChange): boolean {
+  const { gateway, memory, core } = session;
+  // A connection keeps the budget that it began with, which may be the budget shared by all regions without
+  // an entry. `isUntrusted` is read from that budget. So the connection must reconnect if the new options
+  // give its region another `isUntrusted` than they give that budget.
+  const { isUntrusted } = optionsOf(after.budgets, gateway);
+  if (optionsOf(after.budgets, memory.budget.region).isUntrusted !== isUntrusted) return false;
+  if (session instanceof GatewayOutbound) return !session.lacksInterestFor(rulesOf(after, gateway, core));
+  // The rules cannot change while a switchover's queue groups are in use. A reload waits for the end of a
+  // switchover, but a stalled region may still have those groups.
+  return session.accounts.values().every(({ group }) => group === 0);
 }
 
 function getsMoreRoom({ gateway, memory }: GatewayOutbound, { before, after }: OptionsChange): boolean {
@@ -102,7 +146,8 @@ function getsMoreRoom({ gateway, memory }: GatewayOutbound, { before, after }: O
   );
 }
 
-/** Only a resumable link can log in again without losing messages. */
+/** Whether the remote's credentials have changed and its link is resumable. Only a resumable link can log in
+ *  again without losing messages. */
 function hasNewLogin({ name, session, urls }: GatewayRemote, { before, after }: OptionsChange): boolean {
   if (session === null || session.resumable === null || session.closing !== null) return false;
   const url = urls.all.find((each) => urlKey(each) === urlKey(session.url)) ?? session.url;

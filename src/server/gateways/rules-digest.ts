@@ -1,9 +1,11 @@
-// By this digest the servers of a region find out that their rules differ. Only monitoring uses it.
+// A digest of the rules, which the servers of a region compare to find out whether their rules differ.
 
+import type { DirectionRules } from "../../border/rules.ts";
+import type { Millis } from "../../lib/clock.ts";
 import { digest } from "../../lib/digest.ts";
 import { isOwnRegion } from "../../lib/region-name.ts";
 import type { GatewayOptions } from "../../sessions/gateway/options.ts";
-import type { DirectionRules } from "../../sessions/gateway/rules.ts";
+import type { Pair } from "../../sidecar/failover/failover.ts";
 
 export class RulesDigest {
   #last: { readonly options: GatewayOptions; readonly digest: string } | null = null;
@@ -15,7 +17,13 @@ export class RulesDigest {
   }
 }
 
-/** Of the rules for other regions, whatever the order of regions, accounts and subjects. */
+/** Returns the peer's name if a recent heartbeat from it has a rules digest other than `own`; else null. */
+export function peerWithOtherRules({ election: { peer } }: Pair, own: string, now: Millis): string | null {
+  return (peer?.recentHeartbeat(now)?.rules ?? own) === own ? null : peer!.name;
+}
+
+/** Returns a digest of the rules for other regions. It does not depend on the order of regions, accounts or
+ *  subjects. */
 export function digestOfRules(options: GatewayOptions): string {
   const ofSet = (texts: readonly string[]): string => digest(...[...new Set(texts)].sort());
   const ofRules = (name: string, rules: DirectionRules): string => {

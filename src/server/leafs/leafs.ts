@@ -9,12 +9,10 @@ import { base62 } from "../../lib/random.ts";
 import { gatewayOf } from "../../lib/region-name.ts";
 import type { LeafConnect } from "../../protocol/leaf-documents.ts";
 import type { RoutingHost } from "../../routing/receivers/host.ts";
-import type { CloseReason } from "../../sessions/common/close.ts";
-import { isPlain, type ResumableOptions } from "../../sessions/common/resumable.ts";
+import { type CloseReason, reasonOfDial } from "../../sessions/common/close.ts";
 import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
 import type { LeafHost } from "../../sessions/leaf/host.ts";
 import type { HubSession } from "../../sessions/leaf/hub-session.ts";
-import { InspectSession } from "../../sessions/leaf/inspect-session.ts";
 import type {
   LeafLimits,
   LeafListenOptions,
@@ -27,6 +25,9 @@ import type { LeafSession } from "../../sessions/leaf/session.ts";
 import { LeafSolicited } from "../../sessions/leaf/solicited.ts";
 import { wrongAccount } from "../../sidecar/cluster-account.ts";
 import type { Failover, Pair } from "../../sidecar/failover/failover.ts";
+import { InspectSession } from "../../sidecar/inspector/inspect-session.ts";
+import type { Inspector } from "../../sidecar/inspector/inspector.ts";
+import { isPlain, type ResumableOptions } from "../../wan/resumable/options.ts";
 import type { AccountsOptions } from "../auth/options.ts";
 import { boundsOf } from "../auth/options.ts";
 import type { OpenSocket, PeerContext } from "../common/context.ts";
@@ -35,12 +36,12 @@ import type { Gateways } from "../gateways/gateways.ts";
 import type { Routes } from "../routes/routes.ts";
 import { AccountLeafs } from "./account-leafs.ts";
 import { DuplicateLinks } from "./duplicate-links.ts";
-import type { Inspector } from "./inspector.ts";
 
-/** Characters after `$LDS.`. */
+/** Number of random characters after `$LDS.` in a loop detection subject. */
 const LOOP_CHARACTERS = 22;
 
-/** With more leaf nodes, new connections are plain: each resumable link can take 2 MB for its compression. */
+/** Above this number of leaf nodes, new connections are not offered a resumable link, because each one can
+ *  take 2 MB for its compression. */
 const RESUMABLE_LEAFS_MAX = 500;
 
 interface LeafsContext extends PeerContext, Pick<RoutingHost, "traffic"> {
@@ -116,8 +117,10 @@ export class Leafs implements LeafHost {
     return this.#open(session);
   }
 
-  /** A single sidecar finds a frozen cluster by its PINGs alone; a pair has checks of its own. Without
-   *  gateways, a sidecar dials its cluster with `hub: true`, and any other hub may be behind a thin link. */
+  /** Returns the limits for a connection to a hub. If the hub is our own cluster and this server is not one
+   *  of a pair, the PING interval is capped: such a server detects a frozen cluster only by PINGs, whereas a
+   *  pair has its own checks. If this server has gateways, every remote counts as our own cluster. Otherwise
+   *  only a remote with `hub: true` counts, because any other remote may be behind a slow link. */
   #limitsOf({ hub }: LeafRemoteOptions): LeafLimits {
     const { limits } = this.options;
     const isCapped = this.core.pair === null && (this.core.hasGateways || hub);
@@ -128,7 +131,7 @@ export class Leafs implements LeafHost {
 
   dialFailed(request: LeafDialRequest, why: string, now: Millis): void {
     this.remotes.logins?.end(request, true);
-    if (request.fence !== undefined) request.fence.attemptEnded(false);
+    if (request.fence !== undefined) request.fence.attemptEnded(false, { reason: reasonOfDial(why), why });
     else this.remotes.dialFailed(request.remote, why, now);
   }
 
@@ -165,7 +168,7 @@ export class Leafs implements LeafHost {
       : { ...listen, urls: [...new Set([...listen.urls, ...others])] };
   }
 
-  /** Advertises to accepted leaf nodes the URLs of this cluster, which have changed. */
+  /** Call it when the URLs of this cluster have changed: advertises the new ones to accepted leaf nodes. */
   announceUrls(): void {
     const listen = this.#listen;
     if (listen === null) return;
@@ -256,8 +259,9 @@ export class Leafs implements LeafHost {
     this.core.system.loggingIn(session);
   }
 
-  /** nats-server announces neither the max_payload of an account nor that of a user. So what we send to a hub
-   *  keeps to that of our own account, of our credentials, and of the account's JWT in the cluster. */
+  /** nats-server announces neither the max_payload of an account nor that of a user. So messages to a hub are
+   *  limited to the smallest max_payload of our own account, of our credentials, and of the account's JWT in
+   *  the cluster. */
   limitPayload(session: LeafSession): void {
     if (!(session instanceof LeafSolicited)) return;
     const { core } = this;
@@ -267,7 +271,8 @@ export class Leafs implements LeafHost {
     if (session.payload.configure(payload, ofUser, ofCluster)) core.stale(session.account);
   }
 
-  /** A leaf node whose cluster is also reached by a gateway closes a loop: `$LDS` interest does not cross
+  /** Disconnects leaf nodes whose cluster is now also reached by a gateway. The leaf node connection and the
+   *  gateway form a loop. The usual loop detection misses it, because `$LDS` interest does not cross
    *  gateways. */
   gatewayJoined(cluster: string): void {
     this.core.regionsChanged();
@@ -280,9 +285,10 @@ export class Leafs implements LeafHost {
     }
   }
 
-  /** Whether this hub closes a loop that `$LDS` interest cannot detect. Either its cluster is also a spoke of
-   *  this server, and interest is not sent back to the cluster that it came from (source: leafnode.md §6). Or
-   *  a gateway reaches it, and `$LDS` interest does not cross gateways. */
+  /** Whether this connection forms a loop that `$LDS` interest cannot detect. There are two such cases.
+   *  First, the hub's cluster is also a spoke of this server: interest is never sent back to the cluster that
+   *  it came from (source: leafnode.md §6). Second, a gateway also reaches the cluster: `$LDS` interest does
+   *  not cross gateways. */
   #closesLoop({ solicited, cluster, account }: LeafSession): boolean {
     if (cluster === "") return false;
     if (this.core.gateways?.regions.reaches(gatewayOf(cluster), account) === true) return true;
@@ -346,7 +352,7 @@ export class Leafs implements LeafHost {
   }
 }
 
-/** Whether a connection with one of these options can stay open with the other ones. */
+/** Whether two remotes have the same options apart from their index, so that a connection can stay open. */
 export function isSameRemote(one: LeafRemoteOptions, other: LeafRemoteOptions): boolean {
   return isDeepStrictEqual({ ...one, index: 0 }, { ...other, index: 0 });
 }

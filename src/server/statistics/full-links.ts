@@ -1,11 +1,12 @@
-// Finds the account that fills a link: it has most of the backlog, and its messages wait for long or are
-// dropped for their age. A backlog comes and goes under a steady overload, so a finding is kept for a while.
+// Finds the account that fills a link: the one that has most of the backlog, and whose messages wait long or
+// are dropped as too old. Even under a steady overload the backlog comes and goes, so the result is kept for
+// a while.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
-import type { Backlog } from "../../wan/lanes/backlog.ts";
+import type { LaneQueue } from "../../wan/lanes/lane-queue.ts";
 import type { RegionConnection } from "./region-connection.ts";
 
-/** A burst is sent sooner than this. */
+/** A message is late after this time in the backlog. An ordinary burst is sent sooner. */
 const LATE_MILLIS: Millis = 1_000;
 const KEPT_MILLIS: Millis = 5_000;
 const CHECK_MILLIS: Millis = 250;
@@ -14,10 +15,17 @@ export interface FullLink {
   readonly gateway: string;
   readonly account: string;
   readonly since: Millis;
-  /** The last check that has found it, and the figures of that check. */
+  /** When a check last found the link full, and the account's and the link's backlog at that time. */
   readonly lastAt: Millis;
   readonly bytes: number;
   readonly linkBytes: number;
+}
+
+/** The messages of one account in one lane. */
+interface Waiting {
+  readonly account: string;
+  readonly bytes: number;
+  readonly isLate: boolean;
 }
 
 export class FullLinks {
@@ -25,7 +33,8 @@ export class FullLinks {
   readonly all = new Map<string, FullLink>();
   #checksAt: Millis = 0;
 
-  /** `connections` returns the open ones. A link that is cut or stalled has a problem of another kind. */
+  /** `connections` returns the open connections. Disconnected and stalled links are skipped, because they are
+   *  reported as other kinds of problem. */
   tick(connections: () => readonly RegionConnection[], now: Millis): void {
     if (now < this.#checksAt) return;
     this.#checksAt = now + CHECK_MILLIS;
@@ -34,27 +43,36 @@ export class FullLinks {
         egress.lanes?.bytes && !egress.lanes.isStalled && disconnectedAt === NEVER && !progress.isStalled,
     );
     for (const [gateway, all] of Map.groupBy(waiting, (each) => each.gateway)) {
-      const lanes = all.flatMap(({ session }) => session.egress.lanes!.lanes);
-      this.#check(
-        gateway,
-        lanes.flatMap(({ backlogs }) => [...backlogs]),
-        now,
-      );
+      const queues = all.map(({ session }) => session.egress.lanes!);
+      this.#check(gateway, queues.flatMap(backlogsOf), now);
     }
     for (const { gateway, lastAt } of this.all.values())
       if (now - lastAt >= KEPT_MILLIS) this.all.delete(gateway);
   }
 
-  #check(gateway: string, backlogs: readonly Backlog[], now: Millis): void {
-    const bytesOf = (some: readonly Backlog[]): number => some.reduce((sum, { bytes }) => sum + bytes, 0);
+  #check(gateway: string, backlogs: readonly Waiting[], now: Millis): void {
+    const bytesOf = (some: readonly Waiting[]): number => some.reduce((sum, { bytes }) => sum + bytes, 0);
     const linkBytes = bytesOf(backlogs);
-    for (const [account, own] of Map.groupBy(backlogs, (backlog) => backlog.account.name)) {
+    for (const [account, own] of Map.groupBy(backlogs, (backlog) => backlog.account)) {
       const bytes = bytesOf(own);
-      const isLate = own.some(({ since, isOverloaded }) => isOverloaded || now - since >= LATE_MILLIS);
-      if (!isLate || bytes <= linkBytes / 2) continue;
+      if (!own.some(({ isLate }) => isLate) || bytes <= linkBytes / 2) continue;
       const before = this.all.get(gateway);
       const since = before?.account === account ? before.since : now;
       this.all.set(gateway, { gateway, account, since, lastAt: now, bytes, linkBytes });
     }
   }
+}
+
+/** Returns the backlog of each account in each lane. Time during which the peer read nothing does not count
+ *  towards LATE_MILLIS, because no account has caused that delay. */
+function backlogsOf(queue: LaneQueue): Waiting[] {
+  return queue.lanes.flatMap(({ backlogs }) =>
+    Array.from(backlogs, ({ account, bytes, since, isOverloaded }) => {
+      return {
+        account: account.name,
+        bytes,
+        isLate: isOverloaded || queue.waitedMillis(since) >= LATE_MILLIS,
+      };
+    }),
+  );
 }

@@ -50,11 +50,11 @@ export function totalsOf(past: Readonly<Record<CountedKind, Float64Array>>, open
   return totals;
 }
 
-/** Maximum number of remembered links, and of accounts on links. Any further ones are counted only while they
- *  are open. */
+/** Maximum number of remembered links, and of accounts on links. Further links and accounts are counted only
+ *  while their connections are open. */
 const LINKS_MAX = 4_096;
 const ACCOUNTS_MAX = 65_536;
-/** In characters. Bounded because peers choose their names. */
+/** Maximum length of a link's key, in characters. It is bounded because peers choose their names. */
 const KEY_LENGTH_MAX = 512;
 
 export interface AccountTotals {
@@ -62,9 +62,9 @@ export interface AccountTotals {
   bytes: number;
   wireBytes: number;
   suppressed: number;
-  /** Messages by rule name. */
+  /** Denied messages, by the name of the rule. */
   readonly refused: Map<string, number>;
-  /** Those of them that a tunnel has denied after a queue group was chosen. */
+  /** Number of denied messages that a tunnel dropped after a queue group had been chosen for them. */
   refusedJobs: number;
   refusedInterest: number;
   readonly transitions: Map<TransitionCause, number>;
@@ -74,9 +74,10 @@ export interface AccountTotals {
 /** The sum over the connections of one link: to a region in one direction, a leaf node or another server. */
 export class LinkTotals {
   readonly counters = makeCounters();
-  /** What was dropped while it waited for the link. */
+  /** The messages that were dropped while they waited for the link. */
   readonly losses = new Losses();
-  /** Bytes that were written to sockets, and the same before the compression of a resumable link. */
+  /** Bytes written to sockets, after (`wireBytes`) and before (`plainBytes`) a resumable link's
+   *  compression. */
   wireBytes = 0;
   plainBytes = 0;
   /** Bytes before and after S2; 0 without it. */
@@ -97,7 +98,8 @@ export class LinkTotals {
     for (const session of open) this.add(session);
   }
 
-  /** A tunnel drops a message that is too large where it arrives, which may be the cluster's socket. */
+  /** Adds a connection. For an outbound tunneled one, also adds the drops of its socket to our cluster: a
+   *  tunnel drops an oversized message at the socket on which it arrives. */
   addConnection({ session, tunneled }: RegionConnection): void {
     this.add(session);
     if (tunneled?.direction !== "outbound") return;
@@ -120,7 +122,7 @@ export class LinkTotals {
   }
 }
 
-/** Joins names that peers chose with a character that no name contains. */
+/** Joins the parts with a newline, which cannot occur in the names that peers choose. */
 function keyOf(...parts: readonly (string | number)[]): string {
   return parts.join("\n");
 }
@@ -158,7 +160,7 @@ export class PastTraffic {
     leafs: makeCounters(),
     routes: makeCounters(),
   };
-  /** Includes open routes, which have no counters of their own for each account. */
+  /** Traffic by account. It also includes open routes, which have no per-account counters of their own. */
   readonly volumes = new AccountVolumes();
   /** The connections that closed last. */
   readonly recent = new Ring<Closed>(CLOSED_MAX);
@@ -166,6 +168,8 @@ export class PastTraffic {
   readonly staleConnections = { clients: 0, gateways: 0, leafs: 0, routes: 0 };
   /** Bytes that were pending when their connections closed. */
   lostBytes = 0;
+  /** Called for each closed connection, while the session still has its state. */
+  onAdded: (session: Session, now: Millis) => void = () => {};
 
   constructor(private readonly names: Pick<NameTable, "text">) {}
 
@@ -180,16 +184,17 @@ export class PastTraffic {
     this.volumes.add(session);
     add(this.closed, keyOf(KIND_WORDS[session.kind], reason), 1);
     if (session instanceof GatewayInbound || session instanceof GatewayOutbound) {
-      // Nothing crosses for accounts that only the remote has.
+      // Only local accounts are counted: nothing crosses for accounts that only the remote has.
       if (session.ready) this.addConnection(ownConnection(session), reason, own);
     } else if (session instanceof LeafSession && session.wasReady) {
       countClosed(this.leafs, leafKey(session), reason)?.add(session);
     } else if (session instanceof RouteSession && session.ready) {
       countClosed(this.routes, session.serverName, reason)?.add(session);
     }
+    this.onAdded(session, now);
   }
 
-  /** Adds a closed connection to its link, and the counts of these accounts to theirs. */
+  /** Adds a closed connection to the totals of its link, and to the totals of each of these accounts. */
   addConnection(connection: RegionConnection, reason: string, accounts: Iterable<number>): void {
     const { gateway, direction } = connection;
     const link = countClosed(this.gateways, gatewayKey(gateway, direction), reason);

@@ -4,7 +4,6 @@ import { type Clock, dateOf, type Millis } from "../../lib/clock.ts";
 import type { NameTable } from "../../lib/intern.ts";
 import type { TunnelConnection } from "../../tunnel/connection.ts";
 import type { Tunnel } from "../../tunnel/tunnel.ts";
-import { Losses } from "../../wan/lanes/losses.ts";
 import { FullLinks } from "./full-links.ts";
 import { type RegionConnection, tunneledConnection } from "./region-connection.ts";
 import type { PastTraffic } from "./totals.ts";
@@ -20,8 +19,6 @@ export class TunnelStatistics {
   /** Up to date after `countUsage`. */
   readonly usage: WireUsage;
   readonly fullLinks = new FullLinks();
-  /** The messages of other regions that were still waiting for one of our nats-servers when it was closed. */
-  readonly clusterLosses = new Losses();
 
   constructor(
     private readonly core: Context,
@@ -31,7 +28,7 @@ export class TunnelStatistics {
     tunnel.onEnded = (connection, now) => this.#ended(connection, now);
   }
 
-  /** The connections that are ready. Their counts are not yet part of the past ones. */
+  /** The open connections that are ready. Their counts are not yet in `core.past`. */
   get connections(): RegionConnection[] {
     return [...this.tunnel.connections].filter(({ ready }) => ready).map(tunneledConnection);
   }
@@ -51,12 +48,7 @@ export class TunnelStatistics {
     const reason = connection.session.closing!;
     this.usage.count(connection);
     this.core.past.addConnection(connection, reason, connection.accounts.keys());
-    if (connection.direction === "inbound") {
-      const { untakenMessages: messages, lostBytes } = tunneled.dialed!;
-      const losses = this.clusterLosses;
-      if (messages > 0) losses.add(losses.of("", "", "unconfirmed"), messages, lostBytes, now);
-      return;
-    }
+    if (connection.direction === "inbound") return;
     tunneled.destination.lastClose = reason;
     tunneled.destination.lastCloseAt = now;
   }

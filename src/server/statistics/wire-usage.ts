@@ -1,5 +1,5 @@
-// Bytes that were sent to each remote cluster, by account, day and month, as a provider bills them: as they
-// were on the wire, and before compression.
+// Counts the bytes sent to each remote cluster, by account, day and month, for comparison with a provider's
+// bill. Bytes are counted both as they were on the wire and before compression.
 
 import { dayText, type Millis } from "../../lib/clock.ts";
 import type { Session } from "../../sessions/common/session.ts";
@@ -14,6 +14,7 @@ const CLUSTERS_MAX = 1_024;
 const ACCOUNTS_MAX = 10_000;
 
 const DAY_MILLIS: Millis = 86_400_000;
+const MONTH_LENGTH = "2026-12".length;
 
 export interface Usage {
   /** After compression, before TLS. */
@@ -27,6 +28,15 @@ export interface ClusterUsage {
   /** Messages with their protocol lines, by account name. */
   readonly accounts: Map<string, Usage>;
 }
+
+/** The bytes of one day or month, rounded to integers. `account`: "" for the sum of the cluster. */
+export type UsageRow = readonly [
+  period: string,
+  cluster: string,
+  account: string,
+  wireBytes: number,
+  plainBytes: number,
+];
 
 /** The remote clusters by name. */
 export class Period {
@@ -63,7 +73,7 @@ export class Period {
   }
 }
 
-/** What is counted of a connection already. */
+/** The bytes of a connection that have already been counted. */
 interface Counted {
   plainBytes: number;
   wireBytes: number;
@@ -88,6 +98,29 @@ export class WireUsage {
     this.#begin(date);
   }
 
+  /** Returns the rows to save across a restart, the most important first: the sums of all months and days,
+   *  then the accounts of this month, the month before, and today. */
+  *rows(): Iterable<UsageRow> {
+    const { days, months } = this;
+    for (const { name, clusters } of [...months.toReversed(), ...days.toReversed()])
+      for (const [cluster, { all }] of clusters) yield rowOf(name, cluster, "", all);
+    for (const { name, clusters } of [...months.slice(-2).reverse(), days.at(-1)!])
+      for (const [cluster, { accounts }] of clusters)
+        for (const [account, usage] of accounts) yield rowOf(name, cluster, account, usage);
+  }
+
+  /** Adds the rows that an earlier process saved. If there are too many periods, those that come first in
+   *  `rows` are kept. */
+  restore(rows: Iterable<UsageRow>): void {
+    for (const [name, ...counts] of rows) {
+      const [periods, most] =
+        name.length === MONTH_LENGTH ? [this.months, MONTHS_MAX] : [this.days, DAYS_MAX];
+      if (periods.length < most && !periods.some((period) => period.name === name))
+        periods.unshift(new Period(name));
+      periods.find((period) => period.name === name)?.add(...counts);
+    }
+  }
+
   /** Whether a new day is to begin. */
   isOver(date: Millis): boolean {
     return Math.floor(date / DAY_MILLIS) !== this.#day;
@@ -98,7 +131,7 @@ export class WireUsage {
     this.#day = Math.floor(date / DAY_MILLIS);
     const day = dayText(date);
     beginPeriod(this.days, day, DAYS_MAX);
-    beginPeriod(this.months, day.slice(0, "2026-12".length), MONTHS_MAX);
+    beginPeriod(this.months, day.slice(0, MONTH_LENGTH), MONTHS_MAX);
   }
 
   /** Counts what the open connections have sent, and then begins a new day if it is time. */
@@ -107,8 +140,9 @@ export class WireUsage {
     if (this.isOver(date)) this.#begin(date);
   }
 
-  /** Counts what the connection sent since the last call. Each account gets the part of the wire bytes that
-   *  it has in the plain bytes. What was written and not sent yet is counted later. */
+  /** Counts what the connection sent since the last call. The wire bytes are split between the accounts in
+   *  proportion to their plain bytes. Bytes that still wait in the output buffer are counted by a later
+   *  call. */
   count({ session, gateway, senders }: RegionConnection): void {
     const { egress } = session;
     const counted = this.#countedOf(session);
@@ -122,12 +156,14 @@ export class WireUsage {
     const lost = lostBytes(session);
     const open: [account: number, bytes: number][] = [];
     for (const { account, wireBytes: bytes } of senders.values()) {
-      // A tunnel's accounts without a name are only part of the sum.
+      // A tunnel counts an account under id 0 if the region's budget has no room for it. The bytes of such
+      // accounts are only part of the cluster's sum.
       if (account === 0) continue;
       const more = bytes - (counted.accounts.get(account) ?? 0) - (lost.get(this.accountName(account)) ?? 0);
       if (more > 0) open.push([account, more]);
     }
-    // Of very many accounts, not all lost bytes are known.
+    // The accounts' sum can exceed `written`. With very many accounts, some dropped messages are not
+    // attributed to an account, so their bytes were not subtracted above.
     const all = Math.max(
       written,
       open.reduce((sum, [, bytes]) => sum + bytes, 0),
@@ -155,6 +191,10 @@ export class WireUsage {
   }
 }
 
+function rowOf(period: string, cluster: string, account: string, usage: Usage): UsageRow {
+  return [period, cluster, account, Math.round(usage.wireBytes), Math.round(usage.plainBytes)];
+}
+
 /** Bytes that were written and never sent, by account name. */
 function lostBytes({ egress }: Session): Map<string, number> {
   const lost = new Map<string, number>();
@@ -164,7 +204,8 @@ function lostBytes({ egress }: Session): Map<string, number> {
   return lost;
 }
 
-/** A clock that was set back goes on with the period that it finds. */
+/** Makes the period with this name the current one. If the clock was set back, an earlier period is
+ *  reused. */
 function beginPeriod(periods: Period[], name: string, most: number): void {
   if (periods.at(-1)?.name === name) return;
   const known = periods.findIndex((period) => period.name === name);

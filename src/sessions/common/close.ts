@@ -1,6 +1,6 @@
 // The reasons for closing a connection, as monitoring and logs show them. The names are those of nats-server,
-// where it has one. A reason can also follow from the text of an -ERR or of a dial error: without that, the
-// two ends would report the same failure under different names.
+// where it has one. A reason is also derived from the text of an -ERR or of a dial error, so that both ends
+// report the same failure under the same name.
 
 export type CloseReason =
   | "Client Closed"
@@ -44,10 +44,17 @@ export type CloseReason =
   | "Internal Error"
   | "Server Shutdown";
 
-/** Why a connection is down, as shown everywhere. */
+/** Why a connection is down, as monitoring and logs show it. */
 export type DownReason = CloseReason | "Dial Failed" | "Disabled" | "Not Connected Yet";
 
-/** How the -ERR begins with which Isthmus refuses the certificate of another server. */
+/** Why an attempt to connect has failed. */
+export interface DialFailure {
+  readonly reason: DownReason;
+  /** A readable text. */
+  readonly why: string;
+}
+
+/** The start of the -ERR text that Isthmus sends when it refuses another server's certificate. */
 export const REFUSED_CERTIFICATE = "Your certificate is refused";
 
 /** Errors that close the connection, in the wording of nats-server and of this server. */

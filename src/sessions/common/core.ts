@@ -1,10 +1,11 @@
-// What sessions of every protocol use of the server: its tables, its buffers and the interest of all peers.
-// Sessions are on a lower layer than the server, so they know it by this interface and by the host of their
-// protocol.
+// The parts of the server that sessions of every protocol use: its tables, its buffers and the interest of
+// all peers. Sessions are on a lower layer than the server, so they reach it only through this interface and
+// the host interface of their protocol.
 
 import type { SharedFilters } from "../../accounts/permissions/permission.ts";
 import type { Refusals } from "../../border/budgets/refusals.ts";
 import type { ReplyKeys } from "../../border/reply-keys.ts";
+import type { TrafficMeter } from "../../border/traffic-meter.ts";
 import type { Generations } from "../../interest/generation.ts";
 import type { InterestRow, InterestStore } from "../../interest/store.ts";
 import type { Arena } from "../../lib/arena.ts";
@@ -22,7 +23,7 @@ import type { SwitchoverGroup } from "./switchover-group.ts";
 
 export interface SessionCore {
   readonly arena: Arena;
-  /** The message or line that was read last, of all connections. */
+  /** The message or line that was parsed last. All connections share this one frame. */
   readonly frame: Frame;
   readonly random: Random;
   readonly replyKeys: ReplyKeys;
@@ -31,6 +32,8 @@ export interface SessionCore {
   readonly refusals: Refusals;
   readonly backpressure: Backpressure;
   readonly inboxes: Inboxes;
+  /** null: traffic is not counted by subject. Monitoring replaces the meter every few seconds. */
+  readonly meter: TrafficMeter | null;
   /** Seed of the subject hashes. */
   readonly seed: number;
   readonly accounts: NameTable;
@@ -45,34 +48,38 @@ export interface SessionCore {
     fromGateway(from: Session, now: Millis): void;
     fromLeaf(from: Session, now: Millis): void;
   };
-  /** null if it is not available. */
+  /** The WebAssembly fast path; null if it is not available. */
   readonly fastPath: SessionFastPath | null;
   /** The ids of the accounts that exist on this server. */
   readonly ownAccounts: ReadonlySet<number>;
-  /** By account. */
+  /** The queue groups of the switchover in progress, by account. */
   readonly switchoverGroups: Map<number, SwitchoverGroup>;
-  /** Whether routed replies arrive here; leaf nodes then get interest in them. */
+  /** Whether this server has gateways. If so, it receives routed replies (`_GR_.…`), and advertises interest
+   *  in them to leaf nodes. */
   readonly hasGateways: boolean;
   now(): Millis;
   /** Whether the account exists on this server. */
   hasAccount(account: number): boolean;
   isSystem(account: number): boolean;
-  /** Remembers a new subscription, because replies to it may arrive soon. */
+  /** Records a new subscription as recent. It may be the inbox of a request, and the response may be sent
+   *  before other regions have learned of the subscription. */
   recentInterest(account: number, buf: Uint8Array, from: number, to: number, now: Millis): void;
-  /** Invalidates cached routes of the account and of the accounts from which it imports. */
+  /** Invalidates the cached receivers of the account, and of the accounts from which it imports streams. */
   stale(account: number): void;
 }
 
-/** Each `from` call forwards messages from the front of the input, and returns how many. */
+/** The fast path as sessions use it. Each `from…` method forwards messages from the front of the input, and
+ *  returns how many it forwarded. */
 interface SessionFastPath {
   fromClient(from: Session, input: LineReader, now: Millis): number;
   fromGateway(from: Session, account: number, input: LineReader, now: Millis): number;
   fromLeaf(from: Session, input: LineReader, now: Millis): number;
-  /** Call it before a client's subscription gets a maximum: it updates the count of its deliveries. */
+  /** Call it before a client's subscription gets a maximum number of messages. It brings `delivered` up to
+   *  date, because the fast path counts its deliveries separately. */
   onMaxMessages(subscription: { readonly delivered: number }): void;
 }
 
-/** A row of the interest store whose class is known. */
+/** A row of the interest store whose holder is one of the kinds in InterestKind. */
 export interface Interest extends InterestRow {
   holder: InterestKind;
 }
@@ -82,23 +89,27 @@ export interface SharedInterest {
   /** Adds a row to the interest store and returns it; see InterestStore.add. Returns 0 if the row is refused,
    *  because the account's interest would become too costly to match. */
   add(interest: Interest): number;
-  /** The same, unless the owner has a row with this pattern, queue and holder: then returns 0 too. */
+  /** Like add(), but also returns 0 if the owner already has a row with this pattern, queue and holder. */
   addOnce(interest: Interest): number;
-  /** Reads the next lines of a gateway's plain interest from the batch reader, and returns how many. Reads
-   *  none if each line must be sent to other peers. `room`: see InterestBatchReader. */
+  /** Lets the batch reader store a gateway's next interest lines without a queue group, and returns the
+   *  number of bytes read. Reads nothing if the account has leaf nodes, because each line must then be passed
+   *  on to them. `room` is the most that the new rows may cost; see InterestBatchReader. */
   receiveInterest(owner: number, room: number): number;
-  /** `isSilent`: the removal of another member of the same queue group follows, and reports the weight. */
+  /** Removes a row. Set `isSilent` if another member of the same queue group is removed next: only that later
+   *  removal then advertises the new weight. */
   remove(row: number, isSilent?: boolean): void;
   /** Changes the number of queue group members behind this row. */
   changeWeight(row: number, weight: number): void;
 }
 
-/** What a peer may see of that interest. */
+/** The part of the stored interest that a given peer may see. */
 interface VisibleInterest {
-  /** Number of members for a subject and queue group of the store, as this leaf node may see it. */
+  /** Returns the weight to advertise to this leaf node for a subject (a node of the store) and a queue group:
+   *  the number of members whose interest the leaf node may see. */
   weightFor(leaf: Session, node: number, queue: number): number;
-  /** Calls `advertise` with each part of that interest that this route gets. `origin` is null for clients,
-   *  else the cluster of leaf nodes. */
+  /** Finds the interest in a subject and queue group that this route may see, and calls `advertise` once for
+   *  each origin of that interest. `origin` is null for our clients; for leaf nodes it is the name of their
+   *  cluster. */
   advertiseToRoute(
     route: Session,
     node: number,

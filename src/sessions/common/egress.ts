@@ -1,7 +1,7 @@
 // The output buffer of one peer: messages are written once, in order, into blocks of the arena. The socket
-// gets them in as few and as large chunks as possible. Between servers, what waits for a slow link moves to
-// lanes, from which urgent messages and protocol lines are sent first: a PONG that waits behind a long
-// backlog comes too late, and the peer closes the connection as stale.
+// gets them in as few and as large chunks as possible. Between servers, the backlog of a slow link moves to
+// lanes (priority queues), which send urgent messages and protocol lines first. Otherwise a PONG would wait
+// behind the backlog, and the peer would close the connection as stale.
 
 import type { Arena, ArenaBlock } from "../../lib/arena.ts";
 import { bytesOf } from "../../lib/bytes.ts";
@@ -11,13 +11,13 @@ import type { LaneQueue } from "../../wan/lanes/lane-queue.ts";
 import { SURPLUS } from "../../wan/lanes/limits.ts";
 
 const NOTHING = new Uint8Array(0);
-/** A new block is sized for this many times the bytes written since the buffer was last empty. */
+/** The size of a new block is this multiple of the bytes written since the buffer was last empty. */
 const GROWTH = 8;
-/** Messages that wait longer than this move to the lanes. A fast link that is always busy has none, and pays
- *  nothing for them. */
+/** Messages that wait longer than this move to the lanes. A link that keeps up never uses the lanes, however
+ *  busy it is, and so does not pay their cost. */
 const UNSORTED_MILLIS = 20;
-/** When a socket with TLS has taken a part of a block, it may have encrypted this much more of it. It must
- *  then be offered the same bytes again. */
+/** After a partial write, a TLS socket may already have encrypted up to this many further bytes of the block.
+ *  The next write must offer it the same bytes again. */
 export const OFFERED_BYTES_MAX = 64 * 1024;
 
 /** An encoder between an output buffer and its transport, such as compression. */
@@ -50,11 +50,11 @@ export class Egress implements ArenaBlock {
   readonly #sealed: ArenaBlock[] = [];
   /** The first closed block must stay as it is: the transport may have taken a part of it. */
   #isFirstFixed = false;
-  /** Bytes behind those that the transport has taken, which it must be offered again. */
+  /** How many bytes after a partial write must be offered to the transport again; see OFFERED_BYTES_MAX. */
   begunBytesMax = OFFERED_BYTES_MAX;
-  /** Where in the stream the last protocol line ends. */
+  /** The stream position at which the last protocol line ends. */
   #lineEnd = 0;
-  /** What ended at this position was written by that time. */
+  /** Measures how long output waits: all bytes before `#seenPosition` were written by `#seenAt`. */
   #seenPosition = 0;
   #seenAt: Millis = 0;
   #unconfirmedBytes = 0;
@@ -65,8 +65,8 @@ export class Egress implements ArenaBlock {
   dirty = false;
   /** True if more than `pendingMax` bytes are pending. The session decides what to do then. */
   full = false;
-  /** Size of the largest block so far. Pending bytes may exceed `pendingMax` by two blocks: the one that
-   *  passes the limit, and the one begun when that is noticed. */
+  /** Size of the largest block so far. Pending bytes may exceed `pendingMax` by two blocks: the block that
+   *  crosses the limit, and the block that is opened when the excess is noticed. */
   blockBytesMax = 0;
 
   /** The stream position when the buffer was last empty, and the size of the burst before it. */
@@ -76,12 +76,12 @@ export class Egress implements ArenaBlock {
   #encoder: Encoder | null = null;
   /** Encoded blocks, if there is an encoder. */
   readonly #encoded: ArenaBlock[] = [];
-  /** The size of `#encoded` before encoding. */
+  /** The number of bytes that the blocks in `#encoded` had before encoding. */
   #encodedOf = 0;
 
   /** Gets whole lines with their payloads as they are written, before encoding; null for none. */
   #observer: ((lines: Uint8Array) => void) | null = null;
-  /** Where in `buf` the lines begin that the observer has not seen. */
+  /** The observer has seen the lines in `buf` up to this position. */
   #observedTo = 0;
 
   constructor(
@@ -94,7 +94,7 @@ export class Egress implements ArenaBlock {
     readonly lanes: LaneQueue | null = null,
   ) {}
 
-  /** Whether further messages are dropped before they are written. Lanes decide by themselves what goes. */
+  /** Whether new messages are dropped instead of written. Never with lanes: they choose what to drop. */
   get refuses(): boolean {
     return this.full && this.lanes === null;
   }
@@ -103,12 +103,12 @@ export class Egress implements ArenaBlock {
     return this.#unsortedBytes + (this.lanes?.bytes ?? 0);
   }
 
-  /** Bytes that are sent before a protocol line that is written now. */
+  /** The number of pending bytes that a protocol line would have to wait for if it were written now. */
   get bytesBeforeLines(): number {
     return this.#unsortedBytes + (this.lanes?.lineBytes ?? 0);
   }
 
-  /** Whether the transport has taken everything that does not wait in the lanes. */
+  /** Whether the transport has taken all output, except what waits in the lanes. */
   get isTakenUpToLanes(): boolean {
     return this.#unsortedBytes === 0;
   }
@@ -137,8 +137,8 @@ export class Egress implements ArenaBlock {
     }
   }
 
-  /** Passes everything that is written from now on to `observer`; null ends it. The bytes are valid until it
-   *  returns. */
+  /** Passes everything that is written from now on to `observer`; null ends it. The bytes are valid only
+   *  until the observer returns. */
   observe(observer: ((lines: Uint8Array) => void) | null): void {
     this.#observer = observer;
     this.#observedTo = this.to;
@@ -188,8 +188,8 @@ export class Egress implements ArenaBlock {
     this.#encoder = encoder;
   }
 
-  /** Returns the next bytes for the transport; null if there are none. `isReady`: the transport would take
-   *  some. Otherwise nothing is taken from the lanes, where more urgent messages may still come. */
+  /** Returns the next bytes for the transport; null if there are none. If the transport is not ready for more
+   *  (`isReady`), nothing is taken from the lanes, because a more urgent message may still arrive. */
   head(isReady = true): ArenaBlock | null {
     if (this.lanes !== null) this.#useLanes(this.lanes, isReady);
     if (this.#encoder !== null) return this.#encodedHead(this.#encoder);
@@ -228,7 +228,7 @@ export class Egress implements ArenaBlock {
   /** Drops all pending bytes, because the connection is closed. */
   clear(): void {
     if (this.lanes !== null && this.pendingBytes > 0) {
-      this.#sort(this.lanes);
+      this.sort(this.lanes);
       const [first] = this.#sealed;
       if (first !== undefined && this.#encoder === null)
         this.lanes.add(first.buf, this.lanes.lineFrom(first.buf, startOf(first), first.from), first.to);
@@ -248,8 +248,8 @@ export class Egress implements ArenaBlock {
     this.from = this.to = this.limit = 0;
   }
 
-  /** Takes the next bytes from the lanes. Messages move there as soon as some wait for too long, until none
-   *  are left. */
+  /** Takes the next bytes from the lanes. Once any output has waited for UNSORTED_MILLIS, all messages go
+   *  through the lanes until the lanes are empty again. */
   #useLanes(lanes: LaneQueue, isReady: boolean): void {
     if (lanes.bytes === 0) {
       if (this.#unsortedBytes === 0) return;
@@ -261,7 +261,7 @@ export class Egress implements ArenaBlock {
       }
       if (now - this.#seenAt < UNSORTED_MILLIS) return;
     }
-    this.#sort(lanes);
+    this.sort(lanes);
     if (this.#sealed.length + this.#encoded.length > 0 || !isReady) return;
     const buf = lanes.next();
     if (buf === null) return;
@@ -270,8 +270,8 @@ export class Egress implements ArenaBlock {
     this.#isFirstFixed = true;
   }
 
-  /** Lets messages grow older while nothing is written or flushed. Call it at each tick, with the bytes that
-   *  the peer has not acknowledged: a peer can read on while the socket takes nothing. */
+  /** Expires old messages even while nothing is written or flushed. Call it at each tick with the bytes that
+   *  the peer has not acknowledged: if they decrease, the link makes progress although the socket is full. */
   age(now: Millis, unconfirmedBytes: number): void {
     if (this.lanes === null || this.pendingBytes === 0) return;
     if (unconfirmedBytes < this.#unconfirmedBytes) this.lanes.moves();
@@ -280,18 +280,18 @@ export class Egress implements ArenaBlock {
     this.lanes.expireInStall(now);
   }
 
-  /** Returns the backlog of the message that was just written, if it is awaited and more than `limit` bytes
-   *  of such messages may be waiting; else null. */
+  /** Moves the output to the lanes if awaited messages, such as requests (wan/lanes/inboxes.ts), may exceed
+   *  `limit` bytes. If the last message moved is awaited, returns its backlog; otherwise returns null. */
   sortAwaitedOver(limit: number): Backlog | null {
     const { lanes } = this;
     if (lanes === null || lanes.awaitedBytes + this.#unsortedBytes <= limit) return null;
     lanes.lastAwaited = null;
-    this.#sort(lanes);
+    this.sort(lanes);
     return lanes.lastAwaited;
   }
 
-  /** Moves everything to the lanes that the transport cannot have begun to send. */
-  #sort(lanes: LaneQueue): void {
+  /** Moves all pending output to the lanes, except bytes that the transport may have begun to send. */
+  sort(lanes: LaneQueue): void {
     if (this.to > this.from) this.#seal();
     // While messages wait in the lanes, the transport is offered nothing else.
     const isOffered = this.#sealed.length > 0 && this.#encoder === null && lanes.bytes === 0;
@@ -310,7 +310,8 @@ export class Egress implements ArenaBlock {
     this.#lineEnd = Math.min(this.#lineEnd, lineEnd);
   }
 
-  /** Cuts the first block behind the bytes that the transport may have begun to send. */
+  /** Splits the first block: lines that the transport may have begun to send stay in it, and the later lines
+   *  move to the lanes. */
   #fixFirst(lanes: LaneQueue, first: ArenaBlock): void {
     if (this.#isFirstFixed) return;
     const end = lanes.lineFrom(
@@ -341,8 +342,8 @@ export class Egress implements ArenaBlock {
     return this.#sealed.shift()!;
   }
 
-  /** Encodes the next block when the previous one is sent: the open block grows meanwhile, larger chunks
-   *  compress better, and protocol lines can still overtake what is not encoded. */
+  /** Encodes the next block only after the previous one is sent. The open block grows meanwhile, and larger
+   *  chunks compress better; also, protocol lines can still overtake output that is not encoded yet. */
   #encodedHead(encoder: Encoder): ArenaBlock | null {
     const waiting = this.#encoded[0];
     if (waiting !== undefined) return waiting;
@@ -379,12 +380,12 @@ export class Egress implements ArenaBlock {
   }
 
   #grow(size: number): void {
-    // A peer that fills a block will probably fill the next one, as it did in its last burst.
+    // Output that fills one block will probably fill more: size the next for this burst or the last one.
     const wanted = Math.max(this.#burstBytes, (this.position - this.#quietAt) * GROWTH);
     if (this.to > this.from) {
       this.#seal();
       this.#updateFull();
-      if (this.lanes !== null && this.pendingBytes > this.pendingMax * (1 + SURPLUS)) this.#sort(this.lanes);
+      if (this.lanes !== null && this.pendingBytes > this.pendingMax * (1 + SURPLUS)) this.sort(this.lanes);
     } else if (this.limit > 0) this.arena.release(this);
     this.arena.acquire(this, size, wanted);
     this.#observedTo = this.to;

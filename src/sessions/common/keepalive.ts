@@ -4,7 +4,7 @@ import { type Millis, NEVER } from "../../lib/clock.ts";
 
 export type KeepaliveAction = "none" | "ping" | "pong" | "stale";
 
-/** The distance is the shortest of this many round trips. */
+/** Number of round trips that are kept. `distanceMillis` is the shortest of them. */
 const SAMPLES = 4;
 
 interface Input {
@@ -13,8 +13,8 @@ interface Input {
   readonly awaitsRoom: boolean;
 }
 
-/** When a session's peer last gave a sign of life, which is any byte. Time in which we do not read its
- *  connection is no silence of the peer. */
+/** Returns when the peer last showed that it is alive; any received byte counts. Time during which we do not
+ *  read the connection is not counted as silence of the peer. */
 export function aliveAt({ lastActivity, deferredAt, awaitsRoom }: Input, now: Millis): Millis {
   return awaitsRoom ? now : Math.min(now, Math.max(lastActivity, deferredAt));
 }
@@ -24,13 +24,13 @@ interface Output {
   readonly blockedSince: Millis;
 }
 
-/** The position in the output at which the protocol lines end that are written so far. */
+/** Returns the output position at which all protocol lines written so far will have been sent. */
 export function endOfLines({ egress }: Output): number {
   return egress.sentBytes + egress.bytesBeforeLines;
 }
 
-/** Whether the output before this position waits for our own process, and not for the peer. That time is no
- *  silence of the peer either. */
+/** Whether the output before `position` is still waiting for our own process to flush it, rather than for the
+ *  peer to read it. Such a wait must not be counted as silence of the peer. */
 export function awaitsFlush({ egress, blockedSince }: Output, position: number): boolean {
   return blockedSince === NEVER && egress.sentBytes < position && egress.pendingBytes > 0;
 }
@@ -41,15 +41,23 @@ export class Keepalive {
   /** When to answer the peer's PING; NEVER: there is nothing to answer. */
   #pongAt: Millis = NEVER;
   #unanswered = 0;
-  /** When the transport had taken the last PING: the bytes queued before it do not count as a part of the
-   *  round trip. */
+  /** When the transport took the last PING. The round trip is measured from then, so it excludes the time
+   *  that the PING waited behind other output. */
   #pingSentAt: Millis = NEVER;
   readonly #samples: Millis[] = [];
-  /** The number of PINGs ever sent, and of their answers. */
+  /** The number of PINGs sent on this connection, and the number of PONGs received. */
   pings = 0;
   pongs = 0;
-  /** The PING whose answer says that the peer has read everything before it. */
+  /** The sequence number of the last PING that was sent with `syncs`; see asked(). Its PONG confirms that the
+   *  peer has read all earlier output. */
   #syncPing = 0;
+  /** The sequence number of the PING whose delay is being measured for monitoring; 0 for none. One PING is
+   *  timed at a time. Its PONG is recognized by counting, so it may arrive after further PINGs were sent. */
+  #timedPing = 0;
+  #timedSentAt: Millis = NEVER;
+  /** The delays of the last two timed PINGs. */
+  #lastDelay: Millis = 0;
+  #earlierDelay: Millis = 0;
 
   constructor(
     private intervalMillis: Millis,
@@ -102,33 +110,41 @@ export class Keepalive {
     return "ping";
   }
 
-  /** A PING was written, which may not be that of the keepalive. `syncs`: everything that was written before
-   *  it is to be read by the peer. */
+  /** Counts a PING that was written, by the keepalive or for any other reason. With `syncs`, `isSynced` is
+   *  false until the peer answers this PING. That answer shows that the peer has read all earlier output. */
   asked(syncs = false): void {
     this.pings++;
     if (syncs) this.#syncPing = this.pings;
   }
 
-  /** Whether the last PING that syncs was answered. */
+  /** Whether the peer has answered the last PING that was sent with `syncs`. */
   get isSynced(): boolean {
     return this.pongs >= this.#syncPing;
   }
 
-  /** A PING was written. */
+  /** Records that the keepalive PING which due() asked for was written. */
   sent(): void {
     this.#unanswered++;
+    this.#timedPing ||= this.pings;
     this.#pingSentAt = NEVER;
   }
 
   /** The transport has taken all protocol lines, PING included. */
   flushed(now: Millis): void {
     if (this.#pingSentAt === NEVER && this.#unanswered > 0) this.#pingSentAt = now;
+    if (this.#timedPing !== 0) this.#timedSentAt = Math.min(this.#timedSentAt, now);
   }
 
-  /** Handles a PONG. Returns true if it measured a round trip; it does not if it may belong to an earlier
-   *  PING. */
+  /** Handles a PONG. Returns true if it gave a round-trip measurement. There is none if several PINGs were
+   *  unanswered, because the PONG may belong to an earlier one. */
   pong(now: Millis): boolean {
     this.pongs++;
+    if (this.#timedPing !== 0 && this.pongs >= this.#timedPing) {
+      this.#earlierDelay = this.#lastDelay;
+      this.#lastDelay = Math.max(0, now - this.#timedSentAt);
+      this.#timedPing = 0;
+      this.#timedSentAt = NEVER;
+    }
     const measured = this.#unanswered === 1 && this.#pingSentAt !== NEVER;
     if (measured) {
       this.#samples.push(Math.max(0, now - this.#pingSentAt));
@@ -139,12 +155,20 @@ export class Keepalive {
     return measured;
   }
 
+  /** Returns the smaller delay of two consecutive timed PINGs. If the later PING is still unanswered, its
+   *  delay is the time that it has waited so far. A short stall or a silent peer affects only one timed PING,
+   *  and so does not raise the result. */
+  steadyDelayMillis(now: Millis): Millis {
+    return Math.min(this.#lastDelay, Math.max(this.#earlierDelay, now - this.#timedSentAt));
+  }
+
   /** The last round trip in milliseconds; 0 before the first. */
   get rttMillis(): Millis {
     return this.#samples.at(-1) ?? 0;
   }
 
-  /** The shortest of the last few round trips in milliseconds, which excludes delays of a busy peer. */
+  /** The shortest of the last few round trips in milliseconds. The minimum is used so that a peer that is
+   *  briefly busy does not appear more distant. */
   get distanceMillis(): Millis {
     return this.#samples.length === 0 ? 0 : Math.min(...this.#samples);
   }

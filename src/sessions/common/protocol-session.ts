@@ -1,4 +1,4 @@
-// A session that reads a NATS protocol: the one loop over its input, and what all protocols do with a line.
+// A session that reads a NATS protocol: the input loop and the line handling that all protocols share.
 
 import { keptText, textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
@@ -19,12 +19,13 @@ import type { Verb } from "../../protocol/verbs.ts";
 import type { SessionCore } from "./core.ts";
 import { FastPathBackoff } from "./fast-path-backoff.ts";
 import { HeldInput } from "./held-input.ts";
-import type { ResumableRequest } from "./resumable.ts";
-import { ResumableState } from "./resumable.ts";
+import type { ResumableRequest } from "./resumable-state.ts";
+import { ResumableState } from "./resumable-state.ts";
 import { type Connection, type PingOptions, Session } from "./session.ts";
 
-/** A slow line counts as much as this many messages of the fast path, as a power of two. One read of the
- *  smallest messages stays below the limit, while a decoded block of megabytes does not. */
+/** The fast path is cheap, so 2^FAST_SHIFT of its messages use up only one line of `linesLeft`. With this
+ *  ratio, one socket read of the smallest messages is handled in one turn, while a decompressed block of
+ *  several megabytes is spread over several turns. */
 const FAST_SHIFT = 8;
 
 export abstract class ProtocolSession extends Session {
@@ -32,7 +33,8 @@ export abstract class ProtocolSession extends Session {
   readonly #fastPathBackoff = new FastPathBackoff();
   #hasLoggedInvalid = false;
 
-  /** `verbs`: the table of the protocol. Messages are a fault until the handshake allows them. */
+  /** `verbs` is the protocol's table of verbs. Messages are a protocol error until the handshake allows
+   *  them. */
   constructor(
     connection: Connection,
     pings: PingOptions,
@@ -63,7 +65,7 @@ export abstract class ProtocolSession extends Session {
     } else if (!this.held.add(plain)) this.close("Authentication Failure", "Authorization Violation");
   }
 
-  /** Reads what is in the reader. */
+  /** Parses and handles the input that the reader holds. */
   protected readLines(now: Millis): void {
     const { reader } = this;
     this.#tryFastPath(now);
@@ -78,7 +80,8 @@ export abstract class ProtocolSession extends Session {
     }
   }
 
-  /** @hot Handles the message in the frame, and those behind it that the fast path takes. */
+  /** @hot Handles the message in the frame, and then the following messages that the fast path can
+   *  forward. */
   #forward(now: Millis): void {
     const { backpressure } = this.core;
     backpressure.source = this.source;
@@ -88,10 +91,13 @@ export abstract class ProtocolSession extends Session {
     else this.#tryFastPath(now);
   }
 
-  /** The line just read has an invalid subject, reply or queue group. The connection stays: a nats-server
-   *  forwards such lines for any of its clients. */
+  /** Drops the line just read, which has an invalid subject, reply or queue group. The connection stays open,
+   *  because a nats-server forwards such lines for any of its clients. */
   dropInvalid(isMessage: boolean, remedy = "correct the client that made it"): void {
-    if (isMessage) this.counters[Count.Refused]!++;
+    if (isMessage) {
+      this.counters[Count.Refused]!++;
+      this.counters[Count.Invalid]!++;
+    }
     if (this.#hasLoggedInvalid) return;
     this.#hasLoggedInvalid = true;
     const { buf, lineFrom, lineTo } = this.core.frame;
@@ -100,8 +106,9 @@ export abstract class ProtocolSession extends Session {
     this.log.warn(`${this.name} - Dropped ${what}; ${remedy} (logged once)`, this.fields);
   }
 
-  /** The peer is a server that has logged in, or that we have dialed. It forwards what its own limits allow,
-   *  and knows nothing of ours. So a message over them is dropped, and the connection stays. */
+  /** Applies the size limits for a peer that is a server: one that has logged in, or that we have dialed.
+   *  Such a peer does not know our limits, and forwards whatever its own limits allow. So a message over our
+   *  limits is dropped, and the connection stays open. */
   useServerLimits(lineMax = SERVER_LINE_BYTES): void {
     this.reader.lineMax = lineMax;
     this.reader.payloadMax = SERVER_PAYLOAD_BYTES;
@@ -113,7 +120,7 @@ export abstract class ProtocolSession extends Session {
     };
   }
 
-  /** Call it after each line. */
+  /** Stops the reading if the connection has used up its time in this turn. Call it after each line. */
   protected stopIfOutOfTime(): void {
     if (this.linesLeft !== Infinity && this.isOutOfTime()) this.linesLeft = 0;
   }
@@ -127,8 +134,9 @@ export abstract class ProtocolSession extends Session {
     this.linesLeft -= messages >> FAST_SHIFT;
   }
 
-  /** Reports whether the next line is read now. If there were enough, puts the rest of the input in `unread`.
-   *  What came in clear must be read before TLS starts. */
+  /** Reports whether to read the next line now. When `linesLeft` is used up, it moves the rest of the input
+   *  to `unread` instead. The limit does not apply before a TLS upgrade, because all plaintext input must be
+   *  read before TLS starts. */
   protected readsNext(): boolean {
     if (!this.reads) return false;
     if (this.linesLeft-- > 0 || this.wantsTls) return true;
@@ -138,8 +146,8 @@ export abstract class ProtocolSession extends Session {
     return false;
   }
 
-  /** Stops reading until release(). Returns the unread input, which is kept with everything that follows. A
-   *  peer that sends more than `bytesMax` is closed. */
+  /** Stops reading until release(), and buffers the unread input and all input that follows. Returns the
+   *  input that is unread so far. Closes the connection if the peer sends more than `bytesMax` meanwhile. */
   protected hold(bytesMax = HELD_BYTES_MAX): Uint8Array {
     this.held = new HeldInput(this.reader.take(), bytesMax, null);
     return this.held.first;
@@ -150,7 +158,8 @@ export abstract class ProtocolSession extends Session {
     this.held = new HeldInput(this.reader.take(), bytesMax, decide);
   }
 
-  /** The rest of the connection is a resumable link. Input is kept for it. */
+  /** Asks the driver to turn the rest of the connection into a resumable link. Until then, input is buffered
+   *  for that link. */
   requestResumable(request: ResumableRequest): void {
     this.hold();
     this.resumable = new ResumableState(request);
@@ -190,7 +199,7 @@ export abstract class ProtocolSession extends Session {
     return textOf(buf, lineFrom, lineTo);
   }
 
-  /** Plans the first PING. Up to a fifth of the delay is added, to spread the PINGs of many peers. */
+  /** Schedules the first PING. Up to a fifth of the delay is added, to spread the PINGs of many peers. */
   startPings(now: Millis, delayMillis = FIRST_PING_MILLIS): void {
     this.keepalive.start(now, delayMillis * (1 + (this.id % 20) / 100));
   }
@@ -214,9 +223,10 @@ export abstract class ProtocolSession extends Session {
     return id;
   }
 
-  /** Closes a peer that causes responses and does not read them. Call it after writing control lines. */
+  /** Closes a peer that makes us write protocol lines, such as PONGs, but does not read them. Call it after
+   *  writing control lines. */
   enforcePendingMax(): void {
-    // What waits in lanes has limits of its own.
+    // Messages in the lanes are not counted here: the lanes have their own limits.
     const { bytesBeforeLines, pendingMax, blockBytesMax } = this.egress;
     if (bytesBeforeLines > pendingMax + 2 * blockBytesMax + CONTROL_SLACK_BYTES)
       this.close("Slow Consumer (Pending Bytes)", null, true);

@@ -1,5 +1,5 @@
-// Routed replies that a client, hub or route received without their prefix. Its responses must go back the
-// way the request came. Source: gateway.md §4.4.
+// Remembers the routing prefixes that were removed from reply subjects before requests went to a client, hub
+// or route. The responses need these prefixes to go back the way the request came. Source: gateway.md §4.4.
 
 import { AgedMap } from "../../lib/aged-map.ts";
 import { rangeEquals } from "../../lib/bytes.ts";
@@ -7,14 +7,14 @@ import { type Millis, NEVER } from "../../lib/clock.ts";
 import { REPLY_MAPPING_MAX, REPLY_MAPPING_MILLIS } from "../../lib/limits.ts";
 import { regionOf } from "../../lib/region-name.ts";
 
-/** What the receiver of a request must remember of its reply buf[from, to). */
+/** What must be remembered about a request's reply subject, buf[from, to), to route the response back. */
 export interface WayBack {
   readonly account: number;
   readonly buf: Uint8Array;
   readonly from: number;
-  /** Without the subject that JetStream adds. */
+  /** The end of the reply, excluding the subject that JetStream appends to it. */
   readonly to: number;
-  /** The length of the routing prefix, and the hash of the rest. */
+  /** The length of the routing prefix in bytes, and the hash of the reply subject without that prefix. */
   readonly prefixBytes: number;
   readonly hash: number;
   /** Id of the leaf node connection that the request came from; 0 for a gateway. */
@@ -26,17 +26,19 @@ export interface RoutedReply extends Pick<WayBack, "prefixBytes" | "leaf"> {
   /** The prefix and the original reply. */
   readonly prefixed: Uint8Array;
   readonly until: Millis;
-  /** Number of responses sent to the requester's cluster that may come back, because that cluster forwards
-   *  them to other subscribers. */
+  /** The number of echoes that are still expected. An echo is a response that we sent to the requester's
+   *  cluster, and that this cluster forwards back to us for other subscribers. */
   echoesDue: number;
-  /** Only messages from this gateway's region are such responses; null: any, because it is an inbox. */
+  /** The gateway to which the response was sent; only messages from its region count as echoes. It is null if
+   *  the reply subject is an inbox, and messages from any region then count as echoes. */
   echoesFrom: string | null;
 }
 
 /** Expiry times are rounded up to whole seconds, so that many sessions expire together. */
 const STEP_MILLIS = 1_000;
 
-/** By the hash of the original reply in the client's account. The bytes are compared on every hit. */
+/** Entries are keyed by the hash of the original reply subject in the client's account. The bytes are
+ *  compared on every hit. */
 export class RoutedReplies {
   readonly #mappings = new AgedMap<number, RoutedReply>(
     REPLY_MAPPING_MAX,
@@ -51,7 +53,6 @@ export class RoutedReplies {
 
   remember({ hash, buf, from, to, prefixBytes, leaf, now }: WayBack): void {
     const { echoesDue = 0, echoesFrom = null } = this.#mappings.get(hash) ?? {};
-    this.#mappings.delete(hash);
     this.#sweep(now, to - from);
     this.#mappings.set(hash, {
       prefixed: buf.slice(from, to),
@@ -86,8 +87,8 @@ export class RoutedReplies {
     return rangeEquals(buf, from, to, original) ? mapping : null;
   }
 
-  /** Reports whether this is a response that was sent from here and comes back. Subscribers here already have
-   *  it. `gateway` has sent it. */
+  /** Reports whether a message from `gateway` is an echo: a response that this server sent to that region,
+   *  and that the region now sends back. Subscribers here already have it. */
   isEcho(hash: number, buf: Uint8Array, from: number, to: number, now: Millis, gateway: string): boolean {
     const mapping = this.find(hash, buf, from, to, now);
     if (mapping === null || mapping.echoesDue === 0) return false;

@@ -16,7 +16,7 @@ import { aliveAt, Keepalive } from "./keepalive.ts";
 import { KIND_WORDS, Kind } from "./kind.ts";
 import type { Observer } from "./observer.ts";
 import { PendingAge } from "./pending-age.ts";
-import type { ResumableState } from "./resumable.ts";
+import type { ResumableState } from "./resumable-state.ts";
 import { RoutedReplies } from "./routed-replies.ts";
 import type { CertificateNames, SessionTransport } from "./transport.ts";
 
@@ -43,7 +43,6 @@ export interface PingOptions {
   readonly pingMax: number;
 }
 
-/** For calls of receive() whose bytes are already in the reader. */
 const NOTHING = new Uint8Array(0);
 
 export abstract class Session {
@@ -57,13 +56,14 @@ export abstract class Session {
   readonly log: Log;
   readonly counters = makeCounters();
   readonly keepalive: Keepalive;
-  /** Routed replies that a client or our hub received without their prefix; spokes return the prefix. */
+  /** The routing prefixes that we removed from the reply subjects of requests to this client or hub. A spoke
+   *  needs no entry, because it gets reply subjects with their prefix. */
   readonly prefixed = new RoutedReplies();
   startedAt: Millis = 0;
   lastActivity: Millis = 0;
   /** For servers: the protocol version, as numbered by nats-server. */
   proto = 0;
-  /** Set once. The driver then flushes pending bytes, closes the transport and calls lost(). */
+  /** Why the session closes; set once. The driver then flushes, closes the transport and calls lost(). */
   closing: CloseReason | null = null;
   /** With `closing`: do not wait for pending bytes. */
   abort = false;
@@ -72,36 +72,40 @@ export abstract class Session {
   ended = false;
   /** Bytes that were pending when the transport closed. They are lost. */
   lostBytes = 0;
-  /** Messages from this connection are not sent to others with the same origin. "" means that only the
+  /** Messages from this connection are not sent to connections with the same origin. "" means that only this
    *  connection itself is excluded. */
   originKey = "";
   /** The session needs TLS: the driver flushes pending bytes, starts TLS and calls tlsEstablished(). */
   wantsTls = false;
-  /** The resumable link below the session, from its request on; null on a plain connection. */
+  /** The session's resumable link, from the time it is requested; null on a plain connection. */
   resumable: ResumableState | null = null;
-  /** An earlier session goes on over this connection. */
+  /** The session is no longer needed. Usually it has passed its connection to an earlier session, whose
+   *  resumable link continues on that connection. */
   isReplaced = false;
   /** Age of the oldest pending byte. */
   readonly pendingAge = new PendingAge();
-  /** Only gateways and leaf nodes are checked. */
+  /** Stalls and bottlenecks of the connection. Only measured for gateways and leaf nodes. */
   readonly progress = new LinkProgress();
-  /** The peer is a region or leaf node under an allow list, so its backlog pauses no source. */
+  /** The peer is a region or leaf node under an allow list. A backlog of messages for such a peer never makes
+   *  us pause their senders. */
   isUntrusted = false;
   readonly source = new MessageSource();
   /** Input has low priority: it is read in chunks, and other connections get their turn in between. */
   readonly isLowPriority: boolean = false;
-  /** The connection has the heartbeats of the election, which never wait behind other connections. */
+  /** The connection carries the election's heartbeats, so it never waits behind other connections. */
   isUrgent = false;
-  /** The entry of `gateway.gateways` whose connections share their time in a turn; "*" for all regions that
-   *  are not listed. null: the peer is no other region, or has not logged in. */
+  /** The peer's entry in `gateway.gateways`, or "*" if it is not listed. Connections of one entry share a
+   *  time budget in each turn. null: the peer is not another region, or has not logged in. */
   region: string | null = null;
-  /** When the transport was last paused for input that waited; NEVER while it is. Set by the driver. */
+  /** When reading last resumed after input was deferred; NEVER while it is deferred. Set by the driver. */
   deferredAt: Millis = Number.NEGATIVE_INFINITY;
-  /** How many more lines are read now. Only a caller that looks at `unread` and `undecoded` may set it. */
+  /** How many more lines may be read now. At 0, the session leaves the rest of its input in `unread` and
+   *  `undecoded`, so a caller that sets this limit must pass that input again later. */
   linesLeft = Number.POSITIVE_INFINITY;
-  /** The login arrived in time and waits for its turn, so it does not time out. Set by the driver. */
+  /** The peer's login arrived in time but is still queued for handling, so the handshake must not time out.
+   *  Set by the driver. */
   isLoginQueued = false;
-  /** Asked after each line while `linesLeft` is set; true ends the reading in the same way. */
+  /** Called after each line while `linesLeft` is finite. If it returns true, `linesLeft` is set to 0. */
   isOutOfTime = (): boolean => false;
   /** Returns the bytes that the network code holds for this connection's input and compression. */
   linkBytes = (): number => 0;
@@ -109,14 +113,15 @@ export abstract class Session {
   protected readonly mayDecode = (): boolean => this.linesLeft > 0;
   /** Decoded input that the caller must pass to read(), before anything newer; null for none. */
   unread: Uint8Array | null = null;
-  /** How many bytes at the end of the last chunk the caller must then pass to receive() again. */
+  /** Bytes at the end of the last chunk that were not decoded. The caller passes them to receive() again. */
   undecoded = 0;
-  /** Since when the transport has taken nothing although bytes are pending. Set and cleared by the driver. */
+  /** The time since which the transport has accepted none of the pending bytes; NEVER if it is not blocked.
+   *  Set and cleared by the driver. */
   blockedSince: Millis = NEVER;
   /** When a message or an interest line was last dropped for its size, in either direction. */
   tooLargeAt: Millis = Number.NEGATIVE_INFINITY;
   #tooLargeSeen = 0;
-  /** null: input is read as it arrives. */
+  /** Input that is buffered while the session waits for a decision; null if input is read as it arrives. */
   protected held: HeldInput | null = null;
   protected observer: Observer | null = null;
 
@@ -137,34 +142,19 @@ export abstract class Session {
     this.read(chunk, now);
   }
 
-  /** Reads plain bytes: those of the transport, unless there is a decoder. */
+  /** Reads uncompressed bytes: straight from the transport, or from the decoder if there is one. */
   abstract read(plain: Uint8Array, now: Millis): void;
 
-  /** Parses the input. null: receive() is the only way in. */
+  /** Parses the input; null if the session does not read it as protocol lines. */
   protected readonly reader: LineReader | null = null;
-  /** False if there is a decoder between the transport and the reader. */
-  protected readsPlain = true;
-
-  /** The offset in the arena at which the caller may put the next bytes from the transport before it calls
-   *  arrived(); -1 if it must use receive(). */
-  get inputOffset(): number {
-    const reads = this.reads && this.readsPlain && !this.wantsTls;
-    return reads ? (this.reader?.room ?? -1) : -1;
-  }
 
   /** Whether the caller should pass no more input for now, because there is no room for its messages. */
   get awaitsRoom(): boolean {
     return this.closing === null && this.source.isPaused;
   }
 
-  /** The caller has put this many bytes there. */
-  arrived(count: number, now: Millis): void {
-    this.reader?.arrived(count);
-    this.receive(NOTHING, now);
-  }
-
-  /** The last line has caused more work than its turn had time for. The next read goes on with it, even if it
-   *  brings no bytes. */
+  /** Whether the work for the last line did not fit into one turn. The next call of read() continues that
+   *  work, even if it passes no bytes. */
   get hasUnfinishedLine(): boolean {
     return false;
   }
@@ -179,7 +169,7 @@ export abstract class Session {
     return Math.min(keepalive, this.prefixed.deadline);
   }
 
-  /** Whether the peer may be in another region, as far as its kind of connection tells. */
+  /** Whether the peer may be in another region, judging by the kind of connection. */
   get isLongDistance(): boolean {
     return this.kind !== Kind.Client && this.kind !== Kind.Route;
   }
@@ -193,7 +183,7 @@ export abstract class Session {
     if (this.egress.areLinesSent) this.keepalive.flushed(now);
   }
 
-  /** Applies new limits to the connected peer. Source of the two times: the configuration. */
+  /** Applies a new limit of pending bytes and new PING settings to an open connection. */
   setLimits(pendingMax: number, pingMillis: Millis, pingMax: number, now: Millis): void {
     this.egress.pendingMax = pendingMax;
     this.keepalive.changeInterval(pingMillis, pingMax, now);
@@ -214,22 +204,23 @@ export abstract class Session {
    *  reason. */
   linkPaused(_why: string, now: Millis): void {
     this.resumable!.disconnectedAt = Math.min(this.disconnectedAt, now);
-    if (this.closing !== null) this.egress.mark(); // Its last bytes are not worth another connection.
+    if (this.closing !== null) this.egress.mark(); // Close now instead of waiting to resume.
   }
 
-  /** The peer has owed an acknowledgement for seconds, or no longer does. */
+  /** Called with true when the peer's acknowledgement is seconds late, and with false when it no longer
+   *  is. */
   linkOverdue(_isOverdue: boolean): void {}
 
-  /** We logged in again, and the peer refused it. The resumable link goes on over its connection. */
+  /** The peer refused our renewed login. The resumable link continues over its current connection. */
   linkRefused(_why: string, _now: Millis): void {}
 
-  /** The resumable link goes on, over a new connection. */
+  /** The resumable link continues over a new connection. */
   linkResumed(now: Millis): void {
     this.resumable!.disconnectedAt = NEVER;
     this.lastActivity = now;
   }
 
-  /** The resumable link goes on over the connection of this later session, which logged in like this one. */
+  /** The resumable link continues over the connection of `later`, a newer session with the same login. */
   loggedInAgain(_later: Session): void {}
 
   /** Records what only monitoring and the log need. Must be called several times a second. */
@@ -252,7 +243,7 @@ export abstract class Session {
     }
     this.keepalive.stop();
     this.held = null;
-    // Cached results may refer to the session for some seconds, so its buffers are released now.
+    // Release the buffers now: cached receivers may keep the session in memory for some more seconds.
     this.reader?.drop();
     this.#dropOutput();
     this.onEnd(this.closing, now);
@@ -267,7 +258,7 @@ export abstract class Session {
     if (unconfirmedBytes > 0) egress.lanes?.addUnconfirmed(this.sentMessages - confirmedMessages);
   }
 
-  /** Messages that were written, less those that wait in the lanes or were dropped there. */
+  /** The number of messages written, minus those that wait in the lanes or were dropped there. */
   get sentMessages(): number {
     return this.counters[Count.OutMessages]! - (this.egress.lanes?.unsentMessages ?? 0);
   }
@@ -277,7 +268,7 @@ export abstract class Session {
     if (this.closing !== null) return;
     if (answer !== null) {
       this.lastError = answer;
-      // The peer closes when it reads the reason, and would lose the messages behind it.
+      // Send the -ERR last: the peer closes when it reads it, and would lose any later messages.
       if (this.egress.lanes !== null) this.egress.lanes.linesLast = true;
       this.egress.text(errorLine(answer));
     }
@@ -287,7 +278,7 @@ export abstract class Session {
     this.onClosing();
   }
 
-  /** The same, with a log line. */
+  /** Logs `why` as an error, and then closes the connection like close(). */
   refuse(reason: CloseReason, why: string, answer: string | null = why): void {
     this.log.error(`${this.name} - ${why}`, { ...this.fields, reason });
     this.close(reason, answer);
@@ -305,8 +296,8 @@ export abstract class Session {
     this.close("Protocol Violation");
   }
 
-  /** Handles an exception that this connection's input caused: closes it, and other connections continue.
-   *  Broken invariants are thrown again. */
+  /** Handles an exception caused by this connection's input: closes only this connection. An exception from a
+   *  failed assertion is thrown again. */
   onException(error: unknown): void {
     this.log.unexpected(this.name, error, { ...this.fields, reason: "Internal Error" });
     this.close("Internal Error", null, true);
@@ -358,7 +349,7 @@ export abstract class Session {
     this.keepalive.asked();
   }
 
-  /** Asks the peer to answer when it has read everything that was written; then `isSynced` is true again. */
+  /** Sends a PING. `isSynced` is false until its PONG confirms that the peer has read all earlier output. */
   sync(): void {
     this.egress.text("PING\r\n");
     this.keepalive.asked(true);
@@ -368,7 +359,7 @@ export abstract class Session {
     return this.closing !== null || this.keepalive.isSynced;
   }
 
-  /** Whether all our interest is written, as far as the peer gets any. */
+  /** Whether all snapshots of our interest are written; true for peers that get no interest. */
   get isSnapshotSent(): boolean {
     return true;
   }

@@ -1,9 +1,9 @@
 // The state of one account on an inbound gateway connection: the interest sent, and the messages received.
-// The table says what to send next. Source: gateway.md §3.4–§3.7.
+// INBOUND_TRANSITIONS says which interest to send next. Source: gateway.md §3.4–§3.7.
 
+import type { RuleHits, SubjectRules } from "../../border/rules.ts";
 import { type ModeChange, Transitions } from "./mode-history.ts";
 import { NO_SUBJECTS } from "./no-interest.ts";
-import type { RuleHits, SubjectRules } from "./rules.ts";
 
 /** The state of one account on an inbound connection. */
 export interface InboundAccount {
@@ -15,18 +15,19 @@ export interface InboundAccount {
   messages: number;
   /** Payload bytes, including headers. */
   bytes: number;
-  /** The same with protocol lines, before compression and TLS. */
+  /** Message bytes including their protocol lines, before compression and TLS. */
   wireBytes: number;
   /** Messages that had no receiver here. */
   undelivered: number;
-  /** Rules for messages from the remote. They change once if the account waits for its identity. */
+  /** Rules for messages from the remote. If the account's identity must be compared with the remote's, these
+   *  rules deny everything until the identities agree. Only inbound-rules.ts replaces them. */
   in: SubjectRules;
   /** Messages that a rule denied. */
   ruleHits: RuleHits;
   readonly transitions: Transitions;
   /** During a switchover, we also send each of our subjects under this queue group; 0: none. */
   group: number;
-  /** The lines of this group are being removed. */
+  /** Our interest under `group` is being withdrawn. */
   leavesGroup: boolean;
 }
 
@@ -49,21 +50,21 @@ export function newAccount(rules: SubjectRules): InboundAccount {
 }
 
 /** Unknown: nothing was sent.
- *  Optimistic: the remote sends all subjects without RS-.
+ *  Optimistic: the remote sends every subject for which we have not sent RS-.
  *  Transitioning: the snapshot of all interest is being sent.
  *  InterestOnly: the remote has all interest and receives every change. */
 export type InboundMode = "Unknown" | "Optimistic" | "Transitioning" | "InterestOnly";
 
 /** Missed: a message came that no plain subscription matches.
- *  Full: like Missed, but the threshold of RS- subjects is reached.
+ *  Full: like Missed, but we have already sent RS- for `interestOnlyThreshold` subjects.
  *  First/Last: the first plain subscription to a subject was added, or the last one removed.
  *  Switch: the account must become interest-only.
  *  Written: the last line of the snapshot is written. */
 export type InboundEvent = "Missed" | "Full" | "First" | "Last" | "Switch" | "Written";
 
-/** addNoInterest: send RS- and remember it. removeNoInterest: send RS+ for the RS- subjects that this covers.
- *  add: send RS+. drop: send RS-. snapshot: send start and then every plain subject. finish: send
- *  complete. */
+/** addNoInterest: send RS- and remember it. removeNoInterest: send RS+ for the RS- subjects that the new
+ *  subscription covers. add: send RS+. drop: send RS-. snapshot: send start and then every plain subject.
+ *  finish: send complete. */
 export type InboundAction =
   | "none"
   | "addNoInterest"
@@ -75,7 +76,7 @@ export type InboundAction =
 
 type Row = Partial<Record<InboundEvent, readonly [InboundMode, InboundAction]>>;
 
-/** After start, neither A- nor A+ is sent for the account (gateway.md §3.7), so no cell does that. */
+/** No action sends A- or A+, because neither may follow the account's start command (gateway.md §3.7). */
 export const INBOUND_TRANSITIONS = {
   Unknown: {
     Missed: ["Optimistic", "addNoInterest"],

@@ -1,33 +1,33 @@
 // The handshake of an inbound gateway connection: our INFO, then the peer's CONNECT and INFO. Source:
 // gateway.md §1.2, §1.4.
 
+import { rulesOf } from "../../border/rules.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { isOwnRegion } from "../../lib/region-name.ts";
 import { IDENTITY_FIELD, readIdentity } from "../../protocol/account-identity.ts";
 import { type Connect, connect, readConnect } from "../../protocol/connect.ts";
 import { gatewayInfo } from "../../protocol/documents.ts";
 import { HEARTBEAT_FIELD } from "../../protocol/gateway-writer.ts";
-import type { ResumableOptions } from "../common/resumable.ts";
+import type { ResumableOptions } from "../../wan/resumable/options.ts";
 import { type ActionOf, BEFORE_LOGIN, Handshake, type HandshakeTable } from "../inter-server/handshake.ts";
 import { ownerOf } from "./admission.ts";
 import type { GatewayInbound } from "./inbound.ts";
 import { InboundMemory } from "./inbound-memory.ts";
 import { offersResumable } from "./options.ts";
 import { limitsKeyOf, sharingRegionOf } from "./region-limits.ts";
-import { rulesOf } from "./rules.ts";
 
-type InboundStep = "AwaitsConnect" | "AwaitsInfo" | "Done";
+type InboundStep = "AwaitingConnect" | "AwaitingInfo" | "Done";
 
-/** A later CONNECT must be a valid login too, but the first one stays that of the connection. Later INFOs
- *  carry nothing new but heartbeats and identities (gateway.md §1.1). */
+/** A repeated CONNECT must be a valid login too, but the connection keeps the login of the first CONNECT.
+ *  From the INFOs after the first one, we read only heartbeats and account identities (gateway.md §1.1). */
 const STEPS: HandshakeTable<InboundStep, "Admitted", ActionOf<InboundHandshake>> = {
-  AwaitsConnect: {
+  AwaitingConnect: {
     ...BEFORE_LOGIN,
-    CONNECT: ["AwaitsConnect", "checkLogin"],
-    Admitted: ["AwaitsInfo", "admit"],
+    CONNECT: ["AwaitingConnect", "checkLogin"],
+    Admitted: ["AwaitingInfo", "admit"],
   },
-  AwaitsInfo: {
-    CONNECT: ["AwaitsInfo", "checkLogin"],
+  AwaitingInfo: {
+    CONNECT: ["AwaitingInfo", "checkLogin"],
     INFO: ["Done", "identify"],
     Late: ["Closed", "timeOut"],
   },
@@ -38,7 +38,7 @@ export class InboundHandshake extends Handshake<GatewayInbound, InboundStep, "Ad
   /** Sends our INFO. */
   constructor(session: GatewayInbound) {
     const { options, host, egress, startedAt } = session;
-    super(session, STEPS, "AwaitsConnect", startedAt + options.authTimeoutMillis);
+    super(session, STEPS, "AwaitingConnect", startedAt + options.authTimeoutMillis);
     egress.bytes(host.info.greeting);
   }
 
@@ -69,7 +69,7 @@ export class InboundHandshake extends Handshake<GatewayInbound, InboundStep, "Ad
     const { gateway, resumableVersion } = login.asked;
     session.gateway = gateway;
     session.region = sharingRegionOf(session.options, gateway);
-    session.rules = rulesOf(session.options, gateway, session.core);
+    session.rules = rulesOf(session.host.options, gateway, session.core);
     session.memory = new InboundMemory(session, session.host.budgets.of(gateway));
     session.startPings(now);
     if (resumableVersion === 0 || !offersResumable(session.options.resumable)) return;

@@ -1,4 +1,4 @@
-// What an inbound gateway connection uses of its region's budget.
+// The memory that an inbound gateway connection uses, which counts against its region's budget.
 
 import { Charge } from "../../border/budgets/allowance.ts";
 import type { RegionBudget } from "../../border/budgets/region-budget.ts";
@@ -30,17 +30,20 @@ export class InboundMemory {
     session.source.clusterBacklog = budget.clusterBacklog;
   }
 
-  /** Bytes that the connection holds besides its charges. Its output has no messages, only lines. */
+  /** Bytes that the connection holds in addition to those already charged to the budget. An inbound
+   *  connection sends no messages, so its pending output consists of protocol lines. */
   get heldBytes(): number {
     const { reader, egress, resumable, accounts } = this.session;
-    // The buffer of a waiting message has unused room, which takes no memory yet.
-    const buffered = this.message.waits ? reader.to - reader.from : reader.heldBytes;
+    // While a message waits for room, count only the bytes received: the unused rest of its buffer takes no
+    // memory yet.
+    const buffered = this.message.awaitsRoom ? reader.to - reader.from : reader.heldBytes;
     const input = Math.max(0, buffered - this.message.reservedBytes);
     const output = egress.pendingBytes + (resumable?.sent?.unconfirmedBytes ?? 0);
     return SESSION_BYTES + accounts.size * ACCOUNT_BYTES + input + output + this.session.linkBytes();
   }
 
-  /** Remembers an account that gets A-. Returns false if it has got one, or cannot be remembered. */
+  /** Records that A- is sent for an account. Returns false if A- was sent before, or if the name cannot be
+   *  stored. */
   addRefused(account: string): boolean {
     if (this.#refused.has(account) || !chargeName(this.tables, account)) return false;
     this.#refused.add(account);
@@ -53,11 +56,11 @@ export class InboundMemory {
     this.tables.clear();
   }
 
-  /** @hot Decides whether the incomplete message in the frame, of `bytes` with its line, is kept. One that is
-   *  not kept has been counted. */
+  /** @hot Decides whether to buffer the incomplete message in the frame; `bytes` includes its protocol line.
+   *  A message that is not buffered is counted here, as denied or dropped. */
   keeps(bytes: number, now: Millis): boolean {
     const { session } = this;
-    // An observer gets every message with its payload.
+    // Skip a denied message without buffering its payload, unless an observer needs to see that payload.
     if (!session.isObserved && this.#isDenied()) {
       session.onMessage(now);
       return false;

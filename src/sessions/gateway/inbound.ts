@@ -1,6 +1,7 @@
 // An inbound gateway connection: receives messages and sends this cluster's interest. Source: gateway.md
 // §1.2, §3.4–§3.7.
 
+import { type RemoteRules, rulesOf } from "../../border/rules.ts";
 import { textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
@@ -31,7 +32,6 @@ import { GatewayInterestSender, type SnapshotContent } from "./interest-sender.t
 import { ModeHistory, type TransitionCause } from "./mode-history.ts";
 import { addNoInterest, clearNoInterest, removeNoInterest } from "./no-interest.ts";
 import type { GatewayOptions } from "./options.ts";
-import { type RemoteRules, rulesOf } from "./rules.ts";
 
 /** Length of `RMSG ` and `HMSG `. */
 const VERB_BYTES = 5;
@@ -45,17 +45,17 @@ export class GatewayInbound extends ProtocolSession {
   serverName = "";
   version = "";
   peerInterestOnly = false;
-  /** The peer is an Isthmus server. No other one may get a report. */
+  /** The peer is an Isthmus server. Only such a peer may be sent reports. */
   readsReports = false;
   /** The peer sends the identities of its accounts. */
   sendsIdentities = false;
   ready = false;
   readonly accounts: InboundAccounts;
   readonly modes = new ModeHistory();
-  /** These two are those of the peer's region after the login. */
+  /** The login replaces `rules` and `memory` with those for the peer's region. */
   rules: RemoteRules;
   memory: InboundMemory;
-  readonly #interestSender: GatewayInterestSender;
+  readonly interestSender: GatewayInterestSender;
   /** The accepted login; null before. */
   login: GatewayLogin | null = null;
   isVerbose = false;
@@ -78,9 +78,8 @@ export class GatewayInbound extends ProtocolSession {
     this.reader.keepsMessage = (bytes) => this.memory.keeps(bytes, this.#now);
     this.accounts = new InboundAccounts(core.accounts, (id) => newAccount(host.identities.rulesOf(this, id)));
     const finished = (account: number, what: SnapshotContent) => this.#snapshotSent(account, what);
-    this.#interestSender = new GatewayInterestSender(core, egress, finished, (account) =>
-      this.rules.in(account),
-    );
+    const rulesNow = (account: number) => this.accounts.state(account).in;
+    this.interestSender = new GatewayInterestSender(core, egress, finished, rulesNow);
     this.#handshake = new InboundHandshake(this);
   }
 
@@ -96,7 +95,7 @@ export class GatewayInbound extends ProtocolSession {
   }
 
   override get awaitsRoom(): boolean {
-    return this.memory.message.waits || super.awaitsRoom;
+    return this.memory.message.awaitsRoom || super.awaitsRoom;
   }
 
   protected override fastPath(now: Millis): number {
@@ -127,13 +126,13 @@ export class GatewayInbound extends ProtocolSession {
   override flushed(now: Millis): void {
     super.flushed(now);
     this.#logOnce();
-    if (this.closing === null && !this.#interestSender.isIdle) {
+    if (this.closing === null && !this.interestSender.isIdle) {
       this.#now = now;
-      this.#interestSender.pump();
+      this.interestSender.pump();
     }
   }
 
-  /** Not before the first flush, unless the connection closes: the interest should not wait for the log. */
+  /** Logs the new connection at its first flush or its close, so that logging does not delay our interest. */
   #logOnce(): void {
     if (!this.ready || this.#isLogged) return;
     this.#isLogged = true;
@@ -152,12 +151,13 @@ export class GatewayInbound extends ProtocolSession {
     queue: number,
   ): void {
     if (!this.ready || this.closing !== null) return;
+    this.interestSender.reviewChange(added, account, subject, from, to, queue);
     const rules = this.accounts.state(account).in;
     if (rules.isOpen || rules.allowsInterest(subject, from, to))
       this.#sendChange(added, account, subject, from, to, queue);
   }
 
-  /** This server has become the active one of its region, or a standby, which must draw no responses. */
+  /** Advertises interest in responses if this server has become active, and withdraws it on a standby. */
   roleChanged(): void {
     if (!this.ready || this.closing !== null) return;
     for (const account of this.core.ownAccounts) {
@@ -176,15 +176,15 @@ export class GatewayInbound extends ProtocolSession {
     const state = this.accounts.state(account);
     // An interest-only account receives every change.
     if (queue !== 0 || state.mode === "InterestOnly")
-      this.#interestSender.write(added, account, subject, from, to, queue);
+      this.interestSender.write(added, account, subject, from, to, queue);
     else {
       const action = this.#transition(account, state, added ? "First" : "Last");
       if (action === "add" || action === "drop")
-        this.#interestSender.write(added, account, subject, from, to, 0);
+        this.interestSender.write(added, account, subject, from, to, 0);
       if (action === "removeNoInterest") this.#restoreInterest(account, subject, from, to);
     }
     if (state.group !== 0 && !(added && state.leavesGroup))
-      this.#interestSender.share(added, account, subject, from, to, queue, state.group);
+      this.interestSender.share(added, account, subject, from, to, queue, state.group);
     this.enforcePendingMax();
   }
 
@@ -193,65 +193,66 @@ export class GatewayInbound extends ProtocolSession {
     if (this.ready && this.closing === null) this.egress.bytes(this.host.info.plain);
   }
 
-  /** Sends gossip about all other gateways, or `only` about one. */
+  /** Sends gossip about all other gateways, or about the gateway `only`. */
   announceGateways(only?: string): void {
     if (!this.ready || this.closing !== null) return;
     for (const { serverId, name, urls } of this.host.gossip(this.gateway))
       if (only === undefined || name === only) this.egress.text(gossipLine(serverId, name, urls));
   }
 
-  /** Makes the account interest-only: it is new, has leaf nodes, or exceeded the threshold of no-interest
-   *  subjects. */
+  /** Makes the account interest-only, by sending the remote a snapshot of our interest. Does nothing if a
+   *  snapshot of the account has already begun. */
   switchAccount(account: number, cause: TransitionCause): void {
     if (!this.ready || this.closing !== null) return;
     const state = this.accounts.state(account);
-    // Not even the names of accounts that may not cross are sent.
+    // If the rules deny the whole account, the remote does not even learn its name.
     if (state.in.isClosed) return;
     if (this.#transition(account, state, "Switch") !== "snapshot") return;
-    // Other servers of the cluster may have had groups in the account before this connection was there.
+    // Other servers of the cluster may already have queue groups in a newly added account.
     if (cause === "account-added") this.#addQueueGroups(account);
     this.#sendSnapshot(account, state, cause);
   }
 
-  /** A successor announces its groups later. Until then it would drop the jobs that they draw. */
+  /** Sends the account's queue groups. The successor in a switchover postpones this until it announces all
+   *  its interest, because before that it would drop the messages for these groups. */
   #addQueueGroups(account: number): void {
     const { in: rules } = this.accounts.state(account);
     if (this.core.store.queueGroups(account) > 0 && !rules.isClosed && !this.#isSilent(account))
-      this.#interestSender.add(account, "queues", rules);
+      this.interestSender.add(account, "queues");
   }
 
   override get isSnapshotSent(): boolean {
-    return this.#interestSender.isIdle;
+    return this.interestSender.isIdle;
   }
 
-  /** Sends the account's interest also as that of a switchover's queue group, or stops doing so. */
+  /** Starts or stops advertising the account's interest under the queue group of a switchover as well. */
   advertiseAs(account: number, group: number, what: GroupChange): void {
     if (!this.ready || this.closing !== null) return;
     const state = this.accounts.state(account);
     const isAdded = what === "add" || what === "announce";
     if (!isAdded && (state.group === 0 || state.leavesGroup)) return;
-    // A closed account only remembers the group, in case it opens meanwhile.
+    // If the rules deny the whole account, only store the group, in case the account is allowed later.
     state.group = state.in.isClosed && !isAdded ? 0 : group;
     if (state.in.isClosed) return;
     state.leavesGroup = !isAdded;
     if (what === "announce") this.#sendResponsePatterns(true, account, 0);
     this.#sendResponsePatterns(isAdded, account, group);
-    this.#interestSender.add(account, what, state.in, group);
-    this.#interestSender.pump();
+    this.interestSender.add(account, what, group);
+    this.interestSender.pump();
   }
 
   /** Handles a message for an account that does not exist here. */
   refuseAccount(name: string): void {
-    // After A-, a remote that has all interest would ignore what follows if the account is added again, and
-    // no start comes twice (gateway.md §3.7).
+    // Send no A- once the snapshot has begun. If the account were added again, the remote would ignore its
+    // interest, because the start command is never sent twice (gateway.md §3.7).
     const mode = this.accounts.get(this.core.accounts.idOf(name))?.mode;
     if (mode === "Transitioning" || mode === "InterestOnly") return;
     if (this.memory.addRefused(name)) this.egress.text(accountRemoveLine(name));
   }
 
-  /** Handles a message to buf[from, to) that no plain subscription matches. `isServed` says that a queue
-   *  group got it. `isWanted`: a subscription matches, but its holder may not get it, or is closing. RS-
-   *  would then also be for the next holder, whose interest changes nothing. */
+  /** Handles a message to buf[from, to) that no plain subscription matches. `isServed`: a queue group got it.
+   *  `isWanted`: a subscription matches, but its holder may not get the message or is closing. We send no RS-
+   *  then, because only a subject's first subscription triggers the RS+ that would cancel it. */
   noInterestFor(
     account: number,
     buf: Uint8Array,
@@ -271,11 +272,11 @@ export class GatewayInbound extends ProtocolSession {
     const action = this.#transition(account, state, full ? "Full" : "Missed");
     if (action === "snapshot") this.#sendSnapshot(account, state, "threshold");
     if (action === "addNoInterest" && addNoInterest(state, this.memory.tables, name))
-      this.#interestSender.writeLine(false, account, buf, from, to, 0);
+      this.interestSender.writeLine(false, account, buf, from, to, 0);
   }
 
-  /** @hot Returns true, and counts the message, if a rule denies a subject that it names besides its own.
-   *  The remote gets no RS- for that, which would stop other messages on the subject. */
+  /** @hot Returns true, and counts the message, if a rule denies a subject in its reply or headers. The
+   *  remote gets no RS- in that case, because RS- would also stop other messages on the same subject. */
   refusesNamed(frame: Frame): boolean {
     const state = this.accounts.state(frame.account);
     const rule = state.in.ruleAgainstNamed(frame);
@@ -313,17 +314,17 @@ export class GatewayInbound extends ProtocolSession {
   #sendSnapshot(account: number, state: InboundAccount, cause: TransitionCause): void {
     clearNoInterest(state, this.memory.tables);
     state.transitions.began(cause, this.#now);
-    this.#interestSender.command(this.host.startWriter, account);
+    this.interestSender.command(this.host.startWriter, account);
     this.#sendResponsePatterns(true, account, 0);
-    this.#interestSender.add(account, "plain", state.in);
-    this.#interestSender.continueSlice();
+    this.interestSender.add(account, "plain");
+    this.interestSender.continueSlice();
   }
 
-  /** They are not in the store, so the snapshots lack them. */
+  /** Sends our interest in tagged responses. It is not in the store, so snapshots do not include it. */
   #sendResponsePatterns(added: boolean, account: number, queue: number): void {
     if (added && !this.host.takesResponses(account)) return;
     for (const pattern of this.accounts.state(account).in.responsePatterns)
-      this.#interestSender.write(added, account, pattern, 0, pattern.length, queue);
+      this.interestSender.write(added, account, pattern, 0, pattern.length, queue);
   }
 
   #snapshotSent(account: number, what: SnapshotContent): void {
@@ -335,18 +336,18 @@ export class GatewayInbound extends ProtocolSession {
     }
     this.#transition(account, state, "Written");
     state.transitions.ended(this.#now);
-    this.#interestSender.command(this.host.completeWriter, account);
+    this.interestSender.command(this.host.completeWriter, account);
   }
 
   #restoreInterest(account: number, subject: Uint8Array, from: number, to: number): void {
     if (removeNoInterest(this.accounts.state(account), this.memory.tables, subject, from, to))
-      this.#interestSender.restore(account, subject, from, to);
+      this.interestSender.restore(account, subject, from, to);
   }
 
   protected onLine(op: Op, now: Millis): void {
     if (this.#handshake.takes(op, now)) return;
     if (op === Op.Broken) return this.closeForFault(this.reader.fault);
-    // Also before CONNECT: our INFO may show the other end that it dialed the wrong address.
+    // -ERR may come before CONNECT, if our INFO shows the peer that it dialed the wrong address.
     if (op === Op.Err) return this.#refusedByPeer();
     if (op === Op.Ping) return this.host.inboundPinged(this, now);
     if (op === Op.Pong) return void this.keepalive.pong(now);
@@ -358,17 +359,16 @@ export class GatewayInbound extends ProtocolSession {
     this.close("Protocol Violation");
   }
 
-  /** The password may have changed. */
+  /** Adopts the login of the newer session, because the password may have changed. */
   override loggedInAgain(later: Session): void {
     if (later instanceof GatewayInbound) this.login = later.login;
   }
 
   /** Sends queue groups first, then gossip, then the snapshots of accounts that are interest-only from the
-   *  start.
-   *  Source: gateway.md §1.2, §3.4, §3.6. */
+   *  start. Source: gateway.md §1.2, §3.4, §3.6. */
   announceAll(): void {
     for (const account of this.core.ownAccounts) this.#addQueueGroups(account);
-    this.#interestSender.pump();
+    this.interestSender.pump();
     this.announceGateways();
     const waits = !this.peerInterestOnly && this.options.interestOnlyThreshold > 0;
     for (const account of this.core.ownAccounts) {
@@ -388,7 +388,7 @@ export class GatewayInbound extends ProtocolSession {
 
   protected onClosing(): void {
     this.#logOnce();
-    this.#interestSender.close();
+    this.interestSender.close();
     this.memory.message.end();
   }
 

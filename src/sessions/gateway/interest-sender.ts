@@ -2,6 +2,7 @@
 // snapshots, and WebAssembly writes the plain one. Source: gateway.md §3.5.
 
 import { AdvertisedParts } from "../../border/advertised-parts.ts";
+import type { SubjectRules } from "../../border/rules.ts";
 import type { Cursor } from "../../interest/store.ts";
 import { LF } from "../../lib/ascii.ts";
 import { latin1TextOf } from "../../lib/bytes.ts";
@@ -14,73 +15,113 @@ import type { Egress } from "../common/egress.ts";
 import { RECEIVERS } from "../common/receivers.ts";
 import type { GroupChange } from "../common/switchover-group.ts";
 import { InterestSender } from "../inter-server/interest-sender.ts";
-import type { SubjectRules } from "./rules.ts";
+import { InterestReview } from "./interest-review.ts";
 
-/** queues: the queue groups, sent when a connection is registered. plain: the lines between the commands
- *  start and complete. The others are steps of a switchover. */
-export type SnapshotContent = "queues" | "plain" | GroupChange;
+/** queues: the queue groups, sent when a connection is registered.
+ *  plain: the interest without queue groups, sent between the start command and the complete command.
+ *  allowed, denied: the two walks after a change of the rules; see InterestReview.
+ *  The other values are steps of a switchover. */
+export type SnapshotContent = "queues" | "plain" | "allowed" | "denied" | GroupChange;
 
 interface GatewaySnapshot {
   readonly account: number;
   readonly content: SnapshotContent;
-  /** They decide which interest may be sent. */
-  readonly rules: SubjectRules;
+  /** The review that this snapshot is part of. If a later review replaces it, the snapshot writes nothing. */
+  readonly review?: InterestReview;
   /** The queue group of a switchover. */
   readonly group: number;
-  /** Only the subjects with queue groups, or only the others; null: all. */
+  /** Which subjects to send. true: only those with queue groups; false: only those without; null: all. */
   readonly hasQueues: boolean | null;
-  /** Another snapshot with the same content follows. */
+  /** The snapshot is not reported to `onSnapshotSent`, because it is the first of two passes (see partsOf) or
+   *  belongs to a review. */
   readonly isPart: boolean;
 }
 
-/** Whose interest a region gets, as bits. */
+/** The kinds of holders whose interest a region gets, as bits. */
 const HOLDERS = RECEIVERS.region.interest;
 
 /** Length of `RS+ ` and of the space after the account. */
 const HEAD_BYTES = 5;
 
-/** WebAssembly searches this many rows in the time of one subject of a slice. */
+/** For the work limit of a slice, this many rows searched by WebAssembly count as one subject. */
 const ROWS_PER_SUBJECT = 8;
 
 export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
-  /** Reused: each change of interest is written for every region. */
+  /** One line object is reused, because each change of interest is written for every region. */
   readonly #line: InterestLine = { verb: "RS", origin: null, account: null, queue: null, weight: 0 };
-  /** The groups of the snapshots. A stalled region may get them after the next switchover has begun. */
+  /** The ids of the switchover groups that pending snapshots use. The ids stay reserved so that they keep
+   *  their names: a stalled region may get these snapshots only after the next switchover has begun. */
   readonly #heldGroups: number[] = [];
   readonly #parts = new AdvertisedParts();
+  /** The reviews in progress, by account. A review lasts from a change of the rules until all resulting
+   *  changes of interest are written. */
+  readonly #reviews = new Map<number, InterestReview>();
 
   constructor(
     core: SessionCore,
     egress: Egress,
     /** Called when the last line of a snapshot is written. */
     private readonly onSnapshotSent: (account: number, content: SnapshotContent) => void,
-    /** Returns the rules for messages from the region. */
+    /** Returns the current rules for messages from the region. */
     private readonly rulesOf: (account: number) => SubjectRules,
   ) {
     super(core, egress);
   }
 
-  /** Adds a snapshot behind the others. Call pump() afterwards. */
-  add(account: number, content: SnapshotContent, rules: SubjectRules, group = 0): void {
+  /** Appends a snapshot to the queue. Call pump() afterwards. */
+  add(account: number, content: SnapshotContent, group = 0): void {
     if (group !== 0 && group !== this.#heldGroups.at(-1)) {
       this.core.queues.hold(group);
       this.#heldGroups.push(group);
     }
-    if (content === "plain" && this.#writeWhole(account, rules)) this.onSnapshotSent(account, content);
-    else for (const part of partsOf(content)) this.enqueue({ account, content, rules, group, ...part });
+    if (content === "plain" && this.#writeWhole(account)) this.onSnapshotSent(account, content);
+    else for (const part of partsOf(content)) this.enqueue({ account, content, group, ...part });
+  }
+
+  /** Starts to update the region's view of our interest, after the account's rules have changed from
+   *  `before`. `hasPlain`: the region has received the account's plain interest, not only queue groups. */
+  review(account: number, before: SubjectRules, hasPlain: boolean): void {
+    const review = new InterestReview(before, this.rulesOf(account), hasPlain, this.#reviews.get(account));
+    this.#reviews.set(account, review);
+    for (const content of ["allowed", "denied"] as const)
+      this.enqueue({ account, content, review, group: 0, hasQueues: null, isPart: true });
+    this.continueSlice();
+  }
+
+  /** Passes a change of interest to the account's review, if one is in progress. Call it for every change,
+   *  even one that the current rules deny. */
+  reviewChange(added: boolean, account: number, buf: Uint8Array, from: number, to: number, queue: number) {
+    const review = this.#reviews.size === 0 ? undefined : this.#reviews.get(account);
+    if (review === undefined) return;
+    const pattern = latin1TextOf(buf, from, to);
+    for (const part of review.changed(added, pattern, queue))
+      this.#writePart(false, account, Buffer.from(part, "latin1"), pattern, queue);
+  }
+
+  #reviewSubject({ account, content }: GatewaySnapshot, review: InterestReview, node: number): void {
+    if (review !== this.#reviews.get(account)) return;
+    const length = this.copySubject(node);
+    const pattern = latin1TextOf(this.subject, 0, length);
+    const added = content === "allowed";
+    for (const queue of [...this.queuesAt(node, HOLDERS)]) {
+      for (const part of added ? review.toAdvertise(pattern, queue) : review.toWithdraw(pattern, queue))
+        this.#writePart(added, account, Buffer.from(part, "latin1"), pattern, queue);
+    }
   }
 
   override close(): void {
     super.close();
+    this.#reviews.clear();
     while (this.#heldGroups.length > 0) this.core.queues.release(this.#heldGroups.pop()!);
   }
 
-  /** Writes a small account at once, without a snapshot object and a cursor: a region that connects may get
-   *  thousands of them. Returns false if the account must wait or is too large. */
-  #writeWhole(account: number, rules: SubjectRules): boolean {
+  /** Writes all plain interest of a small account at once, without a snapshot object and a cursor. That
+   *  matters because a region that connects may get thousands of accounts. Returns false if the account is
+   *  too large, has rules, or must wait for earlier output. */
+  #writeWhole(account: number): boolean {
     const { egress, core } = this;
     const room = SNAPSHOT_SLICE_BYTES - egress.pendingBytes;
-    if (!this.isIdle || !rules.isOpen || room <= 0 || this.subjectsLeft <= 0) return false;
+    if (!this.isIdle || !this.rulesOf(account).isOpen || room <= 0 || this.subjectsLeft <= 0) return false;
     this.#countSearch(account);
     const lines = core.store.writeAccounts(account, core.accounts.bytes(account), HOLDERS, room);
     if (lines === null) return false;
@@ -94,9 +135,11 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
     return false;
   }
 
-  /** Searches thousands of subjects, and writes as many plain lines as fit into the slice. */
-  #writePlain({ account, rules }: GatewaySnapshot, cursor: Cursor): void {
+  /** Writes as many lines of plain interest as fit into the slice. One call searches thousands of
+   *  subjects. */
+  #writePlain({ account }: GatewaySnapshot, cursor: Cursor): void {
     const { egress, core } = this;
+    const rules = this.rulesOf(account);
     const name = core.accounts.bytes(account);
     const room = SNAPSHOT_SLICE_BYTES - egress.pendingBytes;
     this.#countSearch(account);
@@ -112,12 +155,16 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
     }
   }
 
-  /** Small accounts share a slice, also if none of their interest is sent. */
+  /** Charges the search of an account to the current slice, even if none of its interest is sent. This limits
+   *  how many small accounts one slice handles. */
   #countSearch(account: number): void {
     this.subjectsLeft -= this.core.store.rows(account) / ROWS_PER_SUBJECT;
   }
 
-  protected writeSubject({ account, rules, content, group, hasQueues }: GatewaySnapshot, node: number): void {
+  protected writeSubject(snapshot: GatewaySnapshot, node: number): void {
+    const { account, content, group, hasQueues, review } = snapshot;
+    if (review !== undefined) return this.#reviewSubject(snapshot, review, node);
+    const rules = this.rulesOf(account);
     // A copy, because write() may call queuesAt() too.
     const queues = [...this.queuesAt(node, HOLDERS)];
     if (queues.length === 0 || (hasQueues !== null && hasQueues !== queues.some(Boolean))) return;
@@ -133,7 +180,8 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
       this.write(content === "add" || content === "announce", account, subject, 0, length, group, true);
   }
 
-  protected override finished({ account, content, isPart }: GatewaySnapshot): void {
+  protected override finished({ account, content, isPart, review }: GatewaySnapshot): void {
+    if (content === "denied" && review === this.#reviews.get(account)) this.#reviews.delete(account);
     if (!isPart) this.onSnapshotSent(account, content);
   }
 
@@ -145,8 +193,8 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
     egress.commitLines(writer.write(name, egress.buf, at));
   }
 
-  /** Repeats a change of interest for the switchover's `group`. The group keeps the subject while any
-   *  interest in it is left. */
+  /** Sends a change of interest again, under the switchover's `group`. A removal is sent only when the
+   *  subject has no other interest left. */
   share(
     added: boolean,
     account: number,
@@ -160,8 +208,8 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
       this.write(added, account, subject, from, to, group, true);
   }
 
-  /** Writes a change of interest in a pattern; under an allow list, in its parts within the list.
-   *  `isShared`: `queue` is the group of a switchover. */
+  /** Writes a change of interest in a pattern. Under an allow list, it writes only the parts of the pattern
+   *  that the list allows. `isShared`: `queue` is the group of a switchover. */
   write(
     added: boolean,
     account: number,
@@ -174,32 +222,45 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
     const parts = this.rulesOf(account).advertisedParts(subject, from, to);
     if (parts === null && this.#parts.isEmpty)
       return this.writeLine(added, account, subject, from, to, queue);
-    const scope = `${account} ${queue}`;
     const pattern = latin1TextOf(subject, from, to);
-    for (const part of parts ?? [subject.subarray(from, to)]) {
-      const text = latin1TextOf(part, 0, part.length);
-      if (added)
-        this.#parts.add(scope, text, pattern, () => this.#isSubscribed(account, part, queue, isShared));
-      if (added || this.#parts.remove(scope, text, pattern))
-        this.writeLine(added, account, part, 0, part.length, queue);
-    }
+    for (const part of parts ?? [subject.subarray(from, to)])
+      this.#writePart(added, account, part, pattern, queue, isShared);
   }
 
-  /** The group of a switchover stands for all interest in a subject. */
+  /** Writes RS+ or RS- for `part`, one of the patterns that are advertised in place of `pattern`. The RS- is
+   *  left out while another pattern still needs the same part. */
+  #writePart(
+    added: boolean,
+    account: number,
+    part: Uint8Array,
+    pattern: string,
+    queue: number,
+    isShared = false,
+  ): void {
+    const scope = `${account} ${queue}`;
+    const text = latin1TextOf(part, 0, part.length);
+    if (added)
+      this.#parts.add(scope, text, pattern, () => this.#isSubscribed(account, part, queue, isShared));
+    if (added || this.#parts.remove(scope, text, pattern))
+      this.writeLine(added, account, part, 0, part.length, queue);
+  }
+
+  /** Whether we have interest in exactly this subject and queue group. For the group of a switchover
+   *  (`isShared`), any interest in the subject counts. */
   #isSubscribed(account: number, subject: Uint8Array, queue: number, isShared: boolean): boolean {
     const node = this.core.store.node(account, subject, 0, subject.length);
     const queues = node === 0 ? [] : this.queuesAt(node, HOLDERS);
     return isShared ? queues.length > 0 : queues.includes(queue);
   }
 
-  /** In optimistic mode: takes back the RS- of the subjects that a pattern covers. No RS- follows when the
-   *  interest ends, so its parts are not recorded. */
+  /** In optimistic mode, sends RS+ for a pattern, which cancels the RS- of the subjects that it covers. No
+   *  RS- is sent when this interest ends, so the pattern's allowed parts need not be recorded. */
   restore(account: number, subject: Uint8Array, from: number, to: number): void {
     const parts = this.rulesOf(account).advertisedParts(subject, from, to) ?? [subject.subarray(from, to)];
     for (const part of parts) this.writeLine(true, account, part, 0, part.length, 0);
   }
 
-  /** Writes one RS+ or RS-. A region counts as one member of a queue group. */
+  /** Writes one RS+ or RS-. For a queue group, we always advertise a weight of 1. */
   writeLine(
     added: boolean,
     account: number,
@@ -216,9 +277,11 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
   }
 }
 
-/** A region chooses a server for each queue group separately. A message must name a group of the cluster and
- *  that of the switchover to the same one. So a server has the first whenever it has the second for a
- *  matching subject, such as `jobs.*` beside a group on `jobs.a`. */
+/** Splits "announce" and "withdraw" into two passes, so that subjects with queue groups are announced first
+ *  and withdrawn last. The order matters because a region chooses a server for each queue group separately. A
+ *  message that matches both a group of the cluster and the switchover's group must reach the same server for
+ *  both. So whenever a server advertises the switchover's group on `jobs.*`, for example, it must also
+ *  advertise the cluster's group on `jobs.a`. */
 function partsOf(content: SnapshotContent): readonly Pick<GatewaySnapshot, "hasQueues" | "isPart">[] {
   if (content !== "announce" && content !== "withdraw") return [{ hasQueues: null, isPart: false }];
   return [

@@ -1,5 +1,6 @@
-// What is recorded about the modes of accounts on a gateway connection, for monitoring and the log: their
-// changes, the complete interest snapshots, and one log line for many switches.
+// Records the interest modes of the accounts on a gateway connection, for monitoring and the log: mode
+// changes, completed interest snapshots, and a log line that sums up the accounts that have switched to
+// interest-only.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { HISTORY_MAX } from "../../lib/limits.ts";
@@ -26,7 +27,7 @@ interface ModeState<Mode extends string> {
 export class ModeHistory {
   readonly recent = new Ring<ModeChange>(HISTORY_MAX);
 
-  /** Sets the mode and records the change, if it is one. */
+  /** Sets the mode, and records the change if the mode differs from the current one. */
   enter<Mode extends string>(account: number, state: ModeState<Mode>, mode: Mode, at: Millis): void {
     if (state.mode === mode) return;
     const change = { account, at, from: state.mode, mode, before: state.changed };
@@ -40,7 +41,7 @@ export class ModeHistory {
     }
   }
 
-  /** Records that the first interest snapshot of an account was received at once. */
+  /** Records that the first interest snapshot of an account was received whole, in one batch. */
   snapshotReceived(account: number, at: Millis): void {
     const change = changeOfSnapshot(account, at);
     this.recent.pushOver(change.before);
@@ -48,7 +49,8 @@ export class ModeHistory {
   }
 }
 
-/** Returns the last change of such an account, with the one before it. */
+/** Returns the mode changes of an account whose first snapshot was received in one batch: the change to
+ *  InterestOnly, linked to the change to Transitioning before it. */
 export function changeOfSnapshot(account: number, at: Millis): ModeChange & { before: ModeChange } {
   const before = { account, at, from: "Unknown", mode: "Transitioning", before: null };
   return { account, at, from: before.mode, mode: "InterestOnly", before };
@@ -64,6 +66,7 @@ export function changesOf({ changed }: { readonly changed: ModeChange | null }):
 /** Causes of snapshots that this server sends (inbound connections):
  *  handshake: the remote expects interest-only from the start. account-added: the account is new.
  *  leaf-joined: the account got its first leaf node. threshold: too many no-interest subjects.
+ *  rules-changed: a reload has changed the rules of an optimistic or closed account.
  *  Causes of snapshots that remotes send (outbound connections), derived from the account's previous mode:
  *  first: nothing was received before. switched: the account was optimistic. again: there was a snapshot
  *  before. */
@@ -72,6 +75,7 @@ export type TransitionCause =
   | "account-added"
   | "leaf-joined"
   | "threshold"
+  | "rules-changed"
   | "first"
   | "switched"
   | "again";
@@ -83,7 +87,8 @@ export class Transitions {
   lastMillis: Millis = 0;
   /** Total duration of all completed snapshots. */
   totalMillis: Millis = 0;
-  /** Most accounts have one snapshot, and then no map is needed: thousands of accounts switch at a time. */
+  /** The first cause is stored without a map, because most accounts have only one snapshot, and thousands of
+   *  accounts switch at a time. */
   #firstCause: TransitionCause | null = null;
   #others: Map<TransitionCause, number> | null = null;
 

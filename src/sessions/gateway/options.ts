@@ -1,17 +1,18 @@
 // Options of gateway connections, as plain values.
 
 import { type BudgetOptions, PENDING_PART } from "../../border/budgets/region-budget.ts";
+import type { GatewayRuleOptions } from "../../border/rules.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { configuredFor, isOwnRegion, regionOf } from "../../lib/region-name.ts";
 import { authority } from "../../lib/system-error.ts";
 import type { GatewayIdentity } from "../../protocol/gateway-writer.ts";
 import type { LinkOptions } from "../../wan/lanes/options.ts";
-import { isPlain, type ResumableOptions } from "../common/resumable.ts";
+import { isPlain, type ResumableOptions } from "../../wan/resumable/options.ts";
 import { parseServerUrl, type ServerUrl } from "../dialing/server-url.ts";
-import type { GatewayRuleOptions } from "./rules.ts";
 
 export interface RemoteOptions {
-  /** `west` stands for `west` and all `west/…`, here and in all maps by remote name. */
+  /** The name `west` also covers every server `west/…`. The same holds for the keys of all maps by remote
+   *  name. */
   readonly name: string;
   readonly urls: readonly ServerUrl[];
 }
@@ -25,15 +26,15 @@ export interface GatewayOptions {
   readonly verifyAndMap: boolean;
   /** By remote name: logins that replace `user` and `password` for that remote. */
   readonly logins: ReadonlyMap<string, { readonly user: string; readonly password: string | null }>;
-  /** Hosts by remote name: a DNS name in the peer's certificate must cover a host of the remote that it
-   *  claims to be. null: not checked. */
+  /** The hosts of each remote, by its name. A peer that claims to be a remote must have a certificate for one
+   *  of that remote's hosts. null: certificates are not checked against hosts. */
   readonly knownHosts: ReadonlyMap<string, readonly string[]> | null;
   readonly remotes: readonly RemoteOptions[];
   readonly rejectUnknown: boolean;
   /** Which subjects may cross to and from each remote. */
   readonly rules: GatewayRuleOptions;
-  /** Whether a region has our operator, so that the identities of accounts are compared. Absent on a server
-   *  that does not log in at a cluster with credentials. */
+  /** Whether a region has the same operator as we do. The identities of accounts are compared only with such
+   *  regions. The option is absent unless this server uses credentials to log in at a cluster. */
   readonly sameOperator?: ByRemote<boolean>;
   /** Time within which CONNECT and INFO must arrive. */
   readonly authTimeoutMillis: Millis;
@@ -48,12 +49,12 @@ export interface GatewayOptions {
   /** The limit of a link's backlog in bytes, unless the region's budget is smaller; see pendingMaxOf. */
   readonly pendingMax: number;
   readonly links: ByRemote<LinkOptions>;
-  /** The resumable links that carry links to other Isthmus servers. */
+  /** The options of resumable links to other Isthmus servers. */
   readonly resumable: ByRemote<ResumableOptions>;
   readonly budgets: ByRemote<BudgetOptions>;
 }
 
-/** Options by remote name, and for all others. */
+/** Options by remote name, with a default for all other remotes. */
 export interface ByRemote<T> {
   readonly others: T;
   readonly remotes: ReadonlyMap<string, T>;
@@ -68,24 +69,28 @@ export function pendingMaxOf({ pendingMax, budgets }: GatewayOptions, gateway: s
   return Math.min(pendingMax, optionsOf(budgets, gateway).memoryBytes * PENDING_PART);
 }
 
-/** Whether the identities of accounts are compared with that gateway. The peer has our operator. */
+/** Whether we compare the identities of our accounts with those of the gateway. A server of our own region
+ *  always counts as having the same operator. */
 export function comparesAccounts({ sameOperator, identity }: GatewayOptions, gateway: string): boolean {
   if (sameOperator === undefined) return false;
   return isOwnRegion(identity.gateway, gateway) || optionsOf(sameOperator, gateway);
 }
 
+type Listed = Pick<GatewayOptions, "remotes">;
+
 /** Returns the entry of `gateway.gateways` that lists this gateway or its region. */
-export function entryOf({ remotes }: GatewayOptions, gateway: string): RemoteOptions | undefined {
+export function entryOf({ remotes }: Listed, gateway: string): RemoteOptions | undefined {
   const region = regionOf(gateway);
   return remotes.find(({ name }) => name === gateway || name === region);
 }
 
 /** Whether a reload removes the entry of this gateway. */
-export function isRemoved(before: GatewayOptions, after: GatewayOptions, gateway: string): boolean {
+export function isRemoved(before: Listed, after: Listed, gateway: string): boolean {
   return entryOf(before, gateway) !== undefined && entryOf(after, gateway) === undefined;
 }
 
-/** Whether an acceptor offers resumable links. It does not know yet who connects. */
+/** Whether the listener offers resumable links. It does if any remote may use one, because the offer is sent
+ *  before the peer has identified itself. */
 export function offersResumable({ others, remotes }: ByRemote<ResumableOptions>): boolean {
   return [others, ...remotes.values()].some((options) => !isPlain(options));
 }

@@ -1,11 +1,11 @@
 // The state of one account on an outbound gateway connection: the interest received, and the messages sent.
-// The table says whether to send optimistically or by interest only. Source: gateway.md §3.2, §3.3, §3.5,
-// §3.7.
+// OUTBOUND_TRANSITIONS says whether to send optimistically or by interest only. Source: gateway.md §3.2,
+// §3.3, §3.5, §3.7.
 
+import type { RuleHits, SubjectRules } from "../../border/rules.ts";
 import type { InboundMode } from "./inbound-account.ts";
 import { type ModeChange, type TransitionCause, Transitions } from "./mode-history.ts";
 import { NO_SUBJECTS } from "./no-interest.ts";
-import type { RuleHits, SubjectRules } from "./rules.ts";
 
 /** The state of one account on an outbound connection. */
 export interface OutboundAccount {
@@ -13,8 +13,8 @@ export interface OutboundAccount {
   mode: OutboundMode;
   /** The last change of the mode. */
   changed: ModeChange | null;
-  /** True if the remote gets all subjects without RS- until its snapshot is complete. False with gateway_iom,
-   *  unless the remote sent A+. */
+  /** If true, we send the remote every subject for which it has sent no RS-. The flag applies only until the
+   *  remote's snapshot is complete. It is false for a peer with gateway_iom, unless that peer has sent A+. */
   optimistic: boolean;
   noInterest: ReadonlySet<string>;
   plainRows: number;
@@ -22,15 +22,15 @@ export interface OutboundAccount {
   messages: number;
   /** Payload bytes, including headers. */
   bytes: number;
-  /** The same with protocol lines, before compression and TLS. */
+  /** Message bytes including their protocol lines, before compression and TLS. */
   wireBytes: number;
   /** Messages not sent, because the remote has no interest. */
   suppressed: number;
   /** Rules for messages to the remote. */
-  readonly out: SubjectRules;
+  out: SubjectRules;
   /** Messages that a rule denied. */
   ruleHits: RuleHits;
-  /** Subjects of the remote's interest that a rule denied; they are not stored. */
+  /** Subjects of the remote's interest that a rule denied. */
   deniedInterest: number;
   /** Events for which the state table has no cell. */
   ignored: number;
@@ -66,19 +66,19 @@ export function countDenied(state: OutboundAccount, buf: Uint8Array, from: numbe
 
 /** Unknown: nothing was received. Send everything to a peer without gateway_iom, and nothing to one with it.
  *  NoInterest: A- was received.
- *  Optimistic: send all subjects without RS-.
+ *  Optimistic: send every subject for which no RS- was received.
  *  Transitioning: the snapshot of all interest is being received.
  *  InterestOnly: send only what the snapshot contains. */
 export type OutboundMode = "Unknown" | "NoInterest" | "Optimistic" | "Transitioning" | "InterestOnly";
 
-/** RS+ and RS- are plain lines. "Queue" is an RS+ with a queue group: its rows are kept in every mode, and
- *  the first one after A- ends NoInterest. */
+/** "RS+" and "RS-" are lines without a queue group. "Queue" is an RS+ with a queue group. Interest of queue
+ *  groups is stored in every mode, and the first such line after A- ends NoInterest. */
 export type OutboundEvent = "RS+" | "RS-" | "A+" | "A-" | "Queue" | "Start" | "Complete";
 
 /** none: do nothing. addNoInterest/removeNoInterest: change the set of no-interest subjects. add/drop: change
- *  the rows of plain interest. forget: remove no-interest subjects and plain rows. open: the same, and send
- *  optimistically. snapshot: remove plain rows, but keep no-interest subjects until the snapshot is complete.
- *  finish: remove no-interest subjects. */
+ *  the rows of plain interest. forget: remove no-interest subjects and plain rows. open: like forget, and
+ *  then send optimistically. snapshot: remove plain rows, but keep no-interest subjects until the snapshot is
+ *  complete. finish: remove no-interest subjects. */
 export type OutboundAction =
   | "none"
   | "open"
@@ -92,8 +92,9 @@ export type OutboundAction =
 
 type Row = Partial<Record<OutboundEvent, readonly [OutboundMode, OutboundAction]>>;
 
-/** An empty cell: the mode stays, and the event is counted. Complete without Start has no cell: nats-server
- *  would stop sending then, and messages that the peer never advertised would be lost. */
+/** An empty cell: the mode stays, and the event is counted. Complete without an earlier Start deliberately
+ *  has no cell. nats-server switches to interest-only in that case, and then loses messages, because the peer
+ *  has never sent its interest. */
 export const OUTBOUND_TRANSITIONS = {
   Unknown: {
     "RS-": ["Optimistic", "addNoInterest"],

@@ -9,36 +9,36 @@ import { isOwnRegion } from "../../lib/region-name.ts";
 import { type GatewayInfo, gatewayInfo } from "../../protocol/documents.ts";
 import { connectLine, HEARTBEAT_FIELD } from "../../protocol/gateway-writer.ts";
 import { REPORT_FIELD, readReport } from "../../protocol/report.ts";
-import { isPlain, type ResumableOptions } from "../common/resumable.ts";
+import { isPlain, type ResumableOptions } from "../../wan/resumable/options.ts";
 import { type ActionOf, Handshake, type HandshakeTable } from "../inter-server/handshake.ts";
 import { comparesAccounts, urlKey } from "./options.ts";
 import type { GatewayOutbound } from "./outbound.ts";
 
-type OutboundStep = "AwaitsInfo" | "Connecting" | "AwaitsAnswer" | "Done";
+type OutboundStep = "AwaitingInfo" | "Connecting" | "AwaitingAnswer" | "Done";
 
 /** Greeted: an INFO in which the right cluster describes itself. Open: our CONNECT is written, and the
- *  resumable link has begun if there is one. Answered: any line but -ERR, since the protocol does not confirm
- *  a login. */
+ *  resumable link has begun if there is one. Answered: the peer has sent any line other than -ERR. That
+ *  counts as acceptance, because the protocol has no confirmation of a login. */
 type OutboundResult = "Greeted" | "Open" | "Answered";
 
 const STEPS: HandshakeTable<OutboundStep, OutboundResult, ActionOf<OutboundHandshake>> = {
-  AwaitsInfo: {
-    INFO: ["AwaitsInfo", "checkInfo"],
+  AwaitingInfo: {
+    INFO: ["AwaitingInfo", "checkInfo"],
     Greeted: ["Connecting", "connect"],
     Interest: ["Closed", "unexpected"],
     Late: ["Closed", "timeOut"],
   },
-  Connecting: { Open: ["AwaitsAnswer", "introduce"], Late: ["Closed", "timeOut"] },
-  AwaitsAnswer: { Answered: ["Done", "confirm"] },
+  Connecting: { Open: ["AwaitingAnswer", "introduce"], Late: ["Closed", "timeOut"] },
+  AwaitingAnswer: { Answered: ["Done", "confirm"] },
   Done: { INFO: ["Done", "checkInfo"], Greeted: ["Done", "updateUrls"] },
 };
 
 export class OutboundHandshake extends Handshake<GatewayOutbound, OutboundStep, OutboundResult> {
-  /** The INFO of the last Greeted. */
+  /** The INFO that caused the last Greeted event. */
   #info: GatewayInfo | null = null;
 
   constructor(session: GatewayOutbound) {
-    super(session, STEPS, "AwaitsInfo", session.startedAt + FIRST_INFO_MILLIS);
+    super(session, STEPS, "AwaitingInfo", session.startedAt + FIRST_INFO_MILLIS);
   }
 
   checkInfo(now: Millis): void {
@@ -119,7 +119,8 @@ export class OutboundHandshake extends Handshake<GatewayOutbound, OutboundStep, 
 
   introduce(now: Millis): void {
     const { session } = this;
-    // Only now may messages be routed to it: one behind CONNECT would be read as the link's first frame.
+    // Messages may be routed to this session only from here on. A message written right after CONNECT would
+    // be misread as the first frame of the resumable link.
     if (!session.host.outboundReady(session, this.#info!)) return session.close("Duplicate Remote Gateway");
     const { info, identities, options } = session.host;
     session.sendsIdentities = session.sendsReports && comparesAccounts(options, session.gateway);

@@ -1,7 +1,9 @@
 // An outbound gateway connection: sends messages and receives the remote cluster's interest. Source:
 // gateway.md §3.
 
+import { type RemoteRules, rulesOf } from "../../border/rules.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
+import { SNAPSHOT_SLICE_SUBJECTS } from "../../lib/limits.ts";
 import { isOwnRegion } from "../../lib/region-name.ts";
 import { commandAccount, type GatewayInfo } from "../../protocol/documents.ts";
 import { PONG_LINE } from "../../protocol/gateway-writer.ts";
@@ -9,11 +11,11 @@ import { Op } from "../../protocol/op.ts";
 import type { Report } from "../../protocol/report.ts";
 import { isValidSubject } from "../../protocol/subject/subject.ts";
 import { GATEWAY } from "../../protocol/verbs.ts";
+import { UNREACHABLE_MILLIS } from "../../wan/resumable/options.ts";
 import { type CloseReason, reasonOfError } from "../common/close.ts";
 import type { SessionCore } from "../common/core.ts";
 import { Kind } from "../common/kind.ts";
 import { ProtocolSession } from "../common/protocol-session.ts";
-import { UNREACHABLE_MILLIS } from "../common/resumable.ts";
 import type { Connection } from "../common/session.ts";
 import type { ServerUrl } from "../dialing/server-url.ts";
 import type { GatewayHost } from "./host.ts";
@@ -27,7 +29,7 @@ import { OutboundMemory } from "./outbound-memory.ts";
 import { sharingRegionOf } from "./region-limits.ts";
 import { RemoteInterest } from "./remote-interest.ts";
 import { RemoteRows } from "./remote-rows.ts";
-import { rulesOf } from "./rules.ts";
+import { denyWaiting } from "./waiting-denied.ts";
 
 export class GatewayOutbound extends ProtocolSession {
   readonly kind = Kind.GatewayOutbound;
@@ -53,9 +55,10 @@ export class GatewayOutbound extends ProtocolSession {
   isUnreachable = false;
   /** The peer has not acknowledged the resumable link's messages for seconds. */
   isOverdue = false;
-  /** Another server of its region has become active, and this one has not answered since. */
+  /** Another server of the peer's region has become active, and the peer has not answered a PING since. Until
+   *  it does, queue groups prefer other remotes. */
   isDoubted = false;
-  /** It leads to another server of our region, and is only for heartbeats. */
+  /** The connection leads to another server of our own region, and carries only heartbeats. */
   readonly isRegionPeer: boolean;
   /** The remote accepted the connection: it sent something other than -ERR after CONNECT. */
   confirmed = false;
@@ -65,7 +68,8 @@ export class GatewayOutbound extends ProtocolSession {
   readonly #warned = new Set<string>();
   readonly #handshake = new OutboundHandshake(this);
   readonly #pongs = new OrderedPongs(this.egress);
-  #unfinished: Generator<void, void> | null = null;
+  /** Tasks that must finish before the next line is read, the oldest first; see finishLine(). */
+  readonly #unfinished: Generator<void, void>[] = [];
 
   constructor(
     connection: Connection,
@@ -106,6 +110,34 @@ export class GatewayOutbound extends ProtocolSession {
     return this.accounts.state(account);
   }
 
+  /** Applies new rules. New and waiting messages are checked at once; the remote's stored interest is updated
+   *  in slices. */
+  setRules(rules: RemoteRules): void {
+    const changes = this.#interest.setRules(rules);
+    if (!this.ready || changes.size === 0) return;
+    denyWaiting(
+      this.egress,
+      (account) => changes.get(account),
+      ({ account }, rule) => {
+        const state = this.state(account);
+        state.ruleHits = state.ruleHits.with(rule, 1);
+      },
+    );
+    if (this.closing !== null) return;
+    for (const account of this.host.accountsWithLeafs())
+      if (changes.get(account)?.before.isClosed === true) this.askForInterest(account);
+    for (let steps = SNAPSHOT_SLICE_SUBJECTS; steps > 0 && this.hasUnfinishedLine; steps--) this.#step();
+    // Schedule a flush, so that the driver continues the unfinished work.
+    this.egress.mark();
+  }
+
+  /** Whether applying these rules needs a new connection. Denied interest is discarded when there is no room
+   *  to keep it. If the new rules may allow such interest, only a new connection makes the remote send it
+   *  again. */
+  lacksInterestFor(rules: RemoteRules): boolean {
+    return this.#interest.lacksInterestFor(rules);
+  }
+
   /** Reports whether the remote wants a message of this account. `rowMatches` says whether its plain rows
    *  match the subject. Until the snapshot is complete, an optimistic account stays optimistic. Source:
    *  gateway.md §3.2, §3.5. */
@@ -133,10 +165,11 @@ export class GatewayOutbound extends ProtocolSession {
       : this.#handshake.deadline;
   }
 
-  /** The reader reports a message as a fault. */
+  /** Never called: on this connection the reader reports any message as a protocol error. */
   protected onMessage(): void {}
 
-  /** Its own loop, because WebAssembly reads as much interest as it can before each line. */
+  /** Replaces the common read loop, so that before each line WebAssembly can read as much interest as
+   *  possible in one batch. */
   protected override readLines(now: Millis): void {
     while (this.readsNext()) {
       if (this.confirmed && !this.isTraced) {
@@ -156,22 +189,26 @@ export class GatewayOutbound extends ProtocolSession {
     if (this.closing === null) this.enforcePendingMax();
   }
 
-  /** Does the rest of the current line's work in slices: `work` yields after each step. Later lines wait for
-   *  it, and other connections do not. */
+  /** Does the work of a line or a reload in slices: `work` yields after each step. Later lines of this
+   *  connection wait for the work to finish; other connections do not. */
   finishLine(work: Generator<void, void>): void {
-    this.#unfinished = work;
+    this.#unfinished.push(work);
   }
 
   override get hasUnfinishedLine(): boolean {
-    return this.#unfinished !== null && this.reads;
+    return this.#unfinished.length > 0 && this.reads;
   }
 
   protected override readsNext(): boolean {
     while (this.hasUnfinishedLine && this.linesLeft > 0) {
-      if (this.#unfinished!.next().done === true) this.#unfinished = null;
+      this.#step();
       this.stopIfOutOfTime();
     }
     return super.readsNext();
+  }
+
+  #step(): void {
+    if (this.#unfinished[0]!.next().done === true) this.#unfinished.shift();
   }
 
   #logSwitches(now: Millis): void {
@@ -195,8 +232,9 @@ export class GatewayOutbound extends ProtocolSession {
     if (this.closing === null) this.#pongs.writeDue(now);
   }
 
-  /** Makes the remote send all interest of an account with leaf nodes, which need it. A server in optimistic
-   *  mode switches when it learns of a leaf node. Source: leafnode.md §18, [V: 2.8.4]. */
+  /** Makes the remote send all its interest in an account, because our leaf nodes need it. We send the event
+   *  that announces a leaf node, which makes a nats-server switch the account to interest-only. Source:
+   *  leafnode.md §18, [V: 2.8.4]. */
   askForInterest(account: number): void {
     if (this.peerInterestOnly || !this.ready || this.state(account).out.isClosed) return;
     const name = this.core.accounts.text(account);
@@ -204,7 +242,7 @@ export class GatewayOutbound extends ProtocolSession {
     const server = { id: serverId, name: serverName, host: this.options.identity.host, ver: version };
     const body = JSON.stringify({ server, acc: name });
     const subject = `$SYS.ACCOUNT.${name}.LEAFNODE.CONNECT`;
-    // The region does not learn the name of an account that does not cross, so it gets nats-server's default.
+    // If the rules deny the system account, the region must not learn its name, so use nats-server's default.
     const own = this.host.systemAccount;
     const system = this.state(this.core.accounts.idOf(own)).out.isClosed ? "$SYS" : own;
     this.egress.text(`RMSG ${system} ${subject} ${Buffer.byteLength(body)}\r\n${body}\r\n`);
@@ -216,7 +254,8 @@ export class GatewayOutbound extends ProtocolSession {
       case Op.Broken:
         return this.closeForFault(this.reader.fault);
       case Op.Ping:
-        // Only an Isthmus server sends reports. A nats-server closes a connection whose PONGs are late.
+        // Only an Isthmus server, recognized by its reports, gets its PONG after the pending messages. A
+        // nats-server would close the connection if its PONGs were late.
         return this.sendsReports ? this.#pongs.pinged(now) : this.egress.bytes(PONG_LINE);
       case Op.Pong:
         return this.#pong(now);
@@ -281,7 +320,7 @@ export class GatewayOutbound extends ProtocolSession {
     this.host.outboundPaused(this, why, now);
   }
 
-  /** Sets `isDoubted`, and asks for the answer. */
+  /** Sets `isDoubted`, and sends a PING whose answer clears it. */
   doubt(): void {
     this.isDoubted = true;
     this.sync();
@@ -314,8 +353,10 @@ export class GatewayOutbound extends ProtocolSession {
   }
 
   protected onEnd(reason: CloseReason, now: Millis): void {
-    this.#unfinished?.return();
+    for (const work of this.#unfinished.splice(0)) work.return();
+    this.#interest.rows.clearRecords();
     this.memory.tables.clear();
+    this.memory.withheld.clear();
     this.host.outboundEnded(this, reason, now);
   }
 }

@@ -1,8 +1,10 @@
 // Handles the interest that a remote gateway sends over an outbound connection. It reads single lines, and
 // batches with WebAssembly. Source: gateway.md §3.
 
+import type { Charge } from "../../border/budgets/allowance.ts";
 import { MEMORY_KEY } from "../../border/budgets/region-budget.ts";
-import { ACCOUNT_MAX, TEMPLATE_BYTES } from "../../interest/wasm/interest-layout.ts";
+import type { RemoteRules, SubjectRules } from "../../border/rules.ts";
+import { TEMPLATE_BYTES } from "../../interest/wasm/interest-layout.ts";
 import { CR, LF } from "../../lib/ascii.ts";
 import { bytesOf, rangeEquals, textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
@@ -22,15 +24,15 @@ import {
 } from "./outbound-account.ts";
 import { OutboundAccounts } from "./outbound-accounts.ts";
 import type { RemoteRows } from "./remote-rows.ts";
-import type { RemoteRules } from "./rules.ts";
+import type { RulesChange } from "./waiting-denied.ts";
 
 const R = 0x52;
 const S = 0x53;
 const I = 0x49;
 /** Length of the shortest interest line: `RS+ A b` and a line end. */
 const SHORTEST_INTEREST = 9;
-/** Estimates in bytes for an account: its state, the rules that are compiled for it, and the copies of each
- *  byte of its name. */
+/** The estimated memory of an account: the bytes of its state, the bytes of its compiled rules, and the
+ *  number of copies of its name. */
 const ACCOUNT_BYTES = 1_024;
 const RULES_BYTES = 2_048;
 const NAME_COPIES = 6;
@@ -40,9 +42,10 @@ export class RemoteInterest {
     (account) => newAccount(account, !this.session.peerInterestOnly, this.rules.out(account)),
     (account) => {
       this.core.accounts.hold(account);
-      // The region does not choose the accounts of this server, so they cost it nothing.
+      // The region is not charged for accounts that exist on this server: our configuration limits them.
       if (this.core.hasAccount(account)) return;
-      this.session.memory.tables.add(this.#costOf(this.core.accounts.length(account)));
+      const name = this.core.accounts.bytes(account);
+      this.#chargeOf(name, 0, name.length).add(this.#costOf(name.length));
     },
   );
   readonly modes = new ModeHistory();
@@ -55,19 +58,52 @@ export class RemoteInterest {
   constructor(
     private readonly core: SessionCore,
     private readonly session: GatewayOutbound,
-    private readonly rules: RemoteRules,
+    private rules: RemoteRules,
     readonly rows: RemoteRows,
   ) {}
 
-  /** @hot Reads from the front of the input what WebAssembly can read: interest lines of accounts, and the
-   *  start and complete commands of their snapshots. */
+  /** Messages are checked by these rules from now on; the stored interest is updated in slices. Returns the
+   *  accounts whose rules have changed. */
+  setRules(rules: RemoteRules): Map<number, RulesChange> {
+    const changes = new Map<number, RulesChange>();
+    for (const account of [...this.accounts.keys()]) {
+      const [before, after] = [this.rules.out(account), rules.out(account)];
+      if (after.isLike(before)) continue;
+      changes.set(account, { before, after });
+      this.session.finishLine(this.#review(this.accounts.state(account), before, after));
+    }
+    this.rules = rules;
+    for (const state of this.accounts.kept.values()) {
+      state.out = rules.out(state.account);
+      state.ruleHits = state.ruleHits.under(state.out);
+    }
+    return changes;
+  }
+
+  /** Converts the account's rows to the new rules, or closes the connection if some of its denied interest
+   *  was discarded. lacksInterestFor() has checked that already, but the review for an earlier reload may
+   *  have discarded more interest since. */
+  *#review(state: OutboundAccount, before: SubjectRules, after: SubjectRules): Generator<void, void> {
+    if (this.session.memory.forgotten.has(state.account)) this.session.close("Configuration Changed");
+    else yield* this.rows.review(state, before, after);
+  }
+
+  /** Whether these rules change an account whose denied interest we have discarded for lack of room.
+   *  setRules() could not restore that interest. */
+  lacksInterestFor(rules: RemoteRules): boolean {
+    const changes = (account: number): boolean => !rules.out(account).isLike(this.rules.out(account));
+    return this.session.memory.forgotten.values().some((account) => account === 0 || changes(account));
+  }
+
+  /** @hot Consumes as much from the front of the input as WebAssembly can parse: interest lines of accounts,
+   *  and the start and complete commands of their snapshots. */
   readBatch(reader: LineReader, now: Millis): void {
     const { store, arena } = this.core;
     const { batchReader } = store;
     let state = this.#recent;
     if (state === null || !mayBeInterest(arena.bytes, reader.from, reader.near)) return;
     batchReader.expect(this.shapes);
-    // The id may belong to another account since the last call.
+    // Forget the account's id: it may have been reused for another account since the last call.
     batchReader.account = 0;
     do {
       batchReader.feed(arena.bytes, reader.from, reader.to);
@@ -87,8 +123,8 @@ export class RemoteInterest {
     } while (batchReader.consumed > 0 && reader.near > 0);
   }
 
-  /** @hot Handles the start of an account's snapshot. Returns null if the snapshot is complete already and
-   *  needs no state object, as for thousands of accounts in a row. */
+  /** @hot Handles the start of an account's snapshot. Returns null if this batch held the whole snapshot, so
+   *  that the account needs no state object. That often happens for thousands of accounts in a row. */
   #begin(account: number, now: Millis): OutboundAccount | null {
     const isUsual = account !== 0 && !this.accounts.has(account) && this.rows.hasRoom(account);
     if (!isUsual || !this.rules.out(account).isOpen) {
@@ -132,7 +168,8 @@ export class RemoteInterest {
     const action = this.#transition(state, added ? "RS+" : "RS-");
     if (action === "drop") return this.rows.drop(state, 0);
     if (action === "add") this.#add(state, 0);
-    // No messages go to accounts that only the remote has, nor to denied subjects.
+    // Do not store an RS- for an account that does not exist here, or for a denied subject. We never send
+    // such messages, so the RS- would have no effect.
     else if (
       action === "addNoInterest" &&
       state.noInterest.size < NO_INTEREST_COUNT_MAX &&
@@ -152,13 +189,15 @@ export class RemoteInterest {
     const { frame, queues } = this.core;
     const { buf, queuesFrom, queuesTo } = frame;
     const queue = added
-      ? queues.internBytes(buf, queuesFrom, queuesTo, this.#quotaOf(state.account))
+      ? queues.internBytes(buf, queuesFrom, queuesTo, this.rows.quotaOf(state.account))
       : queues.find(buf, queuesFrom, queuesTo);
     if (queue === 0) {
-      // One account may use too many names; the others are not affected.
+      // The limit on queue group names is per account, so other accounts are not affected.
       const { account } = state;
       const whose = this.core.hasAccount(account) ? ` of account "${this.core.accounts.text(account)}"` : "";
       if (added) this.session.warnOfLimit(`queue groups${whose}`);
+      // The line may still have a record: withheld interest is kept by the group's name, without an id.
+      else this.rows.dropRecord(state, 0);
       return;
     }
     if (added) {
@@ -166,12 +205,6 @@ export class RemoteInterest {
       this.#add(state, queue);
     } else this.rows.drop(state, queue);
     this.core.generations.bump(state.account);
-  }
-
-  /** Each account of this server has its own quota of queue group names in this region. The region's other
-   *  accounts share one quota, because the region chooses their names. */
-  #quotaOf(account: number): number {
-    return this.session.memory.budget.id * (ACCOUNT_MAX + 1) + (this.core.hasAccount(account) ? account : 0);
   }
 
   #add(state: OutboundAccount, queue: number): void {
@@ -202,28 +235,35 @@ export class RemoteInterest {
     return state;
   }
 
-  /** Returns the id of the account with the name buf[from, to); 0 if nothing is stored for it. An account
-   *  that this server does not have may be added later, and a nats-server does not send its interest again
-   *  (gateway.md §3.7). So it is kept, unless the rules close it: a change of the rules renews the
-   *  connection. */
+  /** Returns the id of the account with the name buf[from, to); 0 if nothing is stored for it. We also keep
+   *  the interest of an account that this server does not have, or that the rules deny entirely. A reload may
+   *  add or allow the account, and a nats-server does not send its interest again (gateway.md §3.7). */
   readonly accountOf = (buf: Uint8Array, from: number, to: number, isCounted = true): number => {
     const { accounts } = this.core;
     const { memory } = this.session;
-    const isClosed = this.rules.closes(buf, from, to);
-    if (!isClosed && this.#costOf(to - from) <= memory.budget.tables.room) {
+    const charge = this.#chargeOf(buf, from, to);
+    if (this.#costOf(to - from) <= charge.allowance.room) {
       const account = accounts.internBytes(buf, from, to, memory.budget.id);
       if (account === 0) this.session.warnOfLimit("accounts");
       return account;
     }
     const known = accounts.find(buf, from, to);
     if (known !== 0 && (this.core.hasAccount(known) || this.accounts.has(known))) return known;
-    if (!isClosed && isCounted) memory.refuse("lines for unknown accounts", MEMORY_KEY);
+    if (charge === memory.withheld) memory.forgotten.add(0);
+    else if (isCounted) memory.refuse("lines for unknown accounts", MEMORY_KEY);
     return 0;
   };
 
-  /** The same for a line that line() reads again if its account is refused. */
+  /** Like accountOf, but does not report a refused account: line() parses that line again, and reports it. */
   readonly #peek = (buf: Uint8Array, from: number, to: number): number =>
     this.accountOf(buf, from, to, false);
+
+  /** For an account that this server does not have, returns the part of the budget that pays for it:
+   *  `withheld` if the rules deny the account, and `tables` otherwise. */
+  #chargeOf(buf: Uint8Array, from: number, to: number): Charge {
+    const { withheld, tables } = this.session.memory;
+    return this.rules.closes(buf, from, to) ? withheld : tables;
+  }
 
   #costOf(nameBytes: number): number {
     return ACCOUNT_BYTES + (this.rules.isEmpty ? 0 : RULES_BYTES) + NAME_COPIES * nameBytes;
@@ -246,7 +286,7 @@ export class RemoteInterest {
     cause: TransitionCause = "again",
   ): void {
     if (action === "forget" || action === "open") clearNoInterest(state, this.session.memory.tables);
-    if (state.plainRows > 0 && (action === "forget" || action === "open" || action === "snapshot"))
+    if (this.rows.hasPlain(state) && (action === "forget" || action === "open" || action === "snapshot"))
       this.session.finishLine(this.rows.dropPlain(state));
     if (action === "open") state.optimistic = true;
     if (action === "snapshot") {
@@ -268,7 +308,8 @@ function mayBeInterest(bytes: Uint8Array, at: number, length: number): boolean {
 
 const INFO = bytesOf("INFO ");
 const KEY = '"gateway_cmd_payload":"';
-/** Each template begins with the lengths of its two texts. */
+/** Offset in bytes of the texts in a template. A template holds the text of a command before its account
+ *  name, and the text after it. The lengths of these two texts come first. */
 const TEXTS = 8;
 
 export class CommandShapes {

@@ -35,8 +35,8 @@ export interface DialRequest {
   readonly tlsName: string;
 }
 
-/** Pause after a connection that had lasted: to a discovered region (source: gateway.md §5.4), or with a
- *  resumable link that the peer no longer has. */
+/** The short pause after losing a connection that had been stable. It applies to a discovered region (source:
+ *  gateway.md §5.4), and when the peer no longer has our resumable link. */
 const REDIAL_SOON_MILLIS: Millis = 20;
 
 /** Pause between two rounds while a resumable link waits for its next connection. */
@@ -46,9 +46,9 @@ export class GatewayRemote extends ResumableRemote<GatewayOutbound> {
   /** True if configured, false if discovered. */
   explicit = false;
   readonly urls = new RegionUrls();
-  /** The rest of this round. The last URL is the one being tried. */
+  /** The URLs that remain in this round. The last one is being tried. */
   round: ServerUrl[] = [];
-  /** When the region last ended a pause by connecting to us. */
+  /** When an inbound connection from the region last made us dial it early; see prompted(). */
   promptedAt: Millis = Number.NEGATIVE_INFINITY;
 
   constructor(readonly name: string) {
@@ -94,8 +94,9 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
     this.#assignUrls();
   }
 
-  /** Whether a discovered region stays after a reload. Anybody may have named its address, which must not get
-   *  the rights of a new entry, or stay outside new rules. */
+  /** Whether a discovered region is kept after a reload. Any peer may have announced that region's address,
+   *  so the server at that address may be an impostor. The reload must not give such a server the rights of a
+   *  new entry in `gateways`, or let it escape new rules. */
   #keeps({ name, session, state }: GatewayRemote): boolean {
     const entry = entryOf(this.options, name);
     const isHarmless = !distinguishesRegions(this.options);
@@ -117,22 +118,25 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
     }
   }
 
-  /** Whether the name may be that of no gateway: only an answer tells if the entry `west` is a cluster, or
-   *  stands for `west/1` and `west/2`. A nats-server that learns a wrong name dials it for ever. */
+  /** Whether the remote's name might not be the name of a real gateway. Until a server answers, we cannot
+   *  tell if the entry `west` is a cluster, or stands for `west/1` and `west/2`. Such a name must not be
+   *  gossiped: a nats-server that learns a wrong name dials it for ever. */
   mayStandForServers(remote: GatewayRemote): boolean {
     const { name, explicit, session } = remote;
     return explicit ? !namesServer(name) && session?.ready !== true : this.#isUnnamed(remote);
   }
 
-  /** Whether the remote only holds the URLs of a region's servers that have not answered yet. */
+  /** Whether the remote is only a placeholder, such as `west` beside `west/1`. It holds the URLs at which no
+   *  server of that region has answered yet. */
   #isUnnamed({ name, session }: GatewayRemote): boolean {
     if (namesServer(name) || session?.ready === true) return false;
     const names = [this.options.identity.gateway, ...this.all.keys()];
     return names.some((other) => other !== name && regionOf(other) === name);
   }
 
-  /** A dialed server has sent its first INFO. If it has another name of the dialed region, the URL moves to
-   *  that name. The session moves too, or closes if it is not needed. */
+  /** A dialed server has sent its first INFO. If it has a different name within the dialed region, such as
+   *  `west/1` for `west`, the URL moves to the remote of that name. The session moves too, or closes if it is
+   *  not needed. */
   answered(session: GatewayOutbound, { gateway, serverId }: GatewayInfo, now: Millis): void {
     const { url } = session;
     const { identity } = this.options;
@@ -161,8 +165,8 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
     this.tick(now);
   }
 
-  /** Adds URLs of a gateway; the next tick dials a new one. Ignores gossip about a listed or connected
-   *  gateway, which announces its URLs itself. Our own region is dialed at configured URLs only. */
+  /** Adds URLs of a gateway; if the gateway is new, the next tick dials it. Ignores gossip about a listed or
+   *  connected gateway, which announces its URLs itself. Our own region is dialed at configured URLs only. */
   learn(name: string, texts: readonly string[], now: Millis, source: UrlSource = "gossip"): void {
     const { identity, rejectUnknown } = this.options;
     if (name === "" || regionOf(name) === regionOf(identity.gateway)) return;
@@ -178,8 +182,9 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
       known.urls.add(source, texts, this.limits.urlsMaxOf(name));
   }
 
-  /** The same for gossip that may come from another region. That one could invent a region, to get around its
-   *  own rules or to get the login of others. */
+  /** Like learn(), for gossip that may come from another region. If regions have rules or logins of their
+   *  own, the gossip is ignored. Otherwise its sender could invent a region at its own address. It would then
+   *  bypass the rules that apply to it, and we would send it the login that is meant for other regions. */
   learnFromRegion(name: string, texts: readonly string[], now: Millis): void {
     const { options } = this;
     if (!distinguishesRegions(options)) return this.learn(name, texts, now);
@@ -195,8 +200,8 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
     this.all.get(gateway)?.urls.replace(texts, url, this.limits.urlsMaxOf(gateway));
   }
 
-  /** A new server of a listed region has logged in. Returns true if it names a configured URL, which then
-   *  moves to it. */
+  /** A new server of a listed region has logged in. Returns true if it announces one of the region's
+   *  configured URLs, which is then assigned to that server. */
   #claimsUrl(name: string, texts: readonly string[]): boolean {
     const region = this.all.get(regionOf(name));
     const url = region?.urls.configured.find((each) => texts.includes(urlKey(each)));
@@ -218,8 +223,9 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
     this.log.info(`Discovered gateway "${name}"`);
   }
 
-  /** The region has just connected to us, so it probably answers too. This ends a pause only once a second:
-   *  two regions that close each other's connections would otherwise dial without any pause. */
+  /** Dials a region at once because it has just connected to us, and so is probably reachable. This happens
+   *  at most once a second: two regions that close each other's connections would otherwise redial without
+   *  any pause. */
   prompted(name: string, now: Millis): void {
     for (const remote of [this.all.get(name), this.all.get(regionOf(name))]) {
       if (remote?.state === "waiting" && now - remote.promptedAt >= REDIAL_MILLIS)
@@ -242,11 +248,14 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
     this.#continueRound(remote, now);
   }
 
-  protected dial({ name, round, urls, outage }: GatewayRemote): void {
-    const url = round.at(-1)!;
+  protected dial(remote: GatewayRemote): void {
+    this.world.dial(this.requestFor(remote, remote.round.at(-1)!));
+  }
+
+  requestFor({ name, urls, outage }: GatewayRemote, url: ServerUrl): DialRequest {
     const listed = entryOf(this.options, name)?.urls ?? [];
     const tlsName = urls.tlsNameOf(url, listed);
-    this.world.dial({ remote: name, outage, url: withLogin(this.options, name, url), tlsName });
+    return { remote: name, outage, url: withLogin(this.options, name, url), tlsName };
   }
 
   protected tryNext(remote: GatewayRemote, now: Millis): void {
@@ -255,7 +264,8 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
     this.#continueRound(remote, now);
   }
 
-  /** Whether discovered URLs and regions have used up their retries when this round fails. */
+  /** Whether this round is the last one that `connect_retries` allows. If it fails, discovered URLs and
+   *  regions may be forgotten. */
   #isLastRound({ outage, session }: GatewayRemote): boolean {
     return outage.attempts >= this.options.connectRetries && session === null;
   }
@@ -291,11 +301,11 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
 
   protected lost(remote: GatewayRemote, session: GatewayOutbound, now: Millis): void {
     const { explicit, reason } = remote;
-    // We closed it ourselves to apply other rules, or to drop old messages.
+    // Redial at once: we closed the connection ourselves, to apply new rules or to drop old messages.
     if (reason === "Configuration Changed" || (reason === "Standby" && session.abort))
       return remote.enter("waiting", now);
-    // A refused login does not count against a discovered region, which would be removed: its password may
-    // just have changed.
+    // If a discovered region refuses our login, that does not count as a failed attempt. Failed attempts get
+    // a discovered region removed, and this region may only have changed its password.
     const hasFailed = !session.ready || (explicit && !session.confirmed);
     if (hasFailed && this.isStarted) {
       remote.lastError = session.lastError || reason;
@@ -315,8 +325,8 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
   }
 }
 
-/** Repeated failures with the same cause are one event, so that a long outage does not push its start out of
- *  the history. */
+/** Adds an event to the remote's history, unless it repeats the cause of the previous failure. Otherwise a
+ *  long outage would push its own start out of the history. */
 function note({ history, outage }: GatewayRemote, event: RemoteEvent): void {
   const last = history.toArray().findLast(({ what }) => what === event.what);
   if (outage.attempts <= 1 || last?.why !== event.why) history.pushOver(event);

@@ -21,12 +21,13 @@ export abstract class CompressibleSession extends ProtocolSession {
   compression = "off";
   decoder: S2Decoder | null = null;
   encoder: S2Encoder | null = null;
-  /** null: the level does not depend on the round-trip time. */
+  /** The options by which s2_auto selects a level from the round-trip time; null if the level is fixed. */
   #levels: CompressionOptions | null = null;
 
   override receive(chunk: Uint8Array, now: Millis): void {
     this.lastActivity = now;
-    // The peer gave up before it read our INFO, so its -ERR is plain. No S2 stream begins with this byte.
+    // A first byte of "-" is an uncompressed -ERR from a peer that gave up before it read our INFO. No S2
+    // stream begins with this byte.
     if (this.decoder?.inBytes === 0 && chunk[0] === MINUS) this.decoder = null;
     if (this.decoder === null) return this.read(chunk, now);
     const fault = this.decoder.feed(chunk, (plain) => this.read(plain, now), this.mayDecode);
@@ -37,26 +38,26 @@ export abstract class CompressibleSession extends ProtocolSession {
     this.close("Parse Error");
   }
 
-  /** Returns the mode to use if the peer announced `theirs`. If that is unknown, closes the connection and
-   *  returns null. */
+  /** Returns the mode to use if the peer announced `theirs`. If we do not know that mode, closes the
+   *  connection and returns null. */
   agreeOn(own: CompressionMode, theirs: string): AgreedMode | null {
     const agreed = negotiated(own, theirs);
     if (agreed === null) this.close("Protocol Violation", `unsupported route compression mode "${theirs}"`);
     return agreed;
   }
 
-  /** From the next byte on, both directions are S2. Source: leafnode.md §9.2. */
+  /** Compresses both directions with S2, from the next byte on. Source: leafnode.md §9.2. */
   compress(options: CompressionOptions, mode: Exclude<AgreedMode, "off">, now: Millis): void {
     this.#levels = mode === "s2_auto" ? options : null;
     const level = mode === "s2_auto" ? levelFor(options, now - this.startedAt) : mode;
     this.decoder = new S2Decoder(S2_UNKNOWN_BLOCK_BYTES_MAX, this.core.s2Buffers);
     this.encoder = new S2Encoder(level);
     this.egress.encodeWith(this.encoder);
-    this.readsPlain = false;
     this.compression = level;
   }
 
-  /** The peer is trusted now: it may send blocks as large as any server's. */
+  /** Accepts S2 blocks up to the larger size limit that applies to servers. Call it once the peer is
+   *  trusted. */
   allowLargeBlocks(): void {
     if (this.decoder !== null) this.decoder.blockMax = S2_BLOCK_BYTES_MAX;
   }

@@ -1,6 +1,6 @@
-// Temporary interest in replies that a hub, or another server of our cluster, must send back over this
-// connection. Its clients see the reply subject of a forwarded request without its gateway prefix, so without
-// this interest their responses would not return. See
+// Temporary interest in reply subjects, which makes a hub or another server of our cluster send responses
+// back over this connection. That server's clients see the reply subject of a forwarded request without its
+// gateway prefix, so without this interest their responses would not return. See
 // docs/develop/decisions/0004-interest-between-hubs-and-gateways.md.
 
 import { AgedMap } from "../../lib/aged-map.ts";
@@ -23,26 +23,28 @@ export class ReplyInterest {
 
   constructor(
     private readonly core: SessionCore,
-    /** Number of members advertised to the peer for a subject of the store, without queue groups. */
+    /** Returns the weight of the plain interest (without a queue group) that we advertise to the peer for a
+     *  node of the interest store. */
     private readonly weightAt: (node: number) => number,
-    /** Advertises interest in the subject; 0: it ended. */
+    /** Advertises interest in the subject; a weight of 0 withdraws it. */
     private readonly advertise: (account: number, subject: Uint8Array, weight: 0 | 1) => void,
   ) {}
 
-  /** Sends interest in the reply without its prefix. A client may name any text as its reply. The peer would
-   *  close the connection for an invalid subject, and read a wildcard as interest in other subjects. */
+  /** Advertises interest in the reply subject, without its prefix. A client may put any text in its reply, so
+   *  only valid literal subjects are advertised: the peer would close the connection for an invalid subject,
+   *  and would read a wildcard as interest in other subjects. */
   add({ account, buf, from: start, to, prefixBytes, now }: WayBack): void {
     const from = start + prefixBytes;
     if (!isPublishable(buf, from, to) || hasWhiteSpace(buf, from, to)) return;
     const key = keyOf(account, buf, from, to);
-    const isNew = !this.#expected.delete(key);
+    const isNew = this.#expected.get(key) === undefined;
     if (isNew && !this.#expected.hasRoom(to - from)) return;
     const reply = buf.slice(from, to);
     this.#expected.set(key, { account, reply, until: now + REPLY_MAPPING_MILLIS });
     if (isNew) this.advertise(account, reply, 1);
   }
 
-  /** Removes expired interest, unless a subscription needs it now. */
+  /** Removes expired entries, and withdraws their interest unless a subscription now has the same subject. */
   expire(now: Millis): void {
     this.#expected.dropWhile(({ account, reply, until }) => {
       if (until <= now && !this.isSubscribed(account, reply)) this.advertise(account, reply, 0);
@@ -50,19 +52,20 @@ export class ReplyInterest {
     });
   }
 
-  /** Forgets all interest, which the peer no longer has. */
+  /** Forgets all entries without sending anything. Call it when the peer no longer has this interest. */
   clear(): void {
     this.#expected.dropWhile(() => true);
   }
 
-  /** Whether the peer has the reply as interest of the store. */
+  /** Whether the reply subject is already advertised to the peer, because of a subscription in the store. */
   isSubscribed(account: number, reply: Uint8Array): boolean {
     const node = this.core.store.node(account, reply, 0, reply.length);
     return node !== 0 && this.weightAt(node) > 0;
   }
 
-  /** Call it when plain interest in buf[from, to) begins or ends. Returns false if the peer has that line
-   *  already: nats-server counts a repeated one, and its other peers then keep the subject for ever. */
+  /** Call it when plain interest in buf[from, to) begins or ends. Returns false if the new interest must not
+   *  be sent, because the subject is already advertised as a reply. nats-server would count the interest
+   *  twice, and its other peers would then keep it for ever. */
   isNews(account: number, buf: Uint8Array, from: number, to: number, isAdded: boolean): boolean {
     if (this.#expected.size === 0) return true;
     const key = keyOf(account, buf, from, to);
@@ -70,7 +73,7 @@ export class ReplyInterest {
     return this.#expected.get(key) === undefined;
   }
 
-  /** Those that the peer has only from here. */
+  /** Yields the reply subjects that are advertised only by this class, and not for a subscription too. */
   *replies(): Iterable<Uint8Array> {
     for (const { account, reply } of this.#expected.values())
       if (!this.isSubscribed(account, reply)) yield reply;

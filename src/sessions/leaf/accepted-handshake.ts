@@ -10,25 +10,30 @@ import { type ActionOf, BEFORE_LOGIN, Handshake, type HandshakeTable } from "../
 import type { LeafAccepted } from "./accepted.ts";
 import { closeForEarlyFault, connectRefusal, ownerOf } from "./admission.ts";
 
-type AcceptedStep = "AwaitsConnect" | "AwaitsCompressedConnect" | "ChecksLogin" | "AwaitsResumable" | "Done";
+type AcceptedStep =
+  | "AwaitingConnect"
+  | "AwaitingCompressedConnect"
+  | "CheckingLogin"
+  | "AwaitingResumable"
+  | "Done";
 
-/** ResumableBegins does not come if the connection continues the resumable link of an earlier session. */
+/** ResumableBegins is not raised if the connection continues the resumable link of an earlier session. */
 type AcceptedResult = "Compressed" | "Admitted" | "AdmittedAsResumable" | "ResumableBegins";
 
 const STEPS: HandshakeTable<AcceptedStep, AcceptedResult, ActionOf<AcceptedHandshake>> = {
-  AwaitsConnect: {
+  AwaitingConnect: {
     ...BEFORE_LOGIN,
-    INFO: ["AwaitsConnect", "negotiate"],
-    Compressed: ["AwaitsCompressedConnect", "greet"],
-    CONNECT: ["ChecksLogin", "checkLogin"],
+    INFO: ["AwaitingConnect", "negotiate"],
+    Compressed: ["AwaitingCompressedConnect", "greet"],
+    CONNECT: ["CheckingLogin", "checkLogin"],
   },
-  AwaitsCompressedConnect: { ...BEFORE_LOGIN, CONNECT: ["ChecksLogin", "checkLogin"] },
-  ChecksLogin: {
+  AwaitingCompressedConnect: { ...BEFORE_LOGIN, CONNECT: ["CheckingLogin", "checkLogin"] },
+  CheckingLogin: {
     ...BEFORE_LOGIN,
     Admitted: ["Done", "begin"],
-    AdmittedAsResumable: ["AwaitsResumable", "requestResumable"],
+    AdmittedAsResumable: ["AwaitingResumable", "requestResumable"],
   },
-  AwaitsResumable: { ...BEFORE_LOGIN, ResumableBegins: ["Done", "begin"] },
+  AwaitingResumable: { ...BEFORE_LOGIN, ResumableBegins: ["Done", "begin"] },
   Done: { INFO: ["Done", "none"], CONNECT: ["Done", "none"] },
 };
 
@@ -38,7 +43,7 @@ export class AcceptedHandshake extends Handshake<LeafAccepted, AcceptedStep, Acc
 
   /** Sends our INFO. */
   constructor(session: LeafAccepted) {
-    super(session, STEPS, "AwaitsConnect", session.startedAt + session.options.authTimeoutMillis);
+    super(session, STEPS, "AwaitingConnect", session.startedAt + session.options.authTimeoutMillis);
     this.greet();
   }
 
@@ -54,7 +59,7 @@ export class AcceptedHandshake extends Handshake<LeafAccepted, AcceptedStep, Acc
     const fields = session.readDocument();
     if (fields === null) return;
     const { compression, maxPayload } = leafInfo(fields);
-    // A leaf node without compression never sends it.
+    // Only this INFO carries the leaf node's max_payload, and a leaf node without compression never sends it.
     session.payload.announce(maxPayload);
     const agreed = session.agreeOn(mode, compression ?? "");
     if (agreed === null || agreed === "off") return;
@@ -84,8 +89,9 @@ export class AcceptedHandshake extends Handshake<LeafAccepted, AcceptedStep, Acc
       );
     }
     const refusal = connectRefusal(asked, session.own.cluster, session.options.minVersion);
-    // Without this INFO, a current leaf node would not recognize a leaf node port and would reconnect too
-    // early. Source: nats-server 2.15 server/leafnode.go, processLeafNodeConnect.
+    // Send the second INFO before refusing an old version. Without that INFO, a recent nats-server would not
+    // recognize the port as a leaf node port, and would reconnect too early. Source: nats-server 2.15
+    // server/leafnode.go, processLeafNodeConnect.
     if (refusal?.[0] === "Minimum Version Required" && asked.resumableVersion === 0) session.welcome(login);
     if (refusal !== null) return session.refuse(...refusal);
     this.#admitted = [asked, login];

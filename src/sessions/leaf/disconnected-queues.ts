@@ -1,15 +1,15 @@
-// The queue groups of a peer whose resumable link has no connection: after a second, other members get their
-// messages, here and on other servers. Requests that only this peer could answer fail.
+// Suspends the queue groups of a peer whose resumable link has lost its connection. After a second, their
+// messages go to other members, here and on other servers. Requests that only this peer could answer fail.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
+import { UNREACHABLE_MILLIS } from "../../wan/resumable/options.ts";
 import type { SessionCore } from "../common/core.ts";
-import { UNREACHABLE_MILLIS } from "../common/resumable.ts";
 import type { OwnedRows } from "../inter-server/owned-rows.ts";
 
 export class DisconnectedQueues {
   deadline: Millis = NEVER;
   isUnreachable = false;
-  /** The number of members by interest row, while the store has 0. */
+  /** The original number of members of each interest row, saved while its weight in the store is 0. */
   readonly #weights = new Map<number, number>();
 
   constructor(
@@ -41,7 +41,7 @@ export class DisconnectedQueues {
     this.#weights.clear();
   }
 
-  /** Receivers that were found before are looked up again. */
+  /** Sets whether the peer is reachable, and invalidates all cached receivers. */
   #reaches(isReachable: boolean): void {
     this.isUnreachable = !isReachable;
     this.core.generations.moved();

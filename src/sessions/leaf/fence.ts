@@ -1,6 +1,8 @@
-// The fence: a login at the cluster with the names of another server. The hub takes it for a reconnect and
-// closes that server's connection, so nothing arrives twice, even after a false alarm. Source: leafnode.md
-// §7.
+// Fencing: this server logs in at the cluster with the server name and cluster name of another server. The
+// hub treats that as a reconnect and closes the other server's connection. So no message arrives twice, even
+// if the other server was wrongly thought to have failed. Source: leafnode.md §7.
+
+import type { DialFailure } from "../common/close.ts";
 
 /** The names with which a server logs in at the cluster. */
 export interface HubLogin {
@@ -8,7 +10,7 @@ export interface HubLogin {
   readonly cluster: string;
 }
 
-/** A login at one server of the cluster, by its id. */
+/** A login at one server of the cluster. `hub` is that server's id. */
 export interface HubSeat extends HubLogin {
   readonly hub: string;
 }
@@ -22,18 +24,19 @@ export interface FenceOrder {
 export class Fence {
   #hasLoggedIn = false;
 
-  /** Each URL gets an attempt. `done` is called once. */
+  /** `attempts` is the number of URLs to try. `done` is called once, at the end. Its arguments say whether
+   *  any login succeeded, and why the last attempt ended. */
   constructor(
     private readonly order: FenceOrder,
     private attempts: number,
-    private readonly done: (hasLoggedIn: boolean) => void,
+    private readonly done: (hasLoggedIn: boolean, failure?: DialFailure) => void,
   ) {}
 
   get seat(): HubSeat {
     return this.order.seat;
   }
 
-  /** Whether an attempt that has waited should still begin. */
+  /** Whether an attempt that has waited in the login queue is still needed. */
   get isNeeded(): boolean {
     return this.attempts > 0 && this.order.isNeeded();
   }
@@ -42,10 +45,10 @@ export class Fence {
     return this.seat.hub === "" || this.seat.hub === hub;
   }
 
-  attemptEnded(hasLoggedIn: boolean): void {
+  attemptEnded(hasLoggedIn: boolean, failure?: DialFailure): void {
     if (this.attempts === 0) return;
     this.#hasLoggedIn ||= hasLoggedIn;
     this.attempts = hasLoggedIn && this.seat.hub !== "" ? 0 : this.attempts - 1;
-    if (this.attempts === 0) this.done(this.#hasLoggedIn);
+    if (this.attempts === 0) this.done(this.#hasLoggedIn, failure);
   }
 }

@@ -1,15 +1,15 @@
-// Options of leaf node connections, inbound and outbound, as plain values.
+// Options of leaf node connections, accepted and solicited, as plain values.
 
 import type { Millis } from "../../lib/clock.ts";
 import type { LinkOptions } from "../../wan/lanes/options.ts";
-import type { ResumableOptions } from "../common/resumable.ts";
+import type { ResumableOptions } from "../../wan/resumable/options.ts";
 import type { ServerUrl } from "../dialing/server-url.ts";
 import type { CompressionOptions } from "../inter-server/compression.ts";
 
 /** The URL of a hub. A user without a password is a token (leafnode.md §2.2). */
 export interface LeafUrl extends ServerUrl {
   readonly scheme: "nats" | "tls" | "ws" | "wss";
-  /** For ws and wss, without `/leafnode`: "" or "/base". */
+  /** The path of a ws or wss URL, without `/leafnode`: "" or "/base". */
   readonly path: string;
 }
 
@@ -20,7 +20,8 @@ export interface LeafIdentity {
   /** The nats-server version whose behavior is implemented. */
   readonly version: string;
   readonly cluster: string;
-  /** The cluster name for logging in at hubs, if it is another one: see src/sidecar/failover/presence.ts. */
+  /** The cluster name for logging in at hubs, if it differs from `cluster`: see
+   *  src/sidecar/failover/presence.ts. */
   readonly loginCluster?: string;
   readonly maxPayload: number;
 }
@@ -29,7 +30,7 @@ export interface LeafIdentity {
 export interface LeafUser {
   readonly user: string;
   readonly password: string;
-  /** null: the account of the block, or the global account. */
+  /** The user's account. null: the account of the `authorization` block, or else the global account. */
   readonly account: string | null;
 }
 
@@ -42,7 +43,7 @@ export interface LeafAuthorization {
   readonly account: string | null;
 }
 
-/** Limits of all leaf node connections, inbound and outbound. */
+/** Limits of all leaf node connections, accepted and solicited. */
 export interface LeafLimits {
   readonly pingMillis: Millis;
   readonly pingMax: number;
@@ -59,19 +60,19 @@ export interface LeafListenOptions {
   readonly port: number;
   /** `host:port` of each listener of this cluster for leaf nodes, sent as leafnode_urls; at least our own. */
   readonly urls: readonly string[];
-  /** The same for WebSocket; empty without such a listener. */
+  /** Like `urls`, for WebSocket listeners; empty without such a listener. */
   readonly webSocketUrls: readonly string[];
   readonly authTimeoutMillis: Millis;
   readonly compression: CompressionOptions;
-  /** As x.y.z; null: any. */
+  /** The oldest version that a leaf node may have, as x.y.z; null: any version. */
   readonly minVersion: string | null;
-  /** Sends no leaf node the interest of other leaf nodes. */
+  /** No leaf node gets the interest of other leaf nodes. */
   readonly isolate: boolean;
   readonly tlsRequired: boolean;
   readonly tlsVerify: boolean;
   /** TLS begins before INFO: always, never, or if a first byte arrives within this time. */
   readonly handshakeFirst: boolean | Millis;
-  /** The certificate names the user. */
+  /** The user is taken from the leaf node's TLS certificate. */
   readonly verifyAndMap: boolean;
   /** null: leaf nodes log in like clients. */
   readonly authorization: LeafAuthorization | null;
@@ -83,7 +84,7 @@ export interface LeafCredentials {
   readonly seed: string;
   /** The public key of the user's account in the cluster; "" if the JWT cannot be decoded. */
   readonly clusterAccount: string;
-  /** Since 1970; Infinity if the user does not expire. */
+  /** When the user expires, in milliseconds since 1970; Infinity if the user does not expire. */
   readonly expiresAt: Millis;
   /** The user's limit of a payload, in bytes; -1: none. */
   readonly payloadMax: number;
@@ -97,7 +98,8 @@ export interface LeafProxy {
 }
 
 export interface LeafRemoteOptions {
-  /** The position of its entry in the configuration. The remotes of one folder of credentials share it. */
+  /** The position of the remote's entry in the configuration. An entry with a folder of credentials yields
+   *  several remotes, which all have the same index. */
   readonly index: number;
   readonly urls: readonly LeafUrl[];
   /** The local account of the connection; "" with `inspect`. */
@@ -135,11 +137,12 @@ export interface LeafRemoteOptions {
 export interface LeafOptions {
   readonly identity: LeafIdentity;
   readonly limits: LeafLimits;
-  /** The resumable links that carry connections with other Isthmus servers. */
+  /** The options of resumable links with other Isthmus servers. */
   readonly resumable: ResumableOptions;
   /** null: leaf nodes are not accepted. */
   readonly listen: LeafListenOptions | null;
   readonly remotes: readonly LeafRemoteOptions[];
-  /** The configuration states it, so a sidecar without a remote that inspects has no problem. */
+  /** The configuration declares that the cluster has no imports. A sidecar without an `inspect` remote is
+   *  then not reported as a problem. */
   readonly clusterHasNoImports: boolean;
 }

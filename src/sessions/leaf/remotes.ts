@@ -2,7 +2,7 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import type { Random } from "../../lib/random.ts";
-import type { CloseReason } from "../common/close.ts";
+import type { CloseReason, DialFailure } from "../common/close.ts";
 import type { Session } from "../common/session.ts";
 import { pauseFactor } from "../dialing/outage.ts";
 import type { RemotesContext } from "../dialing/remotes.ts";
@@ -18,19 +18,20 @@ import type { LeafSolicited } from "./solicited.ts";
 /** A connection to open. */
 export interface LeafDialRequest {
   readonly remote: LeafRemote;
-  /** With the user and password to send, also for a URL that the hub announced. */
+  /** The URL to dial. It includes the user and password to send, even if the hub announced it without
+   *  them. */
   readonly url: LeafUrl;
   /** The host name for verifying the certificate. */
   readonly tlsName: string;
-  /** The connection is an attempt of this fence, and none of the remote. */
+  /** The connection is a login attempt of this fence, and not the remote's own connection. */
   readonly fence?: Fence;
 }
 
 /** Minimum pause, so that no configuration causes a busy loop. */
 const PAUSE_MILLIS_MIN: Millis = 10;
 
-/** Maximum pause before another server of the cluster is dialed, so that a fleet does not do it all at
- *  once. */
+/** After a hub is lost, another server of its cluster is dialed after a random pause of up to this length.
+ *  The pause keeps many leaf nodes from dialing that server at once. */
 const OTHER_HUB_MILLIS: Millis = 50;
 
 const NAMED_URLS_MAX = 3;
@@ -38,14 +39,16 @@ const NAMED_URLS_MAX = 3;
 /** One entry of `leafnodes.remotes`. */
 export class LeafRemote extends ResumableRemote<LeafSolicited, "disabled"> {
   readonly urls: HubUrls;
-  /** The last connection ended because another one logged in with our names. */
+  /** The last connection ended because another server logged in with our server name and cluster name; see
+   *  fence.ts. */
   wasFenced = false;
   /** The cluster of the hub at the last connection; "" before the first one. */
   cluster = "";
-  /** Number of connections that a loop has closed: in all, and since the last other reason. */
+  /** The number of connections closed by loop detection: in total, and since the last close for another
+   *  reason. */
   loops = 0;
   loopsInRow = 0;
-  /** When its account was added to the running server; -Infinity if the account had a remote before. */
+  /** When a reload added the first remote for this account; -Infinity if the account had a remote before. */
   addedAt: Millis = Number.NEGATIVE_INFINITY;
 
   constructor(
@@ -71,10 +74,11 @@ export class LeafRemote extends ResumableRemote<LeafSolicited, "disabled"> {
 export class LeafRemotes extends ResumableRemotes<LeafSolicited, LeafRemote> {
   /** In the order of the configuration. */
   all: readonly LeafRemote[];
-  /** Those that connect an account: all but the one with `inspect`. */
+  /** The remotes that connect an account: all except the one with `inspect`. */
   ofAccounts: readonly LeafRemote[];
   protected readonly noun = "leafnode remote";
-  /** null: all remotes dial at once, because each login at a distant hub takes long. */
+  /** Limits the concurrent logins at nearby hubs. It is null for distant hubs: each login there takes long,
+   *  so all remotes dial at once. */
   readonly logins: LoginQueue | null;
 
   constructor(
@@ -122,7 +126,8 @@ export class LeafRemotes extends ResumableRemotes<LeafSolicited, LeafRemote> {
     this.connected(remote, now, leafUrlKey(remote.urls.current!));
   }
 
-  /** The connection is open, and forwards nothing. `why`: "" if the election of our region decides it. */
+  /** Records that the connection is open as a standby, and forwards nothing. `why` is "" if the reason is the
+   *  election in our region. */
   standsBy(session: Session, why: string, now: Millis): void {
     const remote = this.remoteOf(session);
     if (remote === undefined) return;
@@ -137,9 +142,9 @@ export class LeafRemotes extends ResumableRemotes<LeafSolicited, LeafRemote> {
     this.log.info(why === "" ? text : `${text}: ${why}`, fields);
   }
 
-  /** Makes the cluster close the connection of another server, in the account of the remote. Only a
-   *  connection tells which hub a URL leads to. So the URL of one to the right hub is tried first, and then
-   *  all others at once. */
+  /** Makes the cluster close the connection of another server, in the account of the remote. We only know
+   *  which hub a URL leads to once we are connected. So the URL of an existing connection to the wanted hub
+   *  is tried first, and then all other URLs at once. */
   fence(remote: LeafRemote, order: FenceOrder, done: (hasLoggedIn: boolean) => void): void {
     const attempt = (urls: readonly LeafUrl[], then: typeof done): void => {
       const fence = new Fence(order, urls.length, then);
@@ -153,13 +158,25 @@ export class LeafRemotes extends ResumableRemotes<LeafSolicited, LeafRemote> {
     else attempt(known, (hasLoggedIn) => (hasLoggedIn ? done(true) : attempt(others, done)));
   }
 
+  /** Tests the login: opens a second connection to this session's URL, logs in, and disconnects at once. It
+   *  uses a fence with a name that no server has, so the hub closes no other connection. Resolves to null if
+   *  the hub accepts the login. */
+  tryLogin({ entry, seat, url }: LeafSolicited): Promise<DialFailure | null> {
+    const order = { seat: { ...seat, name: `${seat.name}-login-check`, hub: "" }, isNeeded: () => true };
+    return new Promise((resolve) => {
+      const fence = new Fence(order, 1, (hasLoggedIn, failure) => resolve(hasLoggedIn ? null : failure!));
+      this.#dial({ ...requestFor(entry, url), fence });
+    });
+  }
+
   override stop(): void {
     super.stop();
     this.logins?.clear();
   }
 
   #dial(request: LeafDialRequest): void {
-    // The other connections wait for the one that inspects.
+    // The `inspect` connection, which reads the cluster's imports, skips the login queue, because the other
+    // connections wait for it.
     if (this.logins === null || request.remote.options.inspect === true) this.world.dialLeaf(request);
     else this.logins.add(request);
   }
@@ -213,7 +230,7 @@ export class LeafRemotes extends ResumableRemotes<LeafSolicited, LeafRemote> {
   }
 
   protected lost(remote: LeafRemote, session: LeafSolicited, now: Millis): void {
-    // We closed it ourselves, to go on as a standby.
+    // Redial at once: we closed the connection ourselves, to reconnect as a standby.
     if (remote.reason === "Standby" && session.ready) return remote.enter("waiting", now);
     const extra = extraDelayOf(remote, session, now);
     if (extra === 0 && hasOtherHub(remote, session, now)) return this.wait(remote, now, OTHER_HUB_MILLIS);
@@ -243,23 +260,26 @@ function hasJoined({ ready, isStandby }: LeafSolicited): boolean {
   return ready || isStandby;
 }
 
-/** The reconnect interval, longer after many failed rounds. The first round after a cut does not wait. */
+/** Returns the pause before the next dial: the reconnect interval, which grows after many failed rounds. A
+ *  round tries each URL once. After a resumable link has lost its connection, the dials of the first round
+ *  have only the minimum pause. */
 function pauseOf({ session, outage, urls, options }: LeafRemote): Millis {
   const rounds = outage.attempts / urls.order.length;
   if (session !== null && rounds < 1) return PAUSE_MILLIS_MIN;
   return Math.max(PAUSE_MILLIS_MIN, options.reconnectMillis) * pauseFactor(rounds);
 }
 
-/** The added pause when the two ends must not be connected, as with a loop. Some changes look like a loop for
- *  a moment: a failover, or a start of all servers of a region. They get no added pause; a real loop closes
- *  the next connection too. */
+/** Returns the extra pause before the next dial, for errors that a retry does not fix, such as a loop. A
+ *  failover, or a start of all servers of a region, can look like a loop for a moment. So there is no extra
+ *  pause when a loop is first detected. A real loop closes the next connection too, and the pause applies
+ *  then. */
 function extraDelayOf(remote: LeafRemote, { delayMillis, startedAt }: LeafSolicited, now: Millis): Millis {
   const mayPass = remote.loopsInRow === 1 || now - startedAt > delayMillis;
   return mayPass ? 0 : delayMillis;
 }
 
-/** Whether another server of the cluster can replace the lost one at once. After a short connection, it would
- *  probably close for the same reason. */
+/** Whether another server of the cluster can replace the lost one at once. Not if the lost connection was
+ *  short-lived: the next one would probably close for the same reason. */
 function hasOtherHub({ urls, options }: LeafRemote, session: LeafSolicited, now: Millis): boolean {
   const hasLasted = hasJoined(session) && now - session.startedAt > options.reconnectMillis;
   return urls.order.length > 1 && hasLasted;

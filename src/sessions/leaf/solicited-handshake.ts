@@ -8,18 +8,18 @@ import { FENCE_LOGIN_MILLIS, HUB_SNAPSHOT_MILLIS } from "../../lib/limits.ts";
 import { makeLinkId } from "../../lib/random.ts";
 import { type LeafInfo, leafInfo } from "../../protocol/leaf-documents.ts";
 import { leafCompressionInfoLine, leafConnectLine, NO_JETSTREAM } from "../../protocol/leaf-writer.ts";
-import { isPlain, type ResumableOptions } from "../common/resumable.ts";
+import { isPlain, type ResumableOptions } from "../../wan/resumable/options.ts";
 import { type ActionOf, BEFORE_LOGIN, Handshake, type HandshakeTable } from "../inter-server/handshake.ts";
 import { closeForEarlyFault, clusterNameRefusal } from "./admission.ts";
 import type { LeafSession } from "./session.ts";
 import type { LeafSolicited } from "./solicited.ts";
 
 type SolicitedStep =
-  | "AwaitsInfo"
-  | "AwaitsTls"
+  | "AwaitingInfo"
+  | "AwaitingTls"
   | "Negotiating"
-  | "AwaitsCompressedInfo"
-  | "AwaitsWelcome"
+  | "AwaitingCompressedInfo"
+  | "AwaitingWelcome"
   | "Done";
 
 /** TransportReady: TLS is established or not needed. Welcomed: the hub has answered CONNECT with an INFO, or
@@ -29,21 +29,21 @@ type SolicitedResult = "NeedsTls" | "TransportReady" | "Plain" | "Compressed" | 
 const BEFORE_CONNECT = { ...BEFORE_LOGIN, CONNECT: ["Closed", "unexpected"] } as const;
 
 const STEPS: HandshakeTable<SolicitedStep, SolicitedResult, ActionOf<SolicitedHandshake>> = {
-  AwaitsInfo: {
+  AwaitingInfo: {
     ...BEFORE_CONNECT,
-    INFO: ["AwaitsInfo", "checkHub"],
-    NeedsTls: ["AwaitsTls", "startTls"],
+    INFO: ["AwaitingInfo", "checkHub"],
+    NeedsTls: ["AwaitingTls", "startTls"],
     TransportReady: ["Negotiating", "negotiate"],
   },
-  AwaitsTls: {
+  AwaitingTls: {
     ...BEFORE_CONNECT,
     INFO: ["Closed", "unexpected"],
     TransportReady: ["Negotiating", "negotiate"],
   },
-  Negotiating: { Plain: ["AwaitsWelcome", "connect"], Compressed: ["AwaitsCompressedInfo", "none"] },
-  AwaitsCompressedInfo: { ...BEFORE_CONNECT, INFO: ["AwaitsWelcome", "connectCompressed"] },
-  AwaitsWelcome: {
-    INFO: ["AwaitsWelcome", "update"],
+  Negotiating: { Plain: ["AwaitingWelcome", "connect"], Compressed: ["AwaitingCompressedInfo", "none"] },
+  AwaitingCompressedInfo: { ...BEFORE_CONNECT, INFO: ["AwaitingWelcome", "connectCompressed"] },
+  AwaitingWelcome: {
+    INFO: ["AwaitingWelcome", "update"],
     Welcomed: ["Done", "join"],
     Late: ["Closed", "giveUp"],
   },
@@ -63,7 +63,7 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
   #whyLate = "no INFO from the hub";
 
   constructor(session: LeafSolicited) {
-    super(session, STEPS, "AwaitsInfo", session.startedAt + session.options.firstInfoTimeoutMillis);
+    super(session, STEPS, "AwaitingInfo", session.startedAt + session.options.firstInfoTimeoutMillis);
   }
 
   get isDone(): boolean {
@@ -92,7 +92,7 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
     const { session } = this;
     const info = this.#info!;
     const { compression, firstInfoTimeoutMillis } = session.options;
-    // A fence sends nothing, and compression would cost the hub more than the login.
+    // A fence only logs in, and setting up compression would cost the hub more than the login itself.
     const isOff = session.transport.webSocket || session.fence !== null || this.#isResumable(info);
     const agreed = session.agreeOn(isOff ? "off" : compression.mode, info.compression ?? "");
     if (agreed === null) return;
@@ -106,10 +106,13 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
     this.on("Compressed", now);
   }
 
-  /** Whether the connection will be a resumable link. It has its own compression. A server with gateways may
-   *  have a standby, which waits until the hub notices that the connection is lost. */
+  /** Whether the connection will be a resumable link. Such a link has its own compression. A server with
+   *  gateways never uses a resumable link to its hub, because that server may have a standby. The standby
+   *  waits until the hub notices that the active server's connection is lost, and a resumable link would make
+   *  the hub notice later. */
   #isResumable({ resumableVersion }: LeafInfo): boolean {
     const { session } = this;
+    if (session.fence !== null) return false;
     const isPossible = resumableVersion > 0 && session.encoder === null && !session.transport.webSocket;
     return isPossible && !session.core.hasGateways && !isPlain(session.host.resumableOptions);
   }
@@ -156,14 +159,14 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
     session.allowLargeBlocks(); // The hub's next lines are a snapshot of all its interest.
     session.permit({ ...info, import: null, export: null });
     this.#discover(info, true);
-    // nats-server answers when it has made that snapshot. Giving up earlier would only make it begin another
-    // one.
+    // nats-server answers only after it has built its snapshot of interest. Giving up earlier would only make
+    // it build another one.
     const millis = session.fence === null ? HUB_SNAPSHOT_MILLIS : FENCE_LOGIN_MILLIS;
     this.#waitUntil(now + millis, "no INFO from the hub after CONNECT");
     if (!info.infoOnConnect) this.on("Welcomed", now);
   }
 
-  /** Takes the hub's properties, or closes the connection if it leads to the wrong server. */
+  /** Stores the hub's properties from its INFO, or closes the connection if it leads to the wrong server. */
   #identify(info: LeafInfo): void {
     const { session } = this;
     const { identity } = session;
@@ -205,13 +208,14 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
   #discover(info: LeafInfo, isFirst: boolean): void {
     const { session } = this;
     const urls = session.transport.webSocket ? info.webSocketUrls : (info.urls ?? []);
-    // Only the first INFO of a connection says by an empty list that there are no other URLs.
+    // An empty list means "no other URLs" only in the first INFO of a connection.
     if (urls.length > 0 || isFirst) session.host.remotes.discovered(session, urls);
   }
 
   join(now: Millis): void {
     const { session } = this;
-    // Not checked earlier, since a hub normally refuses this itself, and then its log names the reason.
+    // Check for equal cluster names only after CONNECT. That gives the hub the chance to refuse the
+    // connection first, which it normally does, so that the reason appears in the hub's log too.
     if (session.cluster !== "" && session.cluster === session.identity.cluster) {
       session.delayMillis = LOOP_DELAY_MILLIS;
       const text = "remote leafnode has same cluster name";
@@ -240,7 +244,7 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
     closeForEarlyFault(this.session, "verb-unknown");
   }
 
-  /** Returns null if the connection is closed for the INFO in the frame. */
+  /** Parses the INFO in the frame. Returns null if it is unreadable, which closes the connection. */
   #readInfo(): LeafInfo | null {
     const fields = this.session.readDocument();
     this.#info = fields && leafInfo(fields);
@@ -253,7 +257,7 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
   }
 }
 
-/** Like nats-server's names, such as s2_auto. */
+/** Returns the name of the link's compression, in the style of nats-server's names such as s2_auto. */
 function nameOf({ compression }: ResumableOptions): string {
   return compression === "off" ? "off" : `zstd_${compression}`;
 }

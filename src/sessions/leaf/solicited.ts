@@ -32,7 +32,7 @@ const EVERYTHING: Permission = { allow: null, deny: [] };
 export class LeafSolicited extends HubSession {
   /** Extra time before the next connection. Source: leafnode.md §10. */
   delayMillis: Millis = 0;
-  /** The connection is only an attempt of this fence. */
+  /** The fence for which this connection only logs in; null for a normal connection. */
   readonly fence: Fence | null;
   override readonly refusedInterest: RefusedInterest = new RefusedInterest(this);
   protected readonly handshake: SolicitedHandshake;
@@ -84,7 +84,8 @@ export class LeafSolicited extends HubSession {
     this.lastError = text;
     if (/maximum subscriptions exceeded/i.test(text)) {
       this.refusedInterest.refused();
-      // There is one for each line and attempt. The list of problems says how long it lasts.
+      // The hub sends this error for every refused line and every retry, so do not log repeats. Monitoring
+      // lists it as a problem for as long as it lasts.
       if (isRepeated) return;
     }
     const reason = reasonOfError(text);
@@ -123,7 +124,7 @@ export class LeafSolicited extends HubSession {
   protected override onClosing(): void {
     super.onClosing();
     this.refusedInterest.clear();
-    this.fence?.attemptEnded(this.handshake.isDone);
+    this.fence?.attemptEnded(this.handshake.isDone, { reason: this.closing!, why: this.lastError });
   }
 
   override get permitted(): HubSession["permitted"] {
@@ -154,7 +155,8 @@ export class LeafSolicited extends HubSession {
   follow(rule: ImportRule): void {
     const { interestSender, rule: old } = this;
     const allowsMore = old.streams.some((subject) => !rule.streams.includes(subject));
-    // Interest can only be added to a complete snapshot: the hub would count a repeated line twice.
+    // A rule that allows more subjects must wait until no snapshot or switchover is in progress. Before that,
+    // we cannot tell which interest lines the hub already has, and the hub would count a repeated line twice.
     const isBusy = !interestSender.isIdle || this.core.switchoverGroups.has(this.account);
     if (allowsMore && isBusy) return;
     this.rule = rule;
@@ -165,7 +167,7 @@ export class LeafSolicited extends HubSession {
     if (rule.services.join() !== old.services.join()) this.reviewInterest();
   }
 
-  /** Returns the previous `in`. */
+  /** Recomputes `in` and `out` from the permissions and the import rule. Returns the previous `in`. */
   #setFilters(): SubjectFilter {
     const before = this.in;
     this.in = this.#permitted.in.alsoDenying({ deny: this.rule.streams });
@@ -182,14 +184,16 @@ export class LeafSolicited extends HubSession {
     return isOwn && super.maySend(buf, from, to);
   }
 
-  /** The hub's copy of an imported message is dropped, and is no loss: the original crosses in the exporting
-   *  account. But for a queue group, the hub has chosen one of the two. */
+  /** Drops the hub's copy of an imported message. Nothing is lost, because the original crosses in the
+   *  exporting account. A message for a queue group is accepted, though: for a group, the hub sends either
+   *  the copy or the original, never both. */
   protected override mayReceive(buf: Uint8Array, from: number, to: number): boolean {
     if (!this.rule.streamList.has(buf, from, to) || isServersOwn(buf, from, to, false))
       return super.mayReceive(buf, from, to);
     const { queuesFrom, queuesTo } = this.core.frame;
     if (queuesTo === queuesFrom) return false;
-    // The group of a switchover stands for interest that the exporting account has too.
+    // A switchover's group does not count as a queue group here. That group only repeats interest that we
+    // already advertise, and for that interest the original message crosses in the exporting account.
     const groups = textOf(buf, queuesFrom, queuesTo).split(" ");
     const isForGroup = groups.some((name) => !name.startsWith(SWITCHOVER_PREFIX));
     return isForGroup && this.#permitted.in.allows(buf, from, to);

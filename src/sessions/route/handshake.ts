@@ -14,26 +14,26 @@ import { type ActionOf, BEFORE_LOGIN, Handshake, type HandshakeTable } from "../
 import { clusterRefusal, connectRefusal, serverRefusal, slotRefusal } from "./admission.ts";
 import type { RouteSession } from "./session.ts";
 
-/** A route that we dialed begins with AwaitsInfo. Registering: if there is a second route to the same server,
- *  the other end may have to decide which one stays. */
-type RouteStep = "AwaitsConnect" | "AwaitsInfo" | "AwaitsCompressedInfo" | "Registering" | "Done";
+/** A route that we dialed begins with the step AwaitingInfo. If there is a second route to the same server,
+ *  the handshake may wait in the step Registering until the other end has decided which route stays. */
+type RouteStep = "AwaitingConnect" | "AwaitingInfo" | "AwaitingCompressedInfo" | "Registering" | "Done";
 type RouteResult = "Admitted" | "Plain" | "Compressed" | "Registered";
 
 const BEFORE_INFO = { Interest: ["Closed", "unexpected"], Late: ["Closed", "timeOut"] } as const;
 
 const STEPS: HandshakeTable<RouteStep, RouteResult, ActionOf<RouteHandshake>> = {
-  AwaitsConnect: {
+  AwaitingConnect: {
     ...BEFORE_LOGIN,
-    CONNECT: ["AwaitsConnect", "checkLogin"],
-    Admitted: ["AwaitsInfo", "admit"],
+    CONNECT: ["AwaitingConnect", "checkLogin"],
+    Admitted: ["AwaitingInfo", "admit"],
   },
-  AwaitsInfo: {
+  AwaitingInfo: {
     ...BEFORE_INFO,
-    INFO: ["AwaitsInfo", "negotiate"],
+    INFO: ["AwaitingInfo", "negotiate"],
     Plain: ["Registering", "identify"],
-    Compressed: ["AwaitsCompressedInfo", "none"],
+    Compressed: ["AwaitingCompressedInfo", "none"],
   },
-  AwaitsCompressedInfo: { ...BEFORE_INFO, INFO: ["Registering", "identify"] },
+  AwaitingCompressedInfo: { ...BEFORE_INFO, INFO: ["Registering", "identify"] },
   Registering: { Registered: ["Done", "begin"], Late: ["Closed", "closeDuplicate"] },
   Done: {},
 };
@@ -45,7 +45,7 @@ export class RouteHandshake extends Handshake<RouteSession, RouteStep, RouteResu
     super(
       session,
       STEPS,
-      solicited === null ? "AwaitsConnect" : "AwaitsInfo",
+      solicited === null ? "AwaitingConnect" : "AwaitingInfo",
       startedAt + options.authTimeoutMillis,
     );
     if (solicited === null) this.#sendInfo(options.compression.mode);
@@ -81,7 +81,8 @@ export class RouteHandshake extends Handshake<RouteSession, RouteStep, RouteResu
     this.session.startPings(now);
   }
 
-  /** Agrees on compression. The end that dialed asks in clear, and the other one answers compressed. */
+  /** Agrees on compression. The end that dialed sends its INFO uncompressed, and the other end answers with a
+   *  compressed one. */
   negotiate(now: Millis): void {
     const { session } = this;
     const info = this.#checkedInfo();
@@ -116,7 +117,7 @@ export class RouteHandshake extends Handshake<RouteSession, RouteStep, RouteResu
     this.#register(info, now);
   }
 
-  /** Returns the INFO in the frame; null if the connection is closed for it. */
+  /** Returns the INFO in the frame; null if it made us close the connection. */
   #checkedInfo(): RouteInfo | null {
     const { session } = this;
     const { options, solicited, host } = session;
@@ -127,24 +128,27 @@ export class RouteHandshake extends Handshake<RouteSession, RouteStep, RouteResu
     if (refusal !== null) session.refuse(...refusal);
     else if (info.serverId === options.identity.serverId) this.closeDuplicate();
     else if (solicited !== null && host.hasRoute(info.serverId)) {
-      // The other server does not get our INFO, after which it might close the route that is in use.
+      // Close before sending our INFO: on receiving it, the other server might close the route that is in
+      // use.
       session.serverId = info.serverId;
       this.closeDuplicate();
     }
     return session.closing === null ? info : null;
   }
 
-  /** Agrees with the other server on the accounts of this connection. Returns false if there are none. */
+  /** Determines which accounts this connection carries. Returns false, and closes the connection, if the two
+   *  servers disagree about that. */
   #joinPool(info: RouteInfo): boolean {
     const { session } = this;
     const { options, solicited, share } = session;
-    // Isthmus servers find each other by one connection, and have one core.
+    // Two Isthmus servers need no pool: one connection is enough to route responses between them, and each
+    // server runs on one CPU core.
     share.size = options.poolSize === 0 || info.isIsthmus ? 0 : info.poolSize;
     const { slot } = solicited ?? info;
     if (share.size === 0) {
       if (typeof slot === "number") return true;
-      // nats-server opens such a connection before it knows that this server has none of them. It learns that
-      // from our INFO, but only after compression is negotiated.
+      // A nats-server may open a dedicated route although we use none. Our INFO says that we use none, but
+      // the nats-server reads that part of it only after compression is negotiated.
       const text = `Not possible to have a dedicated route for account "${slot}" between those servers`;
       session.close("Protocol Violation", text);
       return false;

@@ -1,6 +1,5 @@
 // Decides the role of this server. It is given the peer's heartbeats, what the cluster shows and the time,
 // and detects the events of the table in roles.ts. It does no I/O: pair.ts acts on the role.
-//
 // The active server stays active until it fails, yields, or the standby is better (reach.ts). If neither is
 // active, the better one takes over; if both are, the later term stays. The smaller name breaks ties.
 // "Rule N" refers to the list in failover.ts.
@@ -36,18 +35,19 @@ const LONG_AGO: Millis = Number.NEGATIVE_INFINITY;
 /** What the server sees at one step. */
 export interface Situation {
   readonly now: Millis;
+  readonly readUntil: Millis;
   readonly reach: Reach;
   /** A connection to the cluster forwards, and the cluster responds on it. */
   readonly isForwarding: boolean;
-  /** When a login at the cluster last succeeded while others waited for their turn. */
+  /** When a login at the cluster last succeeded while further logins were queued. */
   readonly loginsAdvancedAt: Millis;
-  /** withdrawing: the leaving server can no longer go back. */
+  /** Progress of the switchover. "withdrawing": the leaving server can no longer abort it. */
   readonly switchover: "none" | "running" | "withdrawing" | "over" | "stuck";
   /** The names of the accounts that `reach` counts as down. */
   downAccounts(): readonly string[];
   /** Whether the cluster had authentic presence subscriptions of the named server, and has removed all. */
   isPresenceGone(name: string): boolean;
-  /** Whether the cluster has a presence subscription of such a server, with any MAC. */
+  /** Whether the cluster has a presence subscription of a server that matches, whatever its MAC. */
   hasPresence(isAuthor: (name: string) => boolean): boolean;
 }
 
@@ -55,7 +55,7 @@ export class Election {
   role: RegionRole;
   /** When this server took its role. */
   since: Millis;
-  /** Why the role last changed. It describes the server that was active, which may be this one. */
+  /** Why the role last changed. It describes the previously active server, which may be this one. */
   cause: ChangeCause = "start";
   /** A server that becomes active takes the highest term that it knows, plus one. */
   term = 0;
@@ -65,21 +65,22 @@ export class Election {
   replaced: Peer | null = null;
   readonly damping = new Damping();
   #steppedAt: Millis;
+  #readUntil = LONG_AGO;
   /** How long the leader has been silent, this server has been degraded, and there has been no leader. */
   #silentMillis = 0;
   #degradedMillis = 0;
   #leaderlessMillis = 0;
-  /** Probes that the cluster has read: since the last reply, and since this process last paused or lost the
-   *  cluster. */
+  /** How many of our probes the cluster has read: since the last reply (`#unansweredProbes`), and since this
+   *  process last stalled or lost the cluster (`#awakeProbes`). */
   #unansweredProbes = 0;
   #awakeProbes = 0;
   /** When the last heartbeat, probe or reply of the peer arrived. */
   #peerAliveAt = LONG_AGO;
-  /** When a server with a smaller name last probed, and so was about to take over too. */
+  /** When a server with a smaller name last probed, which shows that it is about to take over too. */
   #precededAt = LONG_AGO;
   /** The last step at which this server forwarded. */
   #forwardedAt = LONG_AGO;
-  /** The last heartbeat that showed a third server in the region, which may be this one. */
+  /** The name of a third server in the region (possibly this one), and when a heartbeat last showed it. */
   #third = { name: "", at: LONG_AGO };
   #planned: PlannedCause | null = null;
 
@@ -92,7 +93,7 @@ export class Election {
     this.since = this.#steppedAt = now;
   }
 
-  /** The *leader* of a standby or a successor: its peer, which was active when last seen. Else null. */
+  /** For a standby or a successor, returns its *leader*: the peer, active when last seen. Otherwise null. */
   get leader(): Peer | null {
     return this.role === "standby" || this.role === "joining" ? this.peer : null;
   }
@@ -113,16 +114,16 @@ export class Election {
   third(now: Millis): string {
     const { name, at } = this.#third;
     if (name !== this.name) return now - at < FAILOVER_TIMEOUT_MILLIS ? name : "";
-    // As the third server, wait so long that the survivor of the pair takes over first.
+    // This server is the third: wait long enough for the survivor of the pair to take over first.
     return now - at < ABSENT_MILLIS && !this.#isPaired(now) ? name : "";
   }
 
-  /** A third server does not take over. */
+  /** Whether this server is the third one of its region. A third server does not take over. */
   #isThird(now: Millis): boolean {
     return this.third(now) === this.name;
   }
 
-  /** False once the peer is absent, has another peer, or is disconnected and no longer the leader. */
+  /** Whether we have a peer that was seen recently, has no other peer, and is connected or is our leader. */
   #isPaired(now: Millis): boolean {
     if (this.role === "leaving" || this.role === "joining") return true;
     if (this.peer?.heartbeat == null) return false;
@@ -150,7 +151,7 @@ export class Election {
     if (!this.#isPaired(now)) {
       const wantsUs = this.#wantsUs(heartbeat);
       if (!wantsUs && heartbeat.peer !== null) this.#third = { name: this.name, at: now };
-      // A third server follows the active one. It must not pair with a server that has just restarted.
+      // A third server follows only an active server. An idle one may be one of the pair, just restarted.
       if (forwards(heartbeat.role) || (wantsUs && !this.#isThird(now))) this.#adopt(name);
     } else if (name !== this.peer!.name) this.#third = { name, at: now };
     if (name !== this.peer?.name) return false;
@@ -161,12 +162,12 @@ export class Election {
     return true;
   }
 
-  /** A probe or a reply of a server for which mayBePeer() holds. */
+  /** Handles a probe or a probe reply from a server for which mayBePeer() is true. */
   onPresence(event: PresenceEvent, now: Millis): void {
     const { gateway, presence, isAuthentic } = event;
     const { peer, role } = this;
     this.#peerAliveAt = now;
-    // Rule 8: ignore it without a valid MAC, unless we have no heartbeat and do not know who is active.
+    // Rule 8: an event without a valid MAC counts only if we have no heartbeat and know no active server.
     const knowsLeader =
       peer?.isAuthentic === true && peer.recentHeartbeat(now)?.role !== "standby" && !this.#isThird(now);
     const isGuessing = role === "candidate" || (role === "standby" && !knowsLeader);
@@ -209,14 +210,14 @@ export class Election {
     return this.leader?.isForwarding !== true || this.leader.recentHeartbeat(now, DOUBT_MILLIS) === null;
   }
 
-  /** Whether the peer was alive shortly before this time, or after it. */
+  /** Whether the peer was alive at some time since ABSENT_MILLIS before `at`. */
   hadPeerAt(at: Millis): boolean {
     return this.#peerAliveAt >= at - ABSENT_MILLIS;
   }
 
-  /** Rule 4: the time since the last step, without the time in which this process was stalled. */
-  awakeMillis(now: Millis): Millis {
-    return Math.min(now - this.#steppedAt, STEP_MILLIS_MAX);
+  /** Rule 4: how far `readUntil` has advanced since the last step, capped so that a stall does not count. */
+  awakeMillis(readUntil: Millis): Millis {
+    return Math.min(readUntil - this.#readUntil, STEP_MILLIS_MAX);
   }
 
   // ---- steps ----
@@ -236,21 +237,23 @@ export class Election {
     }
     this.#planned = null;
     this.#steppedAt = seen.now;
+    this.#readUntil = seen.readUntil;
     if (seen.isForwarding) this.#forwardedAt = seen.now;
     return happened;
   }
 
-  /** Each returns the cause if its event has happened, else null. */
+  /** A detector for each event. It returns the cause if the event has happened, else null. */
   readonly #events: Record<RegionEvent, (seen: Situation) => ChangeCause | null> = {
     superseded: ({ now }) => (this.#isSuperseded(now) ? "conflict" : null),
     noLeader: (seen) => (this.#isOurTurn(seen) ? this.#whyNoLeader(seen) : null),
     unsure: (seen) => this.#whyUnsure(seen),
-    yields: (seen) => this.#planned ?? (this.#isLongDegraded && this.#isWorse(seen) ? "degraded" : null),
+    switchoverDue: (seen) =>
+      this.#planned ?? (this.#isLongDegraded && this.#isWorse(seen) ? "degraded" : null),
     invited: (seen) => this.#whyInvited(seen),
     left: ({ switchover }) => (switchover === "over" ? this.cause : null),
-    stuck: ({ switchover, now }) => {
-      // A busy successor is alive as long as its heartbeats arrive, however old their echo is.
-      const isSilent = now - this.#peerAliveAt >= FAILOVER_TIMEOUT_MILLIS + SWITCHOVER_GRACE_MILLIS;
+    stuck: ({ switchover, readUntil }) => {
+      // A busy successor counts as alive as long as its heartbeats arrive, however old their echo is.
+      const isSilent = readUntil - this.#peerAliveAt >= FAILOVER_TIMEOUT_MILLIS + SWITCHOVER_GRACE_MILLIS;
       const isGone = isSilent || !this.peer!.isLinked;
       return switchover === "stuck" || (switchover === "running" && isGone) ? "silent" : null;
     },
@@ -273,14 +276,14 @@ export class Election {
   #advanceTimers(seen: Situation): void {
     const { now, reach } = seen;
     const { leader, replaced } = this;
-    const awake = this.awakeMillis(now);
+    const awake = this.awakeMillis(seen.readUntil);
     const hasNoCluster = reach.accountsUp === 0;
     // Rule 4: the leader may have sent heartbeats during the stall, which are too old to count now.
     if (now - this.#steppedAt >= REPLACEABLE_MILLIS) this.#silentMillis = this.#unansweredProbes = 0;
-    if (awake < now - this.#steppedAt || hasNoCluster) this.#awakeProbes = 0;
+    if (now - this.#steppedAt > STEP_MILLIS_MAX || hasNoCluster) this.#awakeProbes = 0;
     this.#silentMillis = Math.min(this.#silentMillis + awake, now - (leader?.seenAt ?? LONG_AGO));
     if (leader?.isForwarding === true && now - leader.seenAt < DOUBT_MILLIS) this.#unansweredProbes = 0;
-    // Rule 5: the probes that were pending reach the leader only when the cluster is back.
+    // Rule 5: restart the counts, because pending probes reach the leader only when the cluster is back.
     if (hasNoCluster) this.#silentMillis = this.#unansweredProbes = 0;
     this.#degradedMillis = hasNoCluster || this.#isWorse(seen) ? this.#degradedMillis + awake : 0;
     const hasLeader = forwards(this.role) || this.#whyNoLeader(seen) === null;
@@ -288,7 +291,7 @@ export class Election {
     if (replaced?.isForwarding === false && replaced.seenAt > this.since + DOUBT_MILLIS) this.replaced = null;
   }
 
-  /** Of two active servers, the later term stays, and then the smaller name. */
+  /** Whether the peer forwards and has precedence: the later term wins, and then the smaller name. */
   #isSuperseded(now: Millis): boolean {
     const { peer, role } = this;
     if (peer?.claimsToForward(now) !== true) return false;
@@ -298,33 +301,33 @@ export class Election {
     return role === "active" && peer.name < this.name;
   }
 
-  /** Returns why the peer is not active; null if it is, or may be, or this server could not replace it. */
+  /** Returns why no leader exists; null if the peer is or may be active, or if we could not replace it. */
   #whyNoLeader({ now, reach, isPresenceGone, hasPresence }: Situation): ChangeCause | null {
     const { peer, leader } = this;
     if (reach.accountsUp === 0 || this.#isThird(now)) return null;
-    // Rules 4 and 5.
+    // Rules 4 and 5: the cluster must have read enough of our probes, some of them after our last stall.
     const isUpToDate = this.#awakeProbes >= AWAKE_PROBES || this.#unansweredProbes >= PROBES_DESPITE_STALLS;
     const hasProbed = this.#unansweredProbes >= PROBES_MIN && isUpToDate;
     if (leader === null) {
       if (peer?.claimsToForward(now) === true) return null;
       if (peer?.recentHeartbeat(now) != null && peer.heartbeatAt >= this.since) return this.cause;
-      // A presence subscription shows that a server was active a moment ago. It gets the whole timeout.
+      // A presence subscription shows that a server was just active, so wait the full failover timeout.
       const isPeer = (name: string): boolean => this.mayBePeer(name, now);
       return hasProbed && (this.#unansweredProbes >= PROBES_WITH_PRESENCE || !hasPresence(isPeer))
         ? this.cause
         : null;
     }
-    // After probes, an older heartbeat is enough: a leader that has become active again would have replied.
+    // After unanswered probes, trust an older idle heartbeat: a leader that had resumed would have replied.
     const resignation = leader.idleHeartbeat(now, hasProbed ? FAILOVER_TIMEOUT_MILLIS : DOUBT_MILLIS);
     // "start": the leader has restarted, so its old process is gone.
     if (resignation !== null) return resignation.cause === "start" ? "gone" : resignation.cause;
-    // A subscription with an unknown MAC may be from the leader's next process, if this one was stalled.
+    // Any subscription in the leader's name rules out "gone": a restarted leader has a new MAC key.
     const isLeader = (name: string): boolean => name === leader.name;
     if (!leader.isLinked && isPresenceGone(leader.name) && !hasPresence(isLeader)) return "gone";
     return hasProbed && this.#silentMillis >= leader.timeoutMillis ? "silent" : null;
   }
 
-  /** If both servers could take over, the better one goes first, and then the smaller name. */
+  /** Whether this server may take over now. If both could, the better goes first, then the smaller name. */
   #isOurTurn({ now, reach }: Situation): boolean {
     if (this.role === "joining" || this.#leaderlessMillis >= DEFER_MILLIS) return true;
     if (now - this.#precededAt < DOUBT_MILLIS) return false;
@@ -334,18 +337,18 @@ export class Election {
     return order === 0 ? this.name < this.peer!.name : order < 0;
   }
 
-  /** Returns the cause for which the peer may be taking over from this server; null if it cannot be. */
+  /** Returns why the peer may be taking over from this server; null if that is ruled out. */
   #whyUnsure(seen: Situation): ChangeCause | null {
     const { now, reach, isForwarding } = seen;
     if (!this.hadPeerAt(Math.max(this.#forwardedAt, this.since))) return null;
-    // After a stall or a cut, the messages in our sockets would arrive behind those of the peer.
+    // After a stall or a network failure, messages in our sockets would arrive after the peer's newer ones.
     const isCutOff = reach.accountsUp === 0 && now - this.#peerAliveAt >= REPLACEABLE_MILLIS;
     if (this.#wasStalled(seen) || isCutOff) return "silent";
     const hasNothingToForward = reach.accountsUp === 0 || reach.reaches.length === 0;
     if (this.#isLongDegraded && hasNothingToForward) return "degraded";
     // A leaving server that has lost the cluster must probe before it is active again.
     if (this.role === "leaving" && !isForwarding) return this.cause;
-    // Rule 6: all our connections to the cluster had ended, and a new one waits.
+    // Rule 6: all our connections to the cluster were lost, and a new one is waiting to forward.
     const isBack = !isForwarding && reach.accountsUp > 0 && this.#forwardedAt >= this.since;
     return isBack && !this.#isPeerIdle(now) ? "gone" : null;
   }
@@ -355,7 +358,7 @@ export class Election {
     return this.peer?.idleHeartbeat(now, DOUBT_MILLIS) != null;
   }
 
-  /** Returns why the leader switches over to this server; null if it does not, or if it is the better one. */
+  /** Returns the cause if the leader invites this server to succeed it and this server can; else null. */
   #whyInvited({ now, reach }: Situation): ChangeCause | null {
     const leader = this.leader?.recentHeartbeat(now);
     if (leader?.role !== "leaving" || leader.peer !== this.name || leader.group === "") return null;
@@ -363,14 +366,14 @@ export class Election {
     return isReady ? leader.cause : null;
   }
 
-  /** Rule 7: a peer that knows of the switchover waits longer. Its echo shows that it does. */
+  /** Whether we stalled long enough to be replaced. Rule 7 adds time if the peer knows of a switchover. */
   #wasStalled({ now, switchover }: Situation): boolean {
     const isKnown =
       switchover !== "none" && (this.role !== "leaving" || this.peer!.heartbeatAt >= this.since);
     return now - this.#steppedAt >= REPLACEABLE_MILLIS + (isKnown ? SWITCHOVER_GRACE_MILLIS : 0);
   }
 
-  /** For DEGRADED_MILLIS, this server has had no cluster, or has been worse than the standby. */
+  /** Whether this server has had no cluster, or has been worse than the standby, for DEGRADED_MILLIS. */
   get #isLongDegraded(): boolean {
     return this.#degradedMillis >= DEGRADED_MILLIS;
   }
@@ -380,9 +383,9 @@ export class Election {
     return this.#whyWorse(seen).some((cause) => this.damping.pauseMillis(cause, seen.now) === 0);
   }
 
-  /** What we are missing, if the standby is better. Only a recent heartbeat shows that it has checked. */
+  /** Lists what we are missing if the standby is better. Only a recent heartbeat counts as evidence. */
   #whyWorse({ now, reach: all, loginsAdvancedAt, downAccounts }: Situation): string[] {
-    // Rule 14: a standby that is ahead in its logins is no better, and a switchover would slow down both.
+    // Rule 14: ignore down accounts while logins progress. A switchover would slow both servers' logins.
     const reach = now - loginsAdvancedAt < LOGINS_MILLIS ? { ...all, accountsDown: 0 } : all;
     const standby = this.#ablePeer(now, DEGRADED_MILLIS);
     if (standby === null || compareReach(reach, standby) <= 0) return [];

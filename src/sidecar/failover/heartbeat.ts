@@ -14,33 +14,39 @@ import {
   type RegionRole,
   type ReportedClash,
 } from "./status.ts";
+import type { SwitchoverStep } from "./switchover-steps.ts";
 
 /** What a server says of itself. */
 export interface HeartbeatState extends Reach, HubLogin {
   readonly role: RegionRole;
   /** Grows each time that a server becomes active. */
   readonly term: number;
-  /** Why it took its role. */
+  /** Why the server took its role. */
   readonly cause: ChangeCause;
   /** The gateway name of its peer. "": it has none. null: it is a third server. */
   readonly peer: string | null;
   /** The queue group of a switchover, while the successor may join it; else "". */
   readonly group: string;
-  /** Its step in the last switchover, see switchover.ts; "" before the first one. */
-  readonly step: string;
-  /** What it may have lost in its last switchover as the successor. */
+  /** The server's step in the last switchover; "" before the first one. An unknown step is accepted, because
+   *  the value is only compared with the names of known steps. */
+  readonly step: SwitchoverStep | "";
+  /** What the server may have lost in its last switchover as the successor. */
   readonly loss?: MessageLoss;
-  /** For the MACs of its presence subscriptions and reply tags. Random, and new with each start. */
+  /** A digest of the server's rules for regions. The election does not use it. */
+  readonly rules: string;
+  /** The key for the MACs of the server's presence subscriptions and reply tags. Random, and new with each
+   *  start. */
   readonly key: string;
-  /** Rule 13: the nonces of the latest probes of its peer that the cluster has passed on. Absent if the
-   *  cluster does not show it the active server, and so passes on none. */
+  /** Rule 13: the nonces of the peer's latest probes that reached this server through the cluster. Absent if
+   *  this server does not see the active server's presence subscriptions, and so cannot see its probes
+   *  either. */
   readonly probes?: readonly string[];
-  /** From the active server: the next part of its list. */
+  /** Only from the active server: the next part of its list of JetStream name clashes. */
   readonly clashes?: readonly ReportedClash[];
   /** The causes of recent switchovers to a better standby. */
   readonly damping?: readonly DampedCause[];
-  /** For readiness: the first of its accounts that are down, and the accounts in the peer's `down` that it
-   *  has not connected either. */
+  /** For readiness. `down`: the first few of the server's accounts that are down. `alsoDown`: the accounts in
+   *  the peer's `down` that this server has not connected either. */
   readonly down?: readonly string[];
   readonly alsoDown?: readonly string[];
 }
@@ -74,6 +80,7 @@ const CHECKS = Object.entries({
   accountsDown: isCount,
   name: isText,
   cluster: isText,
+  rules: isText,
   key: isText,
   probes: (value) => value === undefined || isTexts(value),
   clashes: (value) => value === undefined || (Array.isArray(value) && value.every(isClash)),

@@ -19,22 +19,28 @@ export interface FailoverHost {
   readonly log: Log;
   /** Asks for a tick after this time. */
   wakeIn(millis: Millis): void;
+  /** Rule 4: input that arrived before this time has been read, so another server's silence counts only up to
+   *  this time. */
+  readUntil(): Millis;
 
   // ---- this server ----
-  /** Its gateway name. */
+  /** The gateway name of this server. */
   readonly name: string;
-  /** Whether it has routes to other servers, which then have the same gateway name. */
+  /** Whether this server has routes to other servers, which then have the same gateway name. */
   isClustered(): boolean;
-  /** The clients and leaf nodes that have connected to it. */
+  /** A digest of this server's rules for regions. */
+  rulesDigest(): string;
+  /** The clients and leaf nodes that have connected to this server. */
   downstream(): Iterable<Session>;
-  /** Equal JetStream names. The active server finds them, and the standby learns them from heartbeats. */
+  /** JetStream names that exist in several regions. The active server finds them, and the standby learns them
+   *  from heartbeats. */
   readonly clashes: {
     readonly report: readonly ReportedClash[];
     heard(report: readonly ReportedClash[], now: Millis): void;
   };
 
   // ---- the cluster ----
-  /** The names with which this server logs in there. */
+  /** The names with which this server logs in at the cluster. */
   login(): HubLogin;
   hubRemotes(): Pick<LeafRemotes, "ofAccounts" | "logins" | "stop"> | null;
   /** The accounts that have no remote, because their file in a folder of credentials is unusable. */
@@ -48,7 +54,8 @@ export interface FailoverHost {
   /** The names of the gateways in the configuration, and of all that this server dials. */
   configuredGateways(): readonly string[];
   dialedGateways(): readonly string[];
-  /** Whether that server has advertised interest outside the system account, which a standby does not. */
+  /** Whether the remote server has advertised interest outside the system account, which a standby does
+   *  not. */
   wantsMessages(outbound: GatewayOutbound): boolean;
   /** Returns `Presence.regions` for the account; empty if its messages can cross to no region. */
   regionHashes(account: number): readonly string[];

@@ -30,7 +30,7 @@ import { DOUBT_MILLIS, SCAN_MILLIS_PER_HUB } from "./times.ts";
 const STEP_MILLIS: Millis = 100;
 const SWITCHOVER_STEP_MILLIS: Millis = 10;
 
-/** A step looks at each connection to the cluster, so steps are at least this far apart for each one. */
+/** Minimum pause between two steps, per connection to the cluster: a step visits every connection. */
 const PAUSE_MILLIS_PER_HUB: Millis = 0.1;
 
 const GROUP_CHARACTERS = 22;
@@ -38,8 +38,8 @@ const GROUP_CHARACTERS = 22;
 /** A heartbeat names this many accounts that are down. Further ones are compared by their number. */
 const DOWN_NAMED_MAX = 16;
 
-/** How late an active server with a standby answers PINGs. It is more than the difference between a region's
- *  round trips to the two servers, and less than the round trip to most regions. */
+/** How long an active server with a standby delays its PONGs; see pongDelayOf(). It exceeds the difference
+ *  between a region's round trips to the two servers, but is less than the round trip to most regions. */
 const LATE_PONG_MILLIS: Millis = 20;
 
 /** After this time, nats-servers have closed their connections to a silent server. */
@@ -93,7 +93,7 @@ export class Pair {
     return this.deadline !== NEVER && (this.#supervisor.isLeaving || this.election.role === "joining");
   }
 
-  /** Of the current or last switchover; null before the first. */
+  /** The report of the current or last switchover; null before the first. */
   get report(): SwitchoverReport | null {
     return this.#supervisor.report;
   }
@@ -103,8 +103,8 @@ export class Pair {
     return this.deadline !== NEVER && this.isForwarding && this.election.hadPeerAt(this.host.core.now());
   }
 
-  /** The regions and accounts of our configuration that the peer has connected, and this server has not. null
-   *  without a recent heartbeat. An account counts until the peer says that it does not have it. */
+  /** The configured regions and accounts that the peer has connected and this server has not; null without a
+   *  recent heartbeat. A down account is listed unless the peer reports that it is down there too. */
   get behindPeer(): { readonly regions: readonly string[]; readonly accounts: readonly string[] } | null {
     const peer = this.election.peer?.recentHeartbeat(this.host.core.now()) ?? null;
     if (peer === null) return null;
@@ -136,7 +136,7 @@ export class Pair {
     if (now >= this.#wakesAt - 1) this.#wakesAt = NEVER;
     const before = election.role;
     const heard = election.peer?.recentHeartbeat(now) ?? null;
-    cluster.advanceTimers(election.awakeMillis(now), now);
+    cluster.advanceTimers(election.awakeMillis(this.host.readUntil()), now);
     this.#switchover?.tick(before === "active" ? null : heard, now);
     const doubted = before === "standby" ? (heard?.missing ?? []) : [];
     const seen = this.#situation(this.#ownReach.review(this.isForwarding, doubted, now), now);
@@ -146,9 +146,9 @@ export class Pair {
     const { role, leader } = election;
     const isScan = now >= this.#scansAt;
     if (isScan) this.#scan(now);
-    // A switchover to this server ends before one from it begins.
+    // Begin the switchover from this server only after an earlier switchover to it has ended.
     if (role === "leaving" && !this.#isSharing) this.#beginSwitchover("leaving", this.#newGroup(), now);
-    this.#supervisor.afterStep(this.#isSharing, now);
+    this.#supervisor.afterStep(this.#isSharing);
     if (isScan) this.#assertInvariants();
     cluster.send(now);
     const reach = event === null ? seen.reach : this.#reach;
@@ -159,7 +159,7 @@ export class Pair {
     if (this.#isSharing || this.#supervisor.isLeaving) this.stepSoon(SWITCHOVER_STEP_MILLIS);
   }
 
-  /** Acts on each connection to the cluster. While none has anything to do, the next scan can wait. */
+  /** Updates each connection to the cluster for the current role. With nothing to do, scans are rarer. */
   #scan(now: Millis): void {
     const { cluster, election } = this;
     if (election.role === "standby") cluster.standBy(now);
@@ -181,7 +181,7 @@ export class Pair {
     assert(isForwarding || this.host.core.switchoverGroups.size === 0, "a standby is in no switchover");
   }
 
-  /** Schedules a step. Several calls share it. */
+  /** Schedules a step. Several calls before that step result in only one. */
   stepSoon(millis: Millis = 0): void {
     const now = this.host.core.now();
     const at = Math.max(now + millis, this.#pausesUntil);
@@ -202,7 +202,7 @@ export class Pair {
     if (event === "left" && this.cluster.hubs.some(({ session }) => this.#switchover!.hasLeftOut(session)))
       this.report!.addOwn("an account was left out, because the cluster did not respond");
     if (forwards(before) && !forwards(role)) this.#standDown(event === "left", now);
-    // Without -ERR, after which some client libraries would not reconnect.
+    // Close clients and leaf nodes without -ERR: some client libraries would not reconnect after one.
     if (role === "standby" || role === "leaving")
       for (const each of this.host.downstream()) each.close("Standby");
     if (forwards(before) !== forwards(role)) {
@@ -230,7 +230,7 @@ export class Pair {
   /** Stops forwarding. Messages that still wait for a region would arrive behind those of the peer, so they
    *  are dropped and counted. Some may be in the kernel, where only a reset reaches them. */
   #standDown(isOrderly: boolean, now: Millis): void {
-    // A server that is about to stop would break its new connections off in their handshake.
+    // When stopping, do not reconnect: the stop would interrupt the new connections' handshakes.
     if (this.election.cause === "stop") this.host.hubRemotes()?.stop();
     this.cluster.standDown(isOrderly, now);
     for (const session of [...this.host.outbounds()]) {
@@ -255,14 +255,14 @@ export class Pair {
 
   /** Whether this server is a member of a switchover's queue groups. */
   get #isSharing(): boolean {
-    return this.#switchover !== null && this.#switchover.step !== "ended";
+    return this.#switchover !== null && this.#switchover.step !== "Ended";
   }
 
   get #reach(): Reach {
     return this.#ownReach.measure(this.isForwarding);
   }
 
-  /** For readiness. An account is listed once for each of its remotes that is down. */
+  /** The accounts that are down, for readiness. Each is listed once for each of its remotes that is down. */
   #downAccounts({ accountsDown }: Reach): string[] {
     const down = accountsDown === 0 ? [] : this.#ownReach.downAccounts(this.isForwarding);
     return [...this.host.accountsWithoutRemote(), ...down];
@@ -271,6 +271,7 @@ export class Pair {
   #situation(reach: Reach, now: Millis): Situation {
     return {
       now,
+      readUntil: this.host.readUntil(),
       reach,
       isForwarding: this.isForwarding && this.cluster.isForwarding,
       loginsAdvancedAt: this.host.hubRemotes()?.logins?.advancedAt ?? Number.NEGATIVE_INFINITY,
@@ -287,19 +288,19 @@ export class Pair {
     const switchover = this.#switchover;
     const loss = this.#supervisor.successorLoss;
     const steps = {
-      group: switchover?.step === "opens" ? switchover.group : "",
-      step: switchover?.step ?? "",
+      group: switchover?.step === "AwaitingSuccessor" ? switchover.group : "",
+      step: switchover?.step ?? ("" as const),
       ...(loss === null ? {} : { loss }),
     };
     const { report } = host.clashes;
     const clashes = role === "active" && report.length > 0 ? { clashes: report } : {};
     const damping = election.damping.report(now);
     const reports = { ...clashes, ...(damping.length > 0 ? { damping } : {}), ...this.#downFields(reach) };
-    const peer = election.pairedWith(now);
-    return { role, term, cause, peer, ...reach, ...steps, ...host.login(), ...reports, key: this.owner.key };
+    const own = { peer: election.pairedWith(now), rules: host.rulesDigest(), key: this.owner.key };
+    return { role, term, cause, ...own, ...reach, ...steps, ...host.login(), ...reports };
   }
 
-  /** A server without any account is not ready whatever its peer has, so it names none. */
+  /** Returns `down` and `alsoDown`. With no account up we are not ready anyway, so `down` is omitted. */
   #downFields(reach: Reach): Pick<HeartbeatState, "down" | "alsoDown"> {
     const own = this.#downAccounts(reach);
     const down = reach.accountsUp > 0 && own.length > 0 ? { down: own.slice(0, DOWN_NAMED_MAX) } : {};
@@ -343,7 +344,9 @@ export class Pair {
     if (before?.key !== heartbeat.key) host.core.replyKeys.learn(replyKeyOf(heartbeat.key));
     if (election.role !== "active") host.clashes.heard(heartbeat.clashes ?? [], now);
     if (before?.key !== owner.keyOf(gateway)) for (const hub of owner.hubs.values()) hub.verifyAgain();
-    if (before?.role !== heartbeat.role || (kind === "news" && now >= this.#pausesUntil)) this.tick(now);
+    // Step at once only if the peer's role has changed. With a step for each heartbeat, a busy server would
+    // never catch up with the peer's latest heartbeat.
+    if (before?.role !== election.peer!.heartbeat?.role) this.tick(now);
     else if (kind === "news") this.stepSoon();
   }
 
@@ -357,7 +360,7 @@ export class Pair {
   // ---- regions, clients and leaf nodes ----
 
   /** The connection on which a standby delivers responses to requests that it forwarded while it was active.
-   *  There is none in the system account, where responses are for this server. */
+   *  The system account has none, because responses in that account are for this server itself. */
   standbyHub(account: number): HubSession | undefined {
     if (this.election.role !== "standby" || this.host.core.isSystem(account)) return undefined;
     return this.owner.hubs.keys().find((session) => session.account === account);
@@ -371,15 +374,16 @@ export class Pair {
     session.close("Standby", `Standby: "${peer.name}" is active`);
   }
 
-  /** How late to answer a PING. A region sends a message for a queue group to the gateway that answered
-   *  fastest, and goes on for up to 46 seconds if that gateway freezes. The delay makes the standby look
-   *  nearer, so that it gets these messages as soon as it takes over. */
+  /** Returns how long to delay a PONG to a region. A region sends a queue group's messages to the gateway
+   *  with the shortest round trip, and keeps doing so for up to 46 seconds if that gateway freezes. The
+   *  active server's delay makes the standby look nearer, so that the standby gets these messages as soon as
+   *  it takes over. */
   pongDelayOf({ keepalive, login }: GatewayInbound, now: Millis): Millis {
     const { role, replaced, since } = this.election;
-    // After a failover, this server must stay nearer than the silent peer.
+    // No delay after a failover: regions must keep seeing this server as nearer than the silent peer.
     const hasReplaced = replaced !== null && now - since < SILENT_CLOSED_MILLIS;
     if (role !== "active" || hasReplaced || keepalive.owesPong || !this.election.hadPeerAt(now)) return 0;
-    // The sender of a resumable link notices the silence itself.
+    // No delay on a resumable link: there, the region detects a frozen server by missing acknowledgements.
     return login !== null && login.asked.resumableVersion > 0 ? 0 : LATE_PONG_MILLIS;
   }
 }

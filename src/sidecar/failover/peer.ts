@@ -9,12 +9,12 @@ import { forwards } from "./roles.ts";
 import { FAILOVER_TIMEOUT_MILLIS, SWITCHOVER_GRACE_MILLIS } from "./times.ts";
 
 export class Peer {
-  /** Its latest heartbeat, which it wrote after `heartbeatAt` on our clock. */
+  /** The peer's latest heartbeat. The peer wrote it after `heartbeatAt` on our clock. */
   heartbeat: Heartbeat | null = null;
   heartbeatAt: Millis = Number.NEGATIVE_INFINITY;
-  /** It has had a gateway connection ever since that heartbeat. */
+  /** The peer has had a gateway connection to us ever since that heartbeat. */
   isLinked = false;
-  /** Time of its latest heartbeat or probe reply. The fields below are from that message. */
+  /** Time of the peer's latest heartbeat or probe reply. The fields below are from that message. */
   seenAt: Millis = Number.NEGATIVE_INFINITY;
   isForwarding = false;
   term = 0;
@@ -29,7 +29,7 @@ export class Peer {
     if (heartbeat.echo === null) return;
     // Rule 3: after a network failure, seconds of old heartbeats arrive at once. The echo shows their age.
     const at = Math.min(heartbeat.echo, now);
-    // Each heartbeat arrives on two connections, and one of them may be from before a restart.
+    // Ignore outdated heartbeats: each arrives on two connections, and one of these may predate a restart.
     const isSameProcess = heartbeat.key === this.heartbeat?.key;
     if (isSameProcess ? heartbeat.time < this.heartbeat!.time : at < this.heartbeatAt) return;
     this.heartbeat = heartbeat;
@@ -52,28 +52,28 @@ export class Peer {
     this.login = presence;
   }
 
-  /** Returns its latest heartbeat if that is recent and its connection is still open; else null. */
+  /** Returns the peer's latest heartbeat if that is recent and its connection is still open; else null. */
   recentHeartbeat(now: Millis, withinMillis = FAILOVER_TIMEOUT_MILLIS): Heartbeat | null {
     return this.isLinked && now - this.heartbeatAt < withinMillis ? this.heartbeat : null;
   }
 
-  /** The same for a server that is in a switchover itself. */
+  /** Like recentHeartbeat(), with the longer timeout that applies during a switchover. */
   switchoverHeartbeat(now: Millis): Heartbeat | null {
     return this.recentHeartbeat(now, FAILOVER_TIMEOUT_MILLIS + SWITCHOVER_GRACE_MILLIS);
   }
 
-  /** Rule 7: after this silence it is replaced. */
+  /** Rule 7: how long the peer may be silent before it is replaced. */
   get timeoutMillis(): Millis {
     const { step = "" } = this.heartbeat ?? {};
-    return FAILOVER_TIMEOUT_MILLIS + (step === "" || step === "ended" ? 0 : SWITCHOVER_GRACE_MILLIS);
+    return FAILOVER_TIMEOUT_MILLIS + (step === "" || step === "Ended" ? 0 : SWITCHOVER_GRACE_MILLIS);
   }
 
-  /** Whether it has said within the failover timeout that it forwards. */
+  /** Whether the peer has said within the failover timeout that it forwards. */
   claimsToForward(now: Millis): boolean {
     return this.isForwarding && now - this.seenAt < FAILOVER_TIMEOUT_MILLIS;
   }
 
-  /** Returns its recent heartbeat if that says that it does not forward; else null. */
+  /** Returns the peer's recent heartbeat if it reports that the peer does not forward; else null. */
   idleHeartbeat(now: Millis, withinMillis = FAILOVER_TIMEOUT_MILLIS): Heartbeat | null {
     return this.isForwarding ? null : this.recentHeartbeat(now, withinMillis);
   }

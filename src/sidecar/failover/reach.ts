@@ -3,22 +3,22 @@
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { regionOf } from "../../lib/region-name.ts";
-import { UNREACHABLE_MILLIS } from "../../sessions/common/resumable.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import type { LeafRemote } from "../../sessions/leaf/remotes.ts";
+import { UNREACHABLE_MILLIS } from "../../wan/resumable/options.ts";
 import type { Cluster } from "./cluster.ts";
 import type { FailoverHost } from "./host.ts";
 import { RETURN_MILLIS } from "./times.ts";
 
-/** The active server has this time to connect a new account before it counts as missing. Otherwise a standby
+/** A newly added account counts as missing on the active server only after this time. Otherwise a standby
  *  that got the account first, or whose login was accepted first, would cause a switchover. */
 const NEW_ACCOUNT_MILLIS: Millis = 30_000;
 
 export interface Reach {
-  /** Its configured regions: the ones that are connected in both directions, and the others. */
+  /** The server's configured regions. `reaches`: connected in both directions. `missing`: the rest. */
   readonly reaches: readonly string[];
   readonly missing: readonly string[];
-  /** Its configured connections to the cluster: how many work, and how many do not. */
+  /** The server's configured connections to the cluster: how many work, and how many do not. */
   readonly accountsUp: number;
   readonly accountsDown: number;
 }
@@ -28,7 +28,8 @@ export function compareReach(one: Reach, other: Reach): number {
   return shortfall(one, other) - shortfall(other, one);
 }
 
-/** Rule 9: only what both have configured counts, because a reload reaches one server before the other. */
+/** Counts what `one` is missing and `other` has. Rule 9: only regions and accounts that both have configured
+ *  count, because a reload reaches one server before the other. */
 function shortfall(one: Reach, other: Reach): number {
   return regionsBehind(one, other).length + accountsBehind(one, other);
 }
@@ -71,7 +72,8 @@ export class OwnReach {
   }
 
   /** Measures the reach for a step. `doubted`: on a standby, the regions that the active server is missing.
-   *  The links of a standby have no traffic and look healthy long after a failure, so these get a PING. */
+   *  The links of a standby have no traffic and look healthy long after a failure, so the links to these
+   *  regions get a PING. */
   review(isForwarding: boolean, doubted: readonly string[], now: Millis): Reach {
     for (const [region, at] of this.#missedAt) if (now - at >= RETURN_MILLIS) this.#missedAt.delete(region);
     const isNew = (region: string): boolean => doubted.includes(region) && !this.#doubted.includes(region);
@@ -82,8 +84,8 @@ export class OwnReach {
     return reach;
   }
 
-  /** A connected region that is doubted is in neither list until it has answered the PING, and has been back
-   *  for RETURN_MILLIS. */
+  /** Sorts the configured regions into reached and missing. A connected region that the active server is
+   *  missing is in neither list until it has answered our PING and has been connected for RETURN_MILLIS. */
   #regions(): Pick<Reach, "reaches" | "missing"> {
     const { host } = this;
     const since = host.core.now() - UNREACHABLE_MILLIS;

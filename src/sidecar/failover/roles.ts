@@ -5,12 +5,12 @@ import type { RegionRole } from "./status.ts";
 export type RegionEvent =
   /** The peer is active, and has precedence. */
   | "superseded"
-  /** The peer is not active, and is not the better choice. */
+  /** The peer is not active, and it is this server's turn to take over. */
   | "noLeader"
-  /** The peer may have taken over, or should, because this server can forward nothing. */
+  /** The peer may have taken over already, or it should take over because this server can forward nothing. */
   | "unsure"
   /** A command, a stop, a reload or a better standby begins a switchover. */
-  | "yields"
+  | "switchoverDue"
   /** The leaving server is ready for its successor. */
   | "invited"
   /** The successor has joined, and this server has withdrawn. */
@@ -22,7 +22,7 @@ export type RegionEvent =
 export const ROLES: Readonly<Record<RegionRole, Partial<Record<RegionEvent, RegionRole>>>> = {
   candidate: { superseded: "standby", noLeader: "active" },
   standby: { invited: "joining", noLeader: "active" },
-  active: { superseded: "standby", unsure: "candidate", yields: "leaving" },
+  active: { superseded: "standby", unsure: "candidate", switchoverDue: "leaving" },
   leaving: { superseded: "standby", unsure: "candidate", left: "standby", stuck: "active" },
   joining: { superseded: "standby", unsure: "candidate", noLeader: "active" },
 };

@@ -1,13 +1,13 @@
-// How the steps of a switchover wait for the cluster and the regions, and when they stop waiting. Whatever is
-// not waited for goes into the report.
+// How the steps of a switchover wait for the cluster and the regions, and when they stop waiting. A link that
+// a step gives up on is recorded in the report.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import { aliveAt } from "../../sessions/common/keepalive.ts";
 import { Kind } from "../../sessions/common/kind.ts";
-import { UNREACHABLE_MILLIS } from "../../sessions/common/resumable.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import type { HubSession } from "../../sessions/leaf/hub-session.ts";
+import { UNREACHABLE_MILLIS } from "../../wan/resumable/options.ts";
 import type { FailoverHost } from "./host.ts";
 import {
   LinkSync,
@@ -23,15 +23,17 @@ import { FAILOVER_TIMEOUT_MILLIS, OVERTAKEN_MILLIS, STUCK_MILLIS } from "./times
 /** Who must answer a PING in a step. */
 export interface Question {
   hubs?: readonly HubSession[];
-  /** interest: the regions have read our interest, and we have their earlier messages. messages: the regions
-   *  and the cluster have read our messages. clear: both, and no link has a backlog. */
+  /** What the PONGs of the regions must prove. "interest": the regions have read our interest, and we have
+   *  their earlier messages. "messages": the regions and the cluster have read our messages. "clear": both,
+   *  and no link has a backlog. */
   regions?: "interest" | "messages" | "clear";
 }
 
 export class SwitchoverLinks {
-  /** Until when a link that makes progress is waited for. In the past: for FAILOVER_TIMEOUT_MILLIS only. */
+  /** Until this time, a step waits for a link as long as that link makes progress. After this time, a step
+   *  waits at most FAILOVER_TIMEOUT_MILLIS for a PONG, even if the link makes progress. */
   waitsUntil: Millis;
-  /** Until when the step has waited for a good reason. */
+  /** The last time at which the step was waiting for a link that made progress, and so was not stuck. */
   waitedAt: Millis = 0;
   #hubs: LinkSync<HubSession>[] = [];
   #regions: LinkSync<RegionSession>[] = [];
@@ -48,7 +50,7 @@ export class SwitchoverLinks {
     this.waitsUntil = now + waitMillis;
   }
 
-  /** Replaces the question of the last step. */
+  /** Starts the PINGs of a new step, and forgets those of the previous step. */
   ask({ hubs = [], regions }: Question, now: Millis): void {
     const { host } = this;
     const followsMessages = regions === "messages";
@@ -67,8 +69,9 @@ export class SwitchoverLinks {
     return Math.max(0, ...[...this.#hubs, ...this.#regions].map(({ answerMillis }) => answerMillis));
   }
 
-  /** Whether all have answered, or are no longer waited for. `movedAt`: when the step began, or its snapshots
-   *  last made progress. `onLate` learns why a link with messages is no longer waited for. */
+  /** Whether all hubs and regions have answered, or are no longer waited for. `movedAt`: when the step began,
+   *  or its snapshots last made progress. `onLate` is called with the reason when the step gives up on a link
+   *  that may hold messages. */
   haveAnswered(movedAt: Millis, now: Millis, onLate: (obstacle: string) => void): boolean {
     for (const sync of [...this.#hubs, ...this.#regions]) sync.tick(now);
     for (const sync of this.#regions.filter((each) => !each.isDone && this.#isLate(each, movedAt, now))) {
@@ -79,7 +82,8 @@ export class SwitchoverLinks {
     const hubs = this.#hubs.filter(({ isDone }) => !isDone);
     if (this.#regions.some(({ isDone }) => !isDone)) this.waitedAt = now;
     else if (hubs.length === 0) return true;
-    // The PONG of a hub waits behind its messages, which are read only as fast as the links take them.
+    // A hub that still sends input is not stuck. Its PONG is queued behind messages, which we read only as
+    // fast as the links to the regions take them.
     else if (now < this.waitsUntil) this.waitedAt = Math.min(...hubs.map(({ heardAt }) => heardAt));
     return false;
   }
@@ -90,7 +94,7 @@ export class SwitchoverLinks {
     return isOverdue || link.disconnectedAt !== NEVER;
   }
 
-  /** Whether a link is cut that no step has given up yet. */
+  /** Whether some link is disconnected, and no step has given up on that link yet. */
   get hasNewCut(): boolean {
     return regionLinks(this.host).some((link) => link.disconnectedAt !== NEVER && this.hasAnswered(link));
   }
@@ -100,19 +104,21 @@ export class SwitchoverLinks {
     return !this.#late.has(link);
   }
 
-  /** The same for a link that is still connected. */
+  /** Whether the link has answered each step so far, and is still connected. */
   isInStep(link: Session): boolean {
     return link.disconnectedAt === NEVER && this.hasAnswered(link);
   }
 
-  /** Closes the hubs that owe the step a PONG and are silent. The keepalive would need minutes. */
-  dropSilentHubs(now: Millis): void {
+  /** Closes the connections to hubs that owe the step a PONG and are silent. The keepalive would need minutes
+   *  to close them. */
+  dropSilentHubs(): void {
+    const since = this.host.readUntil() - FAILOVER_TIMEOUT_MILLIS;
     for (const { link, isDone, heardAt } of this.#hubs)
-      if (!isDone && now - heardAt >= FAILOVER_TIMEOUT_MILLIS) link.close("Stale Connection", null, true);
+      if (!isDone && heardAt <= since) link.close("Stale Connection", null, true);
   }
 
-  /** Closes the cut ones among these links: if they came back, their messages would arrive long after those
-   *  that have taken the other server's links. A link that is only slow stays. */
+  /** Closes each of these links that is disconnected or silent. If it came back, its messages would arrive
+   *  long after newer messages that took the other server's links. A link that is only slow stays open. */
   dropCut(links: readonly RegionSession[], now: Millis): void {
     const cutMillis = this.waitMillis === 0 ? UNREACHABLE_MILLIS : OVERTAKEN_MILLIS;
     const isSilent = (link: RegionSession): boolean =>
@@ -131,10 +137,10 @@ export class SwitchoverLinks {
   }
 }
 
-/** Only the sender of a resumable link knows which messages have arrived. */
+/** Whether the link may hold undelivered messages. Only the sending end of a resumable link can rule that
+ *  out, because only that end gets acknowledgements. */
 function mayHoldMessages({ kind, resumable, counters, egress }: RegionSession): boolean {
   if (kind === Kind.GatewayInbound || resumable?.sent == null) return true;
-  return (
-    counters[Count.OutMessages]! - (egress.lanes?.losses.messages ?? 0) > resumable.sent.confirmedMessages
-  );
+  const removed = (egress.lanes?.losses.messages ?? 0) + (egress.lanes?.deniedMessages ?? 0);
+  return counters[Count.OutMessages]! - removed > resumable.sent.confirmedMessages;
 }

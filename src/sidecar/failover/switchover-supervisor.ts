@@ -24,12 +24,12 @@ interface Request {
   readonly cause: PlannedCause;
   readonly at: Millis;
   readonly syncs: readonly LinkSync<RegionSession>[];
-  /** When a link last kept it waiting. */
+  /** When the request last had to wait for a link. */
   waitedAt: Millis;
 }
 
 export class SwitchoverSupervisor {
-  /** Of the current or last switchover from or to this server; null before the first. */
+  /** The report of the current or last switchover from or to this server; null before the first. */
   report: SwitchoverReport | null = null;
   /** What this server may have lost in its last switchover as the successor. Heartbeats repeat it. */
   successorLoss: MessageLoss | null = null;
@@ -46,7 +46,8 @@ export class SwitchoverSupervisor {
     return this.#side === "leaving" && this.report?.isFinal === false;
   }
 
-  /** Of two requests, the one that may wait for the shorter time counts. */
+  /** Requests a switchover. If one is already requested, the new request replaces it only if the new cause
+   *  allows a shorter wait for links; see linkWaitMillis(). */
   request(cause: PlannedCause, now: Millis): void {
     const { host } = this;
     if (this.#request !== null && linkWaitMillis(this.#request.cause) <= linkWaitMillis(cause)) return;
@@ -72,15 +73,16 @@ export class SwitchoverSupervisor {
     if (waiting.length > 0) request.waitedAt = now;
     if (waiting.length > 0 && late === undefined) return;
     if (late !== undefined && cause === "yield") return this.#refuse(obstacleOf(late, now));
-    // A stop and a reload go on in any case, and lose less with a switchover than without one.
+    // A late link does not cancel the switchover of a stop or reload. The stop or reload happens in any case,
+    // and loses fewer messages with a switchover than without one.
     const refusal = election.yield(cause, seen);
     if (refusal !== null) {
-      // After a cut, the links of the standby may come back a little later than ours.
+      // Refuse only after a grace period: after a cut, the standby's links may come back later than ours.
       if (late !== undefined || now - request.waitedAt >= STUCK_MILLIS) this.#refuse(refusal);
       return;
     }
     if (late !== undefined) report.addOwn(obstacleOf(late, now));
-    // For any other cause such a standby does not join.
+    // A standby that is missing an account joins a switchover only at a stop. That may lose messages.
     if (cause === "stop" && accountsBehind(election.peer!.heartbeat!, seen.reach) > 0)
       report.add("the successor is missing an account");
   }
@@ -96,11 +98,11 @@ export class SwitchoverSupervisor {
     const wasRequested = this.#request !== null;
     this.#request = null;
     if (event === "invited") return this.#open("joining");
-    if (event === "yields") return wasRequested ? undefined : this.#open("leaving");
+    if (event === "switchoverDue") return wasRequested ? undefined : this.#open("leaving");
     const { report } = this;
     if (report === null || report.isFinal) return;
     if (event === "left") {
-      if (switchover!.step !== "left") report.addOwn("the cluster does not respond");
+      if (switchover!.step !== "Left") report.addOwn("the cluster does not respond");
     } else if (event === "stuck") {
       const isSilent = peer!.recentHeartbeat(now) === null;
       report.refusal = switchover!.giveUp(isSilent ? `"${peer!.name}" does not respond` : null);
@@ -114,7 +116,7 @@ export class SwitchoverSupervisor {
   }
 
   /** Call it after each step. Completes and logs the report when nothing more can be lost. */
-  afterStep(isSharing: boolean, now: Millis): void {
+  afterStep(isSharing: boolean): void {
     const { report } = this;
     if (report === null || report.isFinal) return;
     const isCounted = report.review();
@@ -122,20 +124,22 @@ export class SwitchoverSupervisor {
     // An active server may still be ending the switchover that brought it the role, or one that it gave up.
     const isRunning = isSharing && (report.refusal === null || report.loss !== null);
     if (this.#request !== null || isRunning || !isCounted) return;
-    if (this.#side === "leaving" && report.refusal === null && !this.#hasSuccessorEnded(report, now)) return;
+    if (this.#side === "leaving" && report.refusal === null && !this.#hasSuccessorEnded(report)) return;
     this.#finish();
   }
 
-  /** The successor can lose messages until its last step. If it is done, adds its report to ours. */
-  #hasSuccessorEnded(report: SwitchoverReport, now: Millis): boolean {
+  /** Whether the successor has finished its last step, or is silent. The successor can lose messages until
+   *  its last step, so its report is added to ours only then. */
+  #hasSuccessorEnded(report: SwitchoverReport): boolean {
     const { peer, role, cause } = this.election;
-    const heartbeat = peer!.switchoverHeartbeat(now);
+    const heartbeat = peer!.switchoverHeartbeat(this.host.readUntil());
     if (heartbeat === null) {
       report.add(`"${peer!.name}" does not respond`);
       return true;
     }
-    // A server that stops has little time, and the successor logs its own report.
-    const isEnding = cause !== "stop" && (heartbeat.step === "replaces" || heartbeat.step === "ends");
+    // When stopping, do not wait for the successor's last steps: time is short, and it logs its own report.
+    const isEnding =
+      cause !== "stop" && (heartbeat.step === "AddingNormalInterest" || heartbeat.step === "Ending");
     if (role === "standby" && (heartbeat.role === "joining" || isEnding)) return false;
     if (heartbeat.loss !== undefined) report.merge(heartbeat.loss);
     return true;

@@ -40,16 +40,11 @@ import type { ChangeCause } from "./status.ts";
 import { type Question, SwitchoverLinks } from "./switchover-links.ts";
 import type { SwitchoverReport } from "./switchover-report.ts";
 import { STEPS, type SwitchoverEvent, type SwitchoverStep } from "./switchover-steps.ts";
-import { HEARTBEAT_MILLIS, linkWaitMillis, STUCK_MILLIS } from "./times.ts";
+import { HEARTBEAT_MILLIS, linkWaitMillis, STUCK_MILLIS, spreadMillis } from "./times.ts";
 
-/** Time in which a change of interest reaches the other servers of a cluster, after one has read it. On busy
- *  machines it is longer: twice the time in which all hubs and regions have answered. */
-const SPREAD_MILLIS = 150;
-const SPREAD_MILLIS_MAX = 1_000;
-
-/** The weight of the successor in the group. The leaving server has weight 1, so few messages are on their
- *  way to it when it leaves. Its nats-server passes those on to the successor's, whose subscribers then get
- *  them twice. More would slow down nats-server 2.10, which copies a member for each unit of its weight. */
+/** The successor's weight in the group. The leaving server has weight 1, so few messages are in flight to it
+ *  when it leaves. Those are passed on to the successor's nats-server, whose subscribers get them twice. A
+ *  higher weight would slow nats-server 2.10, which copies a member for each unit of weight. */
 const WEIGHT = 100;
 
 /** Long snapshots of interest extend the time limits of a step by this much at most. */
@@ -57,10 +52,10 @@ const SNAPSHOTS_MILLIS_MAX = 30_000;
 
 export interface SwitchoverPlan {
   readonly side: "leaving" | "joining";
-  /** What the names of the queue groups begin with. */
+  /** The prefix of the names of the queue groups. */
   readonly group: string;
   readonly hubs: readonly Hub[];
-  /** For the presence subscriptions of the successor. */
+  /** The term to show in the presence subscriptions of the successor. */
   readonly term: number;
   /** degraded: the leaving server is missing a region or an account, and the switchover is *urgent*. */
   readonly cause: ChangeCause;
@@ -74,24 +69,24 @@ export class Switchover {
   readonly #groups = new Map<number, SwitchoverGroup>();
   readonly #phase: SwitchoverPhase;
   #hubs: HubSession[] = [];
-  /** The connections that take no part yet. If the successor becomes active first, they never do. */
+  /** The connections not yet in the switchover. If the successor becomes active first, they never join it. */
   readonly #waiting: Hub[];
   readonly #plan: Omit<SwitchoverPlan, "group" | "hubs">;
   readonly #links: SwitchoverLinks;
-  /** What the cluster has of our interest. */
+  /** Which kinds of interest we advertise to the cluster, as `Lines` flags. */
   #lines: number;
-  /** Who must answer a PING before the step is `known`; null once they were asked. */
+  /** The hubs and regions whose PONGs must confirm this step's change of interest; null once PINGs begin. */
   #question: Question | null = null;
   #responsesDueUntil: Millis = 0;
   #haveBothForwarded = false;
   /** When the step began, and when its snapshots last made progress. */
   #enteredAt: Millis = 0;
   #movedAt: Millis = 0;
-  /** When all servers will know its change. */
+  /** When all servers will know the current step's change of interest. */
   #knownAt: Millis = NEVER;
-  /** Why a yield goes no further; null while it does. */
+  /** Why a requested yield cannot go on; null while it can. */
   #obstacle: string | null = null;
-  /** The regions that know this server as a member of the group; null while it is none. */
+  /** The inbound connections on which we advertise the group; null while this server is not a member. */
   #members: WeakSet<Session> | null = null;
 
   constructor(
@@ -107,11 +102,11 @@ export class Switchover {
     this.#links = new SwitchoverLinks(host, report, linkWaitMillis(cause), now);
     this.#lines = joins ? 0 : Lines.Normal;
     this.#addHubs(now);
-    this.step = joins ? "learns" : "shares";
+    this.step = joins ? "StoringInterest" : "AddingCover";
     this.#enter(now);
   }
 
-  /** Lets the waiting connections take part: on the successor, only as many as may begin in a step. */
+  /** Adds the waiting connections to the switchover. The successor adds at most BEGUN_MAX in one call. */
   #addHubs(now: Millis): void {
     const { side, term, report } = this.#plan;
     const joins = side === "joining";
@@ -126,9 +121,9 @@ export class Switchover {
       report.watch(session, "the cluster");
       if (!joins) continue;
       hub.show(term);
-      // Rule 11, for a region that connects meanwhile and gets a snapshot.
+      // Rule 11: a region that connects meanwhile must not get the regions' own interest in its snapshot.
       session.withhold(Echo.Api | Echo.Names);
-      // It does not subscribe yet: a message for an unknown queue group would also be forwarded.
+      // Do not subscribe yet: a message for an unknown queue group would also be forwarded.
       session.startForwarding(now);
     }
   }
@@ -147,78 +142,81 @@ export class Switchover {
 
   /** `other`: the recent heartbeat of the other server. */
   tick(other: Heartbeat | null, now: Millis): void {
-    if (this.step === "ended") return;
-    // A region that has connected since would not name the group.
+    if (this.step === "Ended") return;
+    // Advertise the queue group to regions that connected later. We forward only messages that name it.
     for (const region of this.host.inbounds())
       if (this.#members?.has(region) === false) this.#advertiseToRegion(region, "add");
     const getsSnapshot = (peer: Session): boolean =>
       !peer.isSnapshotSent && this.#links.isInStep(peer) && now - peer.blockedSince < HEARTBEAT_MILLIS;
     const successor = other?.role === "joining" ? other : null;
-    // The heartbeat of a server in another role has a step of an earlier switchover.
+    // In any other role, the step in the heartbeat belongs to an earlier switchover.
     const step = successor !== null || other?.role === "leaving" ? other!.step : "";
-    const isWaiting = step === "waits" || step === "serves";
+    const isWaiting = step === "AwaitingOffer" || step === "AwaitingDeparture";
     const isSuccessorBusy = successor !== null && !isWaiting && successor.accountsUp >= this.#hubs.length;
     if (isSuccessorBusy || this.#hubs.some(getsSnapshot) || this.host.inbounds().values().some(getsSnapshot))
       this.#movedAt = Math.min(now, this.#enteredAt + SNAPSHOTS_MILLIS_MAX);
-    if (STEPS[this.step].known !== undefined && this.#isKnown(now)) this.#on("known", now);
-    if (this.step === "learns") {
+    if (STEPS[this.step].changeKnown !== undefined && this.#isKnown(now)) this.#on("changeKnown", now);
+    if (this.step === "StoringInterest") {
       if (this.#waiting.length > 0) this.#addHubs(now);
-      else if (this.#hubs.every(isSnapshotOver)) this.#on("stored", now);
+      else if (this.#hubs.every(isSnapshotOver)) this.#on("interestStored", now);
     }
-    if (this.step === "lingers" && this.#mayOffer(successor, now)) this.#on("answered", now);
+    if (this.step === "AwaitingResponses" && this.#mayOffer(successor, now)) this.#on("responsesOver", now);
     this.#haveBothForwarded ||= step !== "";
     if (successor !== null) this.#dropOvertaken(now);
-    if (step === "waits" && this.#isUrgent) this.#on("urgent", now);
-    const isOnlyMember = this.step === "waits" && (step === "lingers" || step === "offers");
+    if (step === "AwaitingOffer" && this.#isUrgent) this.#on("urgentSuccessorJoined", now);
+    const isOnlyMember =
+      this.step === "AwaitingOffer" && (step === "AwaitingResponses" || step === "Offering");
     if (isOnlyMember && this.#lines === Lines.Group) this.#advertiseToHubs(Lines.Group | Lines.Queues);
-    if (isWaiting || step === "offers") this.#on(step, now);
+    if (step === "AwaitingOffer") this.#on("successorJoined", now);
+    if (step === "Offering") this.#on("offerReceived", now);
+    if (step === "AwaitingDeparture") this.#on("successorAnnounced", now);
   }
 
   /** The election has made this server active. */
   continueAlone(now: Millis): void {
-    // Nothing is left to lose in a switchover that the successor has not joined.
+    // If the successor never joined, no message can be lost, so stop waiting for slow links.
     if (this.#plan.side === "leaving" && !this.#haveBothForwarded) this.#links.waitsUntil = now;
-    this.#on("alone", now);
+    this.#on("becameActive", now);
   }
 
-  /** Reports that the leaving server gives up, and returns why. `silence` says that the peer is silent. */
+  /** Records that the leaving server gives up, and returns why. `silence`: set if the peer is silent. */
   giveUp(silence: string | null): string {
     const { step } = this;
-    const waitsForPeer = step === "opens" || step === "offers";
+    const waitsForPeer = step === "AwaitingSuccessor" || step === "Offering";
     const slow = waitsForPeer ? "the standby did not take over; see its log" : "the cluster does not respond";
     const why = this.#obstacle ?? silence ?? slow;
-    // A silent peer may have joined.
-    if (this.#haveBothForwarded || (step === "opens" && silence !== null))
+    // A silent peer may have joined the group, although no heartbeat has reported that.
+    if (this.#haveBothForwarded || (step === "AwaitingSuccessor" && silence !== null))
       this.#plan.report.add(`it was given up while both servers could forward (${why})`);
     return why;
   }
 
   progress(now: Millis): Situation["switchover"] {
     const { step } = this;
-    if (step === "ended" || step === "left") return step === "left" ? "over" : "none";
+    if (step === "Ended" || step === "Left") return step === "Left" ? "over" : "none";
     const isStuck = now - Math.max(this.#movedAt, this.#links.waitedAt) >= STUCK_MILLIS;
-    if (step === "withdraws" || step === "drains") return isStuck ? "over" : "withdrawing";
+    if (step === "Withdrawing" || step === "Draining") return isStuck ? "over" : "withdrawing";
     return isStuck || this.#obstacle !== null ? "stuck" : "running";
   }
 
   /** Whether the region has read all messages that the leaving server has forwarded to it. */
   hasDrained(outbound: Session): boolean {
-    return this.step === "left" && this.#links.isInStep(outbound);
+    return this.step === "Left" && this.#links.isInStep(outbound);
   }
 
-  /** Whether the connection forwards, but takes no part. */
+  /** Whether the connection forwards, but is not part of the switchover. */
   hasLeftOut({ ready, account }: HubSession): boolean {
     return ready && !this.#groups.has(account);
   }
 
-  /** Stops sharing, at any step. */
+  /** Ends the switchover and leaves its queue groups. It may be called at any step. */
   end(): void {
     for (const { account } of this.#hubs) {
       this.host.core.switchoverGroups.delete(account);
       this.host.core.stale(account);
     }
     this.#advertiseToRegions("remove");
-    this.step = "ended";
+    this.step = "Ended";
     this.#hubs = [];
   }
 
@@ -241,56 +239,56 @@ export class Switchover {
     this.#question = {};
     this.#obstacle = null;
     switch (this.step) {
-      case "shares":
+      case "AddingCover":
         this.#advertiseToRegions("add");
         this.#ask({ regions: this.#waitsUntilClear ? "clear" : "interest" });
         return this.#advertiseToHubs(Lines.Normal | Lines.Cover | Lines.Group);
-      case "clears":
-        // The successor would take the regions' groups for those of the cluster, and send their messages to
-        // no region.
+      case "RemovingQueueGroups":
+        // Remove the regions' queue groups. The successor would mistake them for the cluster's own groups,
+        // and would not forward their messages to any region.
         return this.#advertiseToHubs(Lines.Cover | Lines.Group);
-      case "opens":
-        // As late as possible: a server that learns of the group late sends messages that do not name it.
+      case "AwaitingSuccessor":
+        // Require the group's name in messages only now, because some servers learn of the group late.
         this.#phase.isExclusive = true;
         return;
-      case "leaves":
+      case "LeavingGroup":
         return this.#advertiseToHubs(Lines.Cover | Lines.Replies);
-      case "lingers":
+      case "AwaitingResponses":
         this.#responsesDueUntil = this.host.responsesDueUntil();
         if (this.#waitsUntilClear) this.#ask({ regions: "clear" });
         return this.#withholdGroups();
-      case "offers":
+      case "Offering":
         return this.#withholdGroups();
-      case "uncovers":
-        // It still forwards requests of regions, whose interest in the reply the successor may not have yet.
+      case "RemovingCover":
+        // Keep the reply subscriptions: we still forward requests whose replies the successor may not know.
         return this.#advertiseToHubs(Lines.Replies);
-      case "withdraws":
+      case "Withdrawing":
         return this.#advertiseToRegions("withdraw");
-      case "drains":
+      case "Draining":
         this.#ask({ regions: "messages" });
         return this.#advertiseToHubs(0);
-      case "left":
+      case "Left":
         for (const link of [...this.#hubs, ...regionLinks(this.host)])
           if (link.closing === null && this.#links.hasAnswered(link)) this.#plan.report.release(link);
         return;
-      case "joins":
+      case "JoiningGroup":
         return this.#advertiseToHubs(Lines.Group);
-      case "reads":
+      case "ReadingCoverRemoval":
         return this.#ask({ hubs: this.#hubs });
-      case "announces":
+      case "Announcing":
         for (const hub of this.#hubs) hub.withhold(0);
         return this.#announce();
-      case "replaces":
+      case "AddingNormalInterest":
         this.#announce();
         this.#ask({ regions: "interest" });
         return this.#advertiseToHubs(this.#lines | Lines.Normal | Lines.Group);
-      case "ends":
-        // Until now, the input could have messages that the peer has forwarded. A cut link still can.
+      case "Ending":
+        // Drop cut links: they could still deliver messages that the peer has already forwarded.
         if (this.#haveBothForwarded) this.#links.dropCut(regionLinks(this.host, this.#staleDirection), now);
         this.#phase.isExclusive = false;
         this.#advertiseToHubs(Lines.Normal);
         return this.#advertiseToRegions("remove");
-      case "ended":
+      case "Ended":
         return this.end();
     }
   }
@@ -309,12 +307,12 @@ export class Switchover {
     return this.#plan.cause === "degraded";
   }
 
-  /** Waiting is pointless once messages may be lost, as when a stop has begun in spite of a full link. */
+  /** Whether steps wait for clear links. They do not in an urgent switchover, or once loss is possible. */
   get #waitsUntilClear(): boolean {
     return !this.#isUrgent && this.#plan.report.loss === null;
   }
 
-  /** The successor's own messages are the newest ones, so they may wait for a cut link. undefined: both. */
+  /** Which cut links to drop; undefined: both directions. A successor's outbound messages are not stale. */
   get #staleDirection(): "inbound" | undefined {
     return this.#plan.side === "joining" ? "inbound" : undefined;
   }
@@ -323,19 +321,20 @@ export class Switchover {
     this.#question = { ...this.#question, ...more };
   }
 
-  /** Whether the last change is known. It is written, then read by hubs and regions, and then spreads in
-   *  their clusters. */
+  /** Whether the whole cluster and all regions know the last change of interest. That takes their PONGs, and
+   *  then some time for the change to spread to their other servers. */
   #isKnown(now: Millis): boolean {
-    // The step waits again if a link is cut. The successor forwards nothing yet, so no message can overtake.
-    const mayWait = (this.step === "shares" || this.step === "clears") && this.#waitsUntilClear;
+    // If a link is cut, wait for clear links again. That reorders nothing: the successor does not forward.
+    const mayWait =
+      (this.step === "AddingCover" || this.step === "RemovingQueueGroups") && this.#waitsUntilClear;
     if (mayWait && this.#knownAt !== NEVER && this.#links.hasNewCut) {
       this.#knownAt = NEVER;
       this.#ask({ regions: "clear" });
     }
     if (this.#knownAt !== NEVER) return now >= this.#knownAt;
     if (!this.#haveAnswered(now)) return false;
-    this.#knownAt = now + Math.min(SPREAD_MILLIS_MAX, Math.max(SPREAD_MILLIS, 2 * this.#links.answerMillis));
-    return this.step === "drains" || this.step === "reads";
+    this.#knownAt = now + spreadMillis(this.#links.answerMillis);
+    return this.step === "Draining" || this.step === "ReadingCoverRemoval";
   }
 
   #haveAnswered(now: Millis): boolean {
@@ -345,17 +344,18 @@ export class Switchover {
     this.#question = null;
     const haveAnswered = links.haveAnswered(this.#movedAt, now, (obstacle) => {
       // Until the successor is invited, a yield can be given up without a loss.
-      if ((step === "shares" || step === "clears") && this.#plan.cause === "yield") this.#obstacle = obstacle;
+      if ((step === "AddingCover" || step === "RemovingQueueGroups") && this.#plan.cause === "yield")
+        this.#obstacle = obstacle;
       else this.#plan.report.addOwn(obstacle);
     });
     // A silent hub makes a planned switchover fail. But it must not delay an urgent one, or the last two
     // steps, which cannot be given up.
-    if (this.#isUrgent || step === "replaces" || step === "ends") links.dropSilentHubs(now);
+    if (this.#isUrgent || step === "AddingNormalInterest" || step === "Ending") links.dropSilentHubs();
     return haveAnswered && this.#obstacle === null;
   }
 
-  /** Whether the regions may turn to the successor. Nothing overtakes their messages while this step lasts,
-   *  so it waits for our links to them, and then for those of the successor. */
+  /** Whether the regions may switch to the successor. Waiting in this step cannot reorder their messages, so
+   *  it waits until our links to them are clear, and then until the successor reaches them too. */
   #mayOffer(successor: Heartbeat | null, now: Millis): boolean {
     if (now < this.#responsesDueUntil || !this.#haveAnswered(now) || successor === null) return false;
     const reached = regionLinks(this.host, "inbound").map(({ gateway }) => regionOf(gateway));
@@ -368,10 +368,11 @@ export class Switchover {
     return true;
   }
 
-  /** The cluster's messages take the successor's links as soon as it has joined, and those of the regions
-   *  after the offer. An urgent switchover waits for neither. */
+  /** Drops cut links whose traffic has moved to the successor: outbound links once it has joined, and inbound
+   *  links after the offer, or at once in an urgent switchover. */
   #dropOvertaken(now: Millis): void {
-    const isOffered = this.#isUrgent || ["offers", "withdraws", "drains"].includes(this.step);
+    const { step } = this;
+    const isOffered = this.#isUrgent || step === "Offering" || step === "Withdrawing" || step === "Draining";
     this.#links.dropCut(regionLinks(this.host, isOffered ? undefined : "outbound"), now);
   }
 

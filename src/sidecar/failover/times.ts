@@ -1,49 +1,55 @@
-// The durations of the election. None adapts to the machine, see
-// docs/develop/decisions/0016-one-active-server.md.
+// The durations of the election and of a switchover. The election's durations are fixed, even on a slow or
+// busy machine; see docs/develop/decisions/0016-one-active-server.md.
 
 import type { Millis } from "../../lib/clock.ts";
 import type { ChangeCause } from "./status.ts";
 
-/** Shortest interval of heartbeats, of probes and of PINGs to the cluster. The timer rounds it up to 200. */
+/** Shortest interval of heartbeats, of probes and of PINGs to the cluster. Regular steps run every 100 ms, so
+ *  the actual interval is 200 ms. */
 export const HEARTBEAT_MILLIS: Millis = 150;
 
-/** Multiplied by the number of connections to the cluster, this is the interval at which all of them are
- *  looked at while nothing changes: each step with 100 accounts, and each second with 1,000. */
+/** While nothing changes, all connections to the cluster are scanned at an interval of this value times their
+ *  number. That is at each step with 100 accounts, and once a second with 1,000. */
 export const SCAN_MILLIS_PER_HUB: Millis = 1;
 
-/** After this silence of the leader, a standby begins to probe. After this silence of the cluster, a
- *  connection to it counts as down. */
+/** A standby begins to probe after the leader has been silent for this long. A connection to the cluster
+ *  counts as down after the cluster has been silent on it for this long. */
 export const DOUBT_MILLIS: Millis = 1_000;
 
-/** Rule 7: after this silence a standby takes over. Half of it gives false alarms on a busy machine. */
+/** Rule 7: a standby takes over after the leader has been silent for this long. A timeout of half this length
+ *  causes false alarms on a busy machine. */
 export const FAILOVER_TIMEOUT_MILLIS: Millis = 2_000;
 
-/** Rule 5: the cluster must have read this many probes in a row that got no reply. They take about 1 s. */
+/** Rule 5: before a failover, the cluster must have read this many of our probes in a row without a reply
+ *  from the peer. That takes about 1 s. */
 export const PROBES_MIN = 5;
 
-/** This many probes take about FAILOVER_TIMEOUT_MILLIS. */
+/** Number of unanswered probes that a candidate needs before it becomes active, if the peer has a presence
+ *  subscription. Sending them takes about FAILOVER_TIMEOUT_MILLIS. */
 export const PROBES_WITH_PRESENCE = 11;
 
-/** Probes that are needed after a pause of this process, in which the peer may have taken over. The first may
- *  be from before the pause; the cluster confirms the second after it has sent the peer's presence. */
+/** Number of probes that the cluster must read after a stall of this process, because the peer may have taken
+ *  over meanwhile. The first probe may date from before the stall. If the peer has taken over, the cluster
+ *  sends us the peer's presence subscription before it confirms the second probe. */
 export const AWAKE_PROBES = 2;
 
-/** This many probes are enough in spite of pauses: on a slow machine, each step may be late. They take longer
- *  than FAILOVER_TIMEOUT_MILLIS and DEFER_MILLIS together. */
+/** After this many unanswered probes, AWAKE_PROBES is waived, because on a slow machine every step may count
+ *  as a stall. Sending them takes longer than FAILOVER_TIMEOUT_MILLIS and DEFER_MILLIS together. */
 export const PROBES_DESPITE_STALLS = 30;
 
-/** If more time passes between two steps, this process was stalled for the rest. */
+/** If more time than this passes between two steps, the excess counts as a stall of this process. */
 export const STEP_MILLIS_MAX: Millis = 300;
 
-/** After a stall or a network failure of this length, the standby may be taking over. It is less than the
- *  failover timeout, because the last heartbeat was already some time old. */
+/** After a stall or a network failure of this length, the standby may be taking over. This is less than the
+ *  failover timeout, because the standby counts from our last heartbeat, which was sent before the stall
+ *  began. */
 export const REPLACEABLE_MILLIS: Millis = 1_600;
 
 /** How long the active server may be missing a region or an account that the standby has. */
 export const DEGRADED_MILLIS: Millis = 1_000;
 
-/** Accounts do not count as missing while their logins wait in a queue that has advanced within this time. It
- *  is enough for the last logins, and for another attempt of one that was late. */
+/** Accounts do not count as missing while their logins wait in a queue that has advanced within this time.
+ *  The time is enough to finish the last logins, and to retry one that was late. */
 export const LOGINS_MILLIS: Millis = 3_000;
 
 /** The pause after the second switchover to a better standby for one cause. It doubles with each further one,
@@ -54,8 +60,9 @@ export const DAMPING_MILLIS_MAX: Millis = 300_000;
 /** A cause is forgotten after this time without a switchover for it. */
 export const DAMPING_FORGET_MILLIS: Millis = 900_000;
 
-/** After both servers had lost a region, the active one has this time to reconnect too. Its resumable links
- *  have kept the messages of the outage, which a failover would drop. */
+/** If both servers have lost a region and the standby reconnects first, the active server gets this time to
+ *  reconnect too. The active server's resumable links have kept the messages of the outage, which a failover
+ *  would drop. */
 export const RETURN_MILLIS: Millis = 3_000;
 
 /** While there is no leader, a server waits this long for a better peer to take over. */
@@ -67,15 +74,16 @@ export const ABSENT_MILLIS: Millis = 8_000;
 /** A switchover is given up when one of its steps makes no progress for this time. */
 export const STUCK_MILLIS: Millis = 5_000;
 
-/** How long a planned switchover waits for links that make progress: once before it begins, and once in all
- *  its steps. A link of 10 Mbit/s sends its largest backlog in a minute. A stop has 30 s in all under systemd
- *  and Kubernetes, and a reload may bring the rule that cuts a hostile region off. */
+/** How long a planned switchover waits for links that make progress. It waits this long before it begins, and
+ *  this long again for all its steps together. A yield waits a minute, in which a link of 10 Mbit/s sends its
+ *  largest backlog. A stop waits less because systemd and Kubernetes allow it only 30 s. A reload waits less
+ *  because it may add a rule that blocks a hostile region. */
 export function linkWaitMillis(cause: ChangeCause): Millis {
   return cause === "yield" ? 60_000 : cause === "stop" || cause === "reload" ? 10_000 : 0;
 }
 
-/** While both servers forward, the messages of one may wait this long for a cut link or a paused process, and
- *  then arrive behind those of the other. Older ones are dropped. */
+/** While both servers forward, one server's messages may be delayed this long by a cut link or a stalled
+ *  process, and then arrive out of order. Messages that are delayed longer are dropped. */
 export const OVERTAKEN_MILLIS: Millis = 2_000;
 
 /** In a switchover, this is added to REPLACEABLE_MILLIS and to the failover timeout. */
@@ -83,3 +91,12 @@ export const SWITCHOVER_GRACE_MILLIS: Millis = OVERTAKEN_MILLIS - REPLACEABLE_MI
 
 /** Time in which a cluster forgets the interest of a connection that has ended. */
 export const FORGET_MILLIS: Millis = 1_000;
+
+const SPREAD_MILLIS_MIN = 150;
+const SPREAD_MILLIS_MAX = 1_000;
+
+/** The time for a change of interest to spread through a cluster after one server has read it. It is longer
+ *  on busy machines: twice the time that the hubs and regions took to answer, up to the maximum. */
+export function spreadMillis(answerMillis: Millis): Millis {
+  return Math.min(SPREAD_MILLIS_MAX, Math.max(SPREAD_MILLIS_MIN, 2 * answerMillis));
+}

@@ -1,17 +1,18 @@
-// Orders what waits for a slow link: protocol lines first, then messages by the priority of their lanes. The
+// Orders the backlog of a slow link: protocol lines first, then messages by the priority of their lanes. The
 // accounts with messages of one priority share the link by weight. Messages of one account and lane stay in
 // order, and so do those of one publisher on one subject. Events are dropped when they are too old or too
-// many. Awaited messages (see inboxes.ts) are dropped only by the keys of their own lane, and when
+// many. Awaited messages (see inboxes.ts) are dropped only by limits set on their own lane, and when
 // ../backpressure.ts cannot pause their source.
 
+import { isDeepStrictEqual } from "node:util";
 import type { Millis } from "../../lib/clock.ts";
 import { Count, makeCounters } from "../../lib/counters.ts";
-import type { NameTable } from "../../lib/intern.ts";
 import { INPUT_PAUSE_MILLIS } from "../../lib/limits.ts";
 import { routingPrefixBytes } from "../../protocol/subject/reserved.ts";
 import { Backlog, type WaitingAccount } from "./backlog.ts";
 import { Batch } from "./batch.ts";
-import type { Inboxes } from "./inboxes.ts";
+import { DropMeter } from "./drop-meter.ts";
+import type { LaneHost } from "./host.ts";
 import { Lane } from "./lane.ts";
 import { eventBytesMax, isAccountOver, OVERLOADED, SURPLUS } from "./limits.ts";
 import { type LossCause, Losses, LossPeriod } from "./losses.ts";
@@ -21,36 +22,30 @@ import { LaneSender, Priorities } from "./turns.ts";
 import { WaitingMessages } from "./waiting-messages.ts";
 import { WrittenLine } from "./written-line.ts";
 
-/** What the lanes use of their server. */
-export interface LaneHost {
-  readonly accounts: Pick<NameTable, "find" | "text" | "hold" | "release">;
-  readonly inboxes: Inboxes;
-  now(): Millis;
-}
-
 export class LaneQueue {
   /** Bytes of all lines and messages that wait here. */
   bytes = 0;
-  /** The part of `bytes` that awaited messages have. */
+  /** The part of `bytes` that belongs to awaited messages. */
   awaitedBytes = 0;
-  /** What sources that cannot be paused have added since the awaited messages are over the limit. */
+  /** Bytes added by sources that cannot be paused, since the awaited messages went over the limit. */
   unpausedBytes = 0;
   /** The backlog of the message that was added last; null if that was an event. */
   lastAwaited: Backlog | null = null;
   readonly losses = new Losses();
   readonly lossPeriod = new LossPeriod(this.losses);
+  readonly dropMeter: DropMeter;
+  /** Waiting messages that were removed because a new rule denies them. They do not count as losses. */
+  deniedMessages = 0;
   /** The counters of the connection, which include dropped messages. */
   counters = makeCounters();
-  /** The account of all messages, if they name none; 0: unknown. */
+  /** The account of all messages on a link whose lines name no account; 0: unknown. */
   account = 0;
-  /** Protocol lines are sent last: what is written now is the reason why the connection closes. */
+  /** Send protocol lines after the messages: the last line is the error with which the connection closes. */
   linesLast = false;
   /** Bytes a second that the driver lets the socket send; 0: no limit. */
   rateMax = 0;
   #lanes: readonly Lane[] = [];
   #priorities = new Priorities([]);
-  #weights: LinkOptions["weights"] = new Map();
-  #awaitsAll = false;
   readonly #accounts = new Map<number, WaitingAccount>();
   #lines = new WaitingMessages();
   readonly #line = new WrittenLine();
@@ -63,10 +58,11 @@ export class LaneQueue {
 
   constructor(
     readonly host: LaneHost,
-    options: LinkOptions,
+    public options: LinkOptions,
     /** Messages name their account, as between gateways. */
     private readonly namesAccounts: boolean,
   ) {
+    this.dropMeter = new DropMeter(host);
     this.configure(options);
   }
 
@@ -79,14 +75,14 @@ export class LaneQueue {
     return this.#lines.bytes;
   }
 
-  /** Messages that wait here, or were dropped. */
+  /** Messages that wait here, or were dropped or denied. */
   get unsentMessages(): number {
-    let count = this.losses.messages;
+    let count = this.losses.messages + this.deniedMessages;
     for (const lane of this.#lanes) count += lane.messages;
     return count;
   }
 
-  /** Whether the link has taken nothing for so long that no source may wait for it any more. */
+  /** Whether the link has sent nothing for so long that sources may no longer be paused for it. */
   get isStalled(): boolean {
     return this.host.now() - this.#movedAt >= INPUT_PAUSE_MILLIS;
   }
@@ -96,7 +92,7 @@ export class LaneQueue {
     return isAccountOver(this.#accounts.get(account)?.awaitedBytes ?? 0, this.awaitedBytes, limit);
   }
 
-  /** Whether the account's sources must wait. They need not if others keep the link over its limit. */
+  /** Whether to pause the account's sources. Never if the link is stalled, or unpausable sources fill it. */
   pauses(account: number, limit: number): boolean {
     return this.isOverLimit(account, limit) && this.unpausedBytes <= limit * SURPLUS && !this.isStalled;
   }
@@ -107,29 +103,35 @@ export class LaneQueue {
     return Math.max(0, ...lanes.map((lane) => now - lane.oldestSince(now)));
   }
 
-  /** Applies other lanes and weights, also to what waits already. */
-  configure({ lanes, weights, rateMax = 0, awaitsAll = false }: LinkOptions): void {
-    this.#awaitsAll = awaitsAll;
-    this.rateMax = rateMax;
+  /** How long a message added at `since` has waited, not counting the time in which the link stalled. */
+  waitedMillis(since: Millis): Millis {
+    return this.#stalls.ageOf(since, this.#movedAt);
+  }
+
+  /** Applies new options and sorts the waiting messages again. Removes those that `isDenied` selects. */
+  configure(options: LinkOptions, isDenied?: (buf: Uint8Array, at: number) => boolean): void {
+    if (isDenied === undefined && this.#lanes.length > 0 && isDeepStrictEqual(options, this.options)) return;
+    this.options = options;
+    this.rateMax = options.rateMax ?? 0;
     const backlogs = this.#lanes.flatMap((lane) => [...lane.backlogs]);
-    this.#lanes = lanes.map((lane) => new Lane(lane));
-    this.#priorities = new Priorities(lanes);
-    this.#weights = weights;
+    this.#lanes = options.lanes.map((lane) => new Lane(lane));
+    this.#priorities = new Priorities(options.lanes);
     const held = [...this.#accounts.keys()];
     this.#accounts.clear();
     this.bytes = this.lineBytes;
     this.awaitedBytes = 0;
-    for (const backlog of backlogs) this.#addAgain(backlog);
+    for (const backlog of backlogs) this.#addAgain(backlog, isDenied);
     for (const account of held) if (account > 0) this.host.accounts.release(account);
   }
 
-  #addAgain(backlog: Backlog): void {
+  #addAgain(backlog: Backlog, isDenied?: (buf: Uint8Array, at: number) => boolean): void {
     while (backlog.count > 0) {
       const messages = backlog.withOldest;
       const { nextSince, nextBytes } = messages;
-      const buf = new Uint8Array(nextBytes);
-      messages.take(buf, 0);
-      this.#addSince(buf, 0, nextBytes, nextSince);
+      const { buf, at } = messages.locate("oldest");
+      if (isDenied?.(buf, at)) this.deniedMessages++;
+      else this.#addSince(buf, at, at + nextBytes, nextSince);
+      messages.dropOldest();
     }
   }
 
@@ -142,7 +144,7 @@ export class LaneQueue {
 
   #addSince(buf: Uint8Array, from: number, to: number, since: Millis): void {
     const line = this.#line;
-    // Where the messages begin that `into` has noted, and whose bytes it still needs.
+    // buf[first, at) holds messages that `into` has recorded, but whose bytes it has not copied yet.
     let first = from;
     let into = this.#lines;
     for (let at = from; at < to; at = line.end) {
@@ -161,15 +163,15 @@ export class LaneQueue {
     if (to > first) into.copy(buf, first, to);
   }
 
-  /** Returns the beginning of the first line that begins at `least` or later, or the end of the last line.
-   *  There must be one: lines begin at `at`. */
+  /** Returns the offset of the first line that begins at or after `least`, or the end of the last line. `at`
+   *  must be the start of a line, and the lines must reach `least`. */
   lineFrom(buf: Uint8Array, at: number, least: number): number {
     const line = this.#line;
     for (line.end = at; line.end < least; ) line.read(buf, line.end, this.namesAccounts);
     return line.end;
   }
 
-  /** Returns where the message belongs that `#line` describes, and counts it there. */
+  /** Returns the queue for the message in `#line`, and adds the message to the counts of its lane. */
   #queueFor(buf: Uint8Array, size: number, now: Millis): WaitingMessages {
     const { accountFrom, accountTo, subjectFrom, subjectTo, hasReplyOrStatus } = this.#line;
     const { accounts, inboxes } = this.host;
@@ -181,7 +183,7 @@ export class LaneQueue {
       backlog.sender.begin(backlog);
       lane.backlogs.add(backlog);
     }
-    const awaitsAll = this.#awaitsAll || lane.options.isLossless === true;
+    const awaitsAll = this.options.awaitsAll === true || lane.options.isLossless === true;
     const isAwaited = awaitsAll || hasReplyOrStatus || inboxes.has(id, buf, subjectFrom, subjectTo, now);
     this.lastAwaited = isAwaited ? backlog : null;
     lane.messages++;
@@ -198,7 +200,7 @@ export class LaneQueue {
     }
   }
 
-  /** Replies are recognised by their own subject, without the prefix that routes them. */
+  /** Returns the lane of the message in `#line`. A routing prefix before its subject is ignored. */
   #laneOf({ lanes }: WaitingAccount, buf: Uint8Array): Lane {
     const { subjectFrom, subjectTo } = this.#line;
     const from = subjectFrom + routingPrefixBytes(buf, subjectFrom, subjectTo);
@@ -219,14 +221,14 @@ export class LaneQueue {
   #newBacklog(account: WaitingAccount, lane: Lane): Backlog {
     const { name, backlogs, senders } = account;
     const turns = this.#priorities.of(lane.options.priority);
-    const sender = senders.get(turns) ?? new LaneSender(name, this.#weights.get(name) ?? 1, turns);
+    const sender = senders.get(turns) ?? new LaneSender(name, this.options.weights.get(name) ?? 1, turns);
     senders.set(turns, sender);
     const backlog = new Backlog(account, lane, sender);
     backlogs.set(lane, backlog);
     return backlog;
   }
 
-  /** The transport takes bytes, of what waits here or before. */
+  /** Call it when the transport takes bytes, whether from the lanes or from the output ahead of them. */
   moves(): void {
     const now = this.host.now();
     this.expireInStall(now);
@@ -234,7 +236,7 @@ export class LaneQueue {
     this.#movedAt = now;
   }
 
-  /** While the link takes nothing, drops what is too old for a lane with its own `max_age`. */
+  /** While the link is stalled, drops expired messages from the lanes that set their own `max_age`. */
   expireInStall(now: Millis): void {
     if (now - this.#movedAt <= STALL_MILLIS) return;
     for (const { options, backlogs } of this.#lanes) {
@@ -288,7 +290,7 @@ export class LaneQueue {
     return to;
   }
 
-  /** Whether the oldest of these messages of the backlog has waited for too long. */
+  /** Whether the oldest of `messages`, which is one of the backlog's two queues, has waited too long. */
   #isTooOld({ lane, awaited, isOverloaded }: Backlog, messages: WaitingMessages): boolean {
     const { maxAgeMillis, hasOwnMaxAge } = lane.options;
     if (maxAgeMillis === 0 || (messages === awaited && !hasOwnMaxAge)) return false;
@@ -297,9 +299,9 @@ export class LaneQueue {
     return age > (isOverloaded ? maxAgeMillis * OVERLOADED : maxAgeMillis);
   }
 
-  /** Drops any message over the limit of its lane, and then events over that of the link: first those of the
-   *  least urgent lane. The account that uses most for its weight loses first. `pendingMax` is the link's
-   *  `max_pending`, and `unsortedBytes` wait outside the lanes. */
+  /** Enforces each lane's own limit, by dropping messages of either kind. Then enforces `pendingMax` for the
+   *  link, by dropping only events, from the least urgent lane first. In a lane, the account with the largest
+   *  backlog for its weight loses first. `unsortedBytes`: pending output that is not in the lanes. */
   trim(pendingMax: number, unsortedBytes: number): void {
     if (this.awaitedBytes <= pendingMax) this.unpausedBytes = 0;
     let eventBytes = 0;
@@ -313,7 +315,7 @@ export class LaneQueue {
     for (const lane of least) surplus -= this.#shorten(lane, "events", Math.min(surplus, lane.eventBytes));
   }
 
-  /** Drops at least `bytes` of these messages of the lane. Returns how many bytes it has dropped. */
+  /** Drops at least `bytes` of the lane's messages, or only of its events. Returns the bytes dropped. */
   #shorten(lane: Lane, which: "all" | "events", bytes: number): number {
     const { drops } = lane.options;
     const before = lane.bytes;
@@ -335,6 +337,7 @@ export class LaneQueue {
 
   #drop(backlog: Backlog, messages: WaitingMessages, which: "oldest" | "newest", cause: LossCause): void {
     const before = messages.bytes;
+    this.dropMeter.one(backlog.account.id, messages, which);
     if (which === "oldest") messages.dropOldest();
     else messages.dropNewest();
     const bytes = before - messages.bytes;
@@ -345,7 +348,7 @@ export class LaneQueue {
     this.#removed(backlog, messages, bytes);
   }
 
-  /** One of these messages was taken from the backlog. */
+  /** Updates the counts after a message was sent or dropped from `messages`, a queue of the backlog. */
   #removed(backlog: Backlog, messages: WaitingMessages, bytes: number): void {
     const { lane, sender } = backlog;
     lane.messages--;
@@ -358,17 +361,19 @@ export class LaneQueue {
     sender.end(backlog);
   }
 
-  /** The connection is closed: everything that waits is lost. */
+  /** Call it when the connection has closed. Drops all waiting messages and counts them as lost. */
   close(): void {
     for (const { options, backlogs } of this.#lanes) {
       for (const { account, count, bytes, events, awaited } of backlogs) {
         this.losses.add(this.losses.of(options.name, account.name, "closed"), count, bytes, this.host.now());
         this.counters[Count.Dropped]! += count;
-        events.dropAll();
-        awaited.dropAll();
+        for (const messages of [events, awaited]) {
+          this.dropMeter.all(account.id, messages);
+          messages.dropAll();
+        }
       }
     }
-    // Cached receivers may refer to the session for long, so nothing here may refer to the messages.
+    // Release the messages now: cached receivers may keep this session alive for a long time.
     this.#lanes = this.#lanes.map((lane) => new Lane(lane.options));
     this.#priorities = new Priorities(this.#lanes.map((lane) => lane.options));
     this.#lines = new WaitingMessages();
@@ -376,15 +381,16 @@ export class LaneQueue {
     this.#forget();
   }
 
-  /** A resumable link has ended without an acknowledgement of this many messages. Their lanes, accounts and
-   *  sizes are no longer known. */
+  /** Counts as lost the messages that were unacknowledged when a resumable link ended. Their lanes, accounts
+   *  and sizes are no longer known. */
   addUnconfirmed(messages: number): void {
     if (messages <= 0) return;
     this.losses.add(this.losses.of("", "", "unconfirmed"), messages, 0, this.host.now());
     this.counters[Count.Dropped]! += messages;
+    this.dropMeter.unknown(messages);
   }
 
-  /** Nothing waits: the accounts are no longer needed. */
+  /** Releases the state of all accounts. Call it when the queue is empty. */
   #forget(): void {
     for (const account of this.#accounts.keys()) if (account > 0) this.host.accounts.release(account);
     this.#accounts.clear();

@@ -3,8 +3,8 @@
 import { copyBytes, freeBytes } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 
-/** Size of the first buffer, and of the largest one that holds several messages. They are not in the arena,
- *  whose blocks would be missing for links without a backlog. */
+/** Size of the first buffer, and of the largest one that holds several messages. The buffers do not come from
+ *  the shared arena, so that a backlog cannot use up the blocks that other links need. */
 const BUFFER_BYTES_MIN = 4 * 1024;
 const BUFFER_BYTES_MAX = 256 * 1024;
 
@@ -40,7 +40,7 @@ export class WaitingMessages {
     return this.#sizes[this.#ringAt(this.count - 1)]!;
   }
 
-  /** Since when the oldest message waits. */
+  /** Arrival time of the oldest message. */
   get nextSince(): Millis {
     return this.#times[this.#first]!;
   }
@@ -50,13 +50,29 @@ export class WaitingMessages {
     return this.#numbers[this.#ringAt(index)]!;
   }
 
-  /** Copies the bytes of messages that were noted, or are noted next. One copy of many costs less. */
+  /** Returns where the message begins. */
+  locate(which: "oldest" | "newest"): { buf: Uint8Array; at: number } {
+    const { buf, from, to } = this.#buffers.at(which === "oldest" ? 0 : -1)!;
+    return { buf, at: which === "oldest" ? from : to - this.newestBytes };
+  }
+
+  /** Calls `visit` with the position of every `distance`-th message, starting with the oldest. */
+  forEvery(distance: number, visit: (buf: Uint8Array, at: number, index: number) => void): void {
+    let index = 0;
+    for (const { buf, from, to } of this.#buffers) {
+      for (let at = from; at < to; at += this.#sizes[this.#ringAt(index++)]!)
+        if (index % distance === 0) visit(buf, at, index);
+    }
+  }
+
+  /** Appends the bytes of messages that note() has recorded. The two steps are separate because it is cheaper
+   *  to copy many messages at once. */
   copy(buf: Uint8Array, from: number, to: number): void {
     const last = this.#bufferFor(to - from);
     last.to = copyBytes(buf, from, to, last.buf, last.to);
   }
 
-  /** Adds a message of this size, without its bytes. */
+  /** Records a message's size, sequence number and arrival time. copy() must add its bytes afterwards. */
   note(size: number, number: number, since: Millis): void {
     if (this.count === this.#sizes.length) this.#growRings();
     const at = this.#ringAt(this.count);
@@ -125,7 +141,7 @@ export class WaitingMessages {
   #bufferFor(size: number): Buffer {
     const last = this.#buffers.at(-1);
     if (last !== undefined && last.buf.length - last.to >= size) return last;
-    // The more waits, the larger the next buffer: at most half of the memory is unused.
+    // Buffers grow with the backlog, so that at most half of their memory is unused.
     const wanted = Math.min(Math.max(this.bytes, BUFFER_BYTES_MIN), BUFFER_BYTES_MAX);
     const buffer = { buf: new Uint8Array(Math.max(size, wanted)), from: 0, to: 0 };
     this.#buffers.push(buffer);

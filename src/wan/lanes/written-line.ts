@@ -1,8 +1,11 @@
 // Reads the lines that this server has written for another server: which account and subject a message has,
-// and where it ends. The fast path and the slow path write them, so lanes need neither of the two to help.
+// and where it ends. Because the lanes parse the output again, neither the fast path nor the slow path has to
+// pass this information along.
 
-import { LF, PIPE, SP, ZERO } from "../../lib/ascii.ts";
+import { LF, PIPE, PLUS, SP, ZERO } from "../../lib/ascii.ts";
 import { assert } from "../../lib/assert.ts";
+import { parseDecimal } from "../../lib/decimal.ts";
+import type { Frame } from "../../protocol/frame.ts";
 
 const R = 0x52;
 const L = 0x4c;
@@ -24,6 +27,10 @@ export class WrittenLine {
   accountTo = 0;
   subjectFrom = 0;
   subjectTo = 0;
+  /** Where the reply begins; 0 without one. */
+  replyFrom = 0;
+  /** Bytes of the headers and the payload. */
+  size = 0;
   /** The message has a reply, or a status such as that of a consumer's heartbeat. */
   hasReplyOrStatus = false;
   /** Where the next line begins. */
@@ -47,13 +54,46 @@ export class WrittenLine {
     let size = 0;
     let space = newline - 2;
     for (let unit = 1; buf[space] !== SP; unit *= 10) size += (buf[space--]! - ZERO) * unit;
+    this.size = size;
     this.end += size + CRLF_BYTES;
     const hasHeaders = buf[at] === H;
     if (hasHeaders) space = buf.lastIndexOf(SP, space - 1);
     // Between subject and sizes is a reply, `+ reply groups` or `| groups`.
-    const isGroupsOnly = buf[this.subjectTo + 1] === PIPE && buf[this.subjectTo + 2] === SP;
+    const mark = buf[this.subjectTo + 2] === SP ? buf[this.subjectTo + 1] : 0;
+    const hasReply = space > this.subjectTo && mark !== PIPE;
+    this.replyFrom = hasReply ? this.subjectTo + (mark === PLUS ? "+ ".length : 0) + 1 : 0;
     const hasStatus = hasHeaders && buf[newline + 1 + VERSION_BYTES] === SP;
-    this.hasReplyOrStatus = (space > this.subjectTo && !isGroupsOnly) || hasStatus;
+    this.hasReplyOrStatus = hasReply || hasStatus;
+  }
+
+  /** Returns where the reply of the line ends; 0 without one. */
+  replyEnd(buf: Uint8Array): number {
+    return this.replyFrom === 0 ? 0 : tokenEnd(buf, this.replyFrom, this.end);
+  }
+
+  /** Parses the gateway message at buf[at] into the frame. Does not set `frame.account` and `frame.hash`. */
+  readInto(frame: Frame, buf: Uint8Array, at: number): void {
+    this.read(buf, at, true);
+    const { accountFrom, accountTo, subjectFrom, subjectTo, replyFrom, size, end } = this;
+    const payloadFrom = end - CRLF_BYTES - size;
+    const lastSpace = buf.lastIndexOf(SP, payloadFrom - 1);
+    // The space before the sizes.
+    const to = buf[at] === H ? buf.lastIndexOf(SP, lastSpace - 1) : lastSpace;
+    const replyTo = this.replyEnd(buf);
+    const queuesFrom = Math.min(to, replyTo === 0 ? subjectTo + " | ".length : replyTo + 1);
+    frame.buf = buf;
+    frame.accountFrom = accountFrom;
+    frame.accountTo = accountTo;
+    frame.subjectFrom = subjectFrom;
+    frame.subjectTo = subjectTo;
+    frame.replyFrom = replyFrom;
+    frame.replyTo = replyTo;
+    frame.queuesFrom = queuesFrom;
+    frame.queuesTo = to;
+    frame.payloadFrom = payloadFrom;
+    frame.size = size;
+    frame.end = end;
+    frame.setHeaderBytes(to === lastSpace ? -1 : parseDecimal(buf, to + 1, lastSpace));
   }
 }
 

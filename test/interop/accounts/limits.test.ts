@@ -122,6 +122,7 @@ describe.each<Kind>(["isthmus", "2.15"])("%s with limits of an account", (kind) 
     const links = [await comes("a"), await comes("a"), await comes("a"), await comes("b")];
     await world!.member("HUB").reload((config) => ({ ...config, ...accountsOf({ max_conn: 1 }) }));
     await until("two are cut", () => links.filter(({ closed }) => closed).length === 2);
+    await until("both are listed as closed", async () => (await reasons()).length >= 2);
     expect((await reasons()).slice(0, 2)).toEqual([
       "Maximum Account Connections Exceeded",
       "Maximum Account Connections Exceeded",

@@ -3,8 +3,8 @@
 
 import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync } from "node:fs";
-import { Compression } from "../../../src/net/resumable/compression.ts";
-import { openFrame } from "../../../src/net/resumable/frame.ts";
+import { Compression } from "../../../src/wan/resumable/compression.ts";
+import { openFrame } from "../../../src/wan/resumable/frame.ts";
 import type { JsonObject, Member } from "../../lab/member.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { loopback as at, freePort } from "../../lab/ports.ts";

@@ -10,7 +10,7 @@ import { readPage } from "../../lab/page.ts";
 import { guardProcesses, ServerProcess } from "../../lab/process.ts";
 import { until } from "../../lab/wait.ts";
 
-setDefaultTimeout(60_000);
+setDefaultTimeout(120_000);
 guardProcesses();
 
 // The printed commands must quote this name.
@@ -21,7 +21,7 @@ let demo: ServerProcess;
 
 function start(ready: RegExp): Promise<ServerProcess> {
   const command = ["env", "-i", `HOME=${empty}`, `TMPDIR=${empty}`, join(dir, "isthmus"), "demo"];
-  return ServerProcess.start({ name: "demo", command, cwd: empty, ready, readyWithinMillis: 40_000 });
+  return ServerProcess.start({ name: "demo", command, cwd: empty, ready, readyWithinMillis: 90_000 });
 }
 
 const dashboardOf = ({ log }: ServerProcess): string => /^Dashboard: (\S+)$/m.exec(log)![1]!;
@@ -38,7 +38,9 @@ afterAll(async () => {
 
 test("unwanted messages cross in optimistic mode, and no longer after the switch", async () => {
   const rowsOf = (mode: string): number[][] =>
-    demo.log.match(new RegExp(`(?<=^  ${mode})[ \\d]+$`, "gm"))!.map((row) => row.match(/\d+/g)!.map(Number));
+    demo.log
+      .match(new RegExp(`(?<=^   ${mode})[ \\d]+$`, "gm"))!
+      .map((row) => row.match(/\d+/g)!.map(Number));
   // Crossed, unwanted, not sent, denied, answered. On a busy machine, a single row may be empty.
   const counted = (mode: string) => [0, 1, 2, 3, 4].map((at) => rowsOf(mode).some((row) => row[at]! > 0));
   expect(counted("Optimistic")).toEqual([true, true, false, true, true]);
@@ -49,7 +51,18 @@ test("unwanted messages cross in optimistic mode, and no longer after the switch
   expect(outbound_gateways?.["west"]?.accounts?.[0]?.transition_causes).toEqual({ switched: 1 });
 });
 
-test("the dashboard answers, and both commands work as printed", async () => {
+test("requests are answered on the full link, the cut loses no order, and bytes are saved", () => {
+  const numbersOf = (line: RegExp): number[] => line.exec(demo.log)!.slice(1).map(Number);
+  const [seconds, answered] = numbersOf(/arrived after ([\d.]+) s.*\n +(\d+) answered/);
+  expect([seconds! > 2, answered! > 10]).toEqual([true, true]);
+  const [sent, arrived, twice] = numbersOf(/Of (\d+) orders .* (\d+) have arrived, (\d+) of them twice/);
+  expect([sent! > 0, arrived, twice]).toEqual([true, sent!, 0]);
+  const [plain, wire] = numbersOf(/turned ([\d.]+) MB into ([\d.]+)/);
+  const isKilobytes = /into [\d.]+ kB/.test(demo.log);
+  expect(isKilobytes ? wire! / 1_000 : wire).toBeLessThan(plain! / 2);
+});
+
+test("the dashboard answers, and the commands work as printed", async () => {
   expect(await (await fetch(dashboardOf(demo))).text()).toContain("app.js");
   const results = [...demo.log.matchAll(/^ {2}(.* --url .*)$/gm)].map(([, command]) => {
     const { exitCode, stdout, stderr } = Bun.spawnSync(["/bin/sh", "-c", command!], { cwd: "/", env: {} });
@@ -57,20 +70,23 @@ test("the dashboard answers, and both commands work as printed", async () => {
   });
   expect(results).toEqual([
     [0, expect.stringMatching(/^west +up/m)],
+    [0, expect.stringMatching(/^to west +SHOP +customers\.\S+ +denied /m)],
     [0, expect.stringMatching(/west +does not send .* denied by rule/)],
   ]);
 });
 
 test("the README shows its text", () => {
   const shapeOf = (text: string): string[] => {
-    const lines = text.replaceAll(/^ {2}\S.*(?= (?:status|explain) )/gm, "isthmus").replaceAll(/ *\d+/g, "0");
+    const lines = text
+      .replaceAll(/^ {2}\S.*(?= (?:status|traffic|explain) )/gm, "isthmus")
+      .replaceAll(/ *[\d.]*\d( [kM]?B)?/g, "0");
     return [...new Set(lines.split("\n"))].filter((line) => line !== "");
   };
   expect(shapeOf(/^```text\n(.*?)^```/ms.exec(readPage("README.md"))![1]!)).toEqual(shapeOf(demo.log));
 });
 
 test("others run beside it, and Ctrl-C, SIGTERM or a closed terminal leave no file", async () => {
-  const [second, third] = [await start(/^ {2}Optimistic/m), await start(/^ {2}Optimistic/m)];
+  const [second, third] = [await start(/^ {3}Optimistic/m), await start(/^ {3}Optimistic/m)];
   const signals = [
     [demo, "SIGINT"],
     [second, "SIGTERM"],

@@ -4,6 +4,7 @@
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
 import type { Statusz } from "../../../src/monitoring-api/shapes/statusz.ts";
+import { findingsOf } from "../../../src/monitoring-api/status.ts";
 import { isthmus } from "../../lab/admin.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
@@ -45,7 +46,11 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
   async function scrapeAll(...problems: string[]): Promise<void> {
     const lists = async (name: string) => {
       const status = await ask<Statusz>(name, "/statusz");
-      return status.problems.map(({ region, kind }) => `${region}: ${kind}`).join() === problems.join();
+      return (
+        findingsOf(status)
+          .map(({ region, kind }) => `${region}: ${kind}`)
+          .join() === problems.join()
+      );
     };
     for (const name of SERVERS.filter((each) => world.member(each).running))
       await until(`${name} lists [${problems}]`, () => lists(name), 20_000);
@@ -110,6 +115,24 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
     );
   });
 
+  test("a yield causes no problem and no notice", async () => {
+    const seen = new Set<string>();
+    const look = async (): Promise<void> => {
+      for (const name of SERVERS.slice(0, 3))
+        for (const { kind } of findingsOf(await ask<Statusz>(name, "/statusz"))) seen.add(kind);
+    };
+    for (const name of ["east/1", "east/2"]) {
+      let code = -1;
+      void isthmus("yield", "--admin", socketOf(name)).then((result) => {
+        code = result.code;
+      });
+      await until(`${name} has yielded`, () => look().then(() => code >= 0), 60_000);
+      expect(code).toBe(0);
+      await shows(name, 'isthmus_region_standbys{region="east"} 1');
+    }
+    expect([...seen]).toEqual([]);
+  });
+
   test("a tap on a region has the connections of both its servers", async () => {
     const { out } = await isthmus("tap", "west", "--seconds", "1", "--admin", socketOf("east/1"));
     const tapped = out.split("\n")[0]!.match(/west\/\d/g);
@@ -128,7 +151,9 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
     const top = await run("top", "--once", "--interval", "0.1");
     expect(top).toContain("\nregion east: east/1 active; east/2 standby\n");
     expect(top).toMatch(/^west +1 of 2 up /m);
-    expect(top).toMatch(/^server down for .*: west\/2\n {2}west\/1 says: not connected to west\/2: /m);
+    expect(top).toMatch(
+      /^notice: server down for .*: west\/2\n {2}west\/1 says: not connected to west\/2: /m,
+    );
   });
 
   test("a region without a server cannot be reached", async () => {
@@ -142,10 +167,10 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
 
   testUnless(
     whyNo("promtool", PROMTOOL),
-    "the standby was one message by day, and the region pages",
+    "a standby that has just stopped raises no alert, and the region pages",
     async () => {
       const [well, noStandby, noRegion] = phases as [Scrapes, Scrapes, Scrapes];
-      expect(await firedAlerts(well, noStandby)).toEqual(["warning IsthmusProblem west"]);
+      expect(await firedAlerts(well, noStandby)).toEqual([]);
       expect(await firedAlerts(well, noRegion)).toEqual([
         "critical IsthmusNoActiveServer west",
         "critical IsthmusOutage east",

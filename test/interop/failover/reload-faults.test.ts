@@ -6,7 +6,7 @@ import { isthmus } from "../../lab/admin.ts";
 import { during, freeze } from "../../lab/faults/faults.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { usePair } from "../../lab/scenarios/pair/suite.ts";
-import { socketOf, withGateways } from "../../lab/topology/sidecars.ts";
+import { socketOf, withRemotes } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { unique } from "../../lab/traffic/messages.ts";
 
@@ -18,33 +18,36 @@ describeWith("a reload that needs a switchover", ["2.15"], () => {
   const reload = () => isthmus("reload", "--admin", socketOf(pair().active.name));
   const rollout = () => isthmus("rollout", ...pair().servers.map(({ name }) => socketOf(name)));
 
-  /** Writes another rule into the file of the active server. */
-  async function changeRule(): Promise<void> {
+  /** Changes the hubs in the file of the active server. */
+  async function changeHubs(): Promise<void> {
     await pair().settled();
-    const rule = { name: "*", deny: [unique("denied")] };
-    await pair().active.edit(withGateways((all) => [...all.filter(({ name }) => name !== "*"), rule]));
+    await pair().active.edit(
+      withRemotes((all) => all.map((each) => ({ ...each, deny_exports: unique("denied") }))),
+    );
   }
 
   test.each([
     ["reload", reload],
     ["rollout", rollout],
   ])("%s exits with 1 if the switchover may have lost messages", async (_, command) => {
-    await changeRule();
+    await changeHubs();
     const { active, world } = pair();
     const thaw = freeze(world.member("WEST"));
     const result = command();
     const isReported = active.process.logged(/The switchover .*may have lost/, 60_000, active.log.length);
     await during(thaw, Promise.race([isReported, result]));
     const { code, out, err } = await result;
-    expect(out + err).toMatch(/gateway\.gateways.*may have lost.*the link to "WEST" does not respond/s);
+    expect(out + err).toMatch(/leafnodes\.remotes.*may have lost.*the link to "WEST" does not respond/s);
     expect(code).toBe(1);
   });
 
   test("reload warns, and exits with 0, if no standby can take over", async () => {
-    await changeRule();
+    await changeHubs();
     await pair().standby.kill();
     const { code, out, err } = await reload();
-    expect(out).toMatch(/gateway\.gateways.*\nwarning: the reload interrupts messages: there is no standby/s);
+    expect(out).toMatch(
+      /leafnodes\.remotes.*\nwarning: the reload interrupts messages: there is no standby/s,
+    );
     expect([code, err]).toEqual([0, ""]);
   });
 });

@@ -122,13 +122,14 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
     expect(out).toContain(`Switched over to "${NAMES.find((other) => other !== name)}": the changes have no`);
   }
 
-  const forHub = ({ leafnodes }: EastSettings) => Object.assign(leafnodes.remotes[0]!, { deny_exports: "b" });
+  const forHub = (subject: string) => (settings: EastSettings) =>
+    Object.assign(settings.leafnodes.remotes[0]!, { deny_exports: subject });
 
   test.each([
-    ["a rule, by a signal", forWest({ deny: "a" }), bySignal],
-    ["the hub, by the admin socket", forHub, byCommand],
-    ["a rule, by the system account", forWest({ import: { deny: "c" } }), bySystemAccount],
-  ])("switches over before a reload of %s", async (_, change, ask) => {
+    ["a signal", forHub("a"), bySignal],
+    ["the admin socket", forHub("b"), byCommand],
+    ["the system account", forHub("c"), bySystemAccount],
+  ])("switches over before a reload of the hub by %s", async (_, change, ask) => {
     const { active, standby } = await roles();
     await edit(active, change);
     await losesNothing(() => ask(active));
@@ -141,16 +142,27 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
 
   test("waits for a standby that was reloaded just before", async () => {
     const { active, standby } = await roles();
-    for (const name of NAMES) await edit(name, forWest({ deny: "h" }));
+    for (const name of NAMES)
+      for (const change of [forWest({ deny: "h" }), forHub("h")]) await edit(name, change);
     await losesNothing(async () => expect([await reload(standby), await reload(active)]).toEqual([200, 200]));
+  });
+
+  test("does not switch over to a standby without the new rules, and rollout names it", async () => {
+    const { active, standby } = await roles();
+    for (const change of [forWest({ deny: "i" }), forHub("i")]) await edit(active, change);
+    const { code, out, err } = await rollout("--timeout", "3");
+    expect([code, (await roles()).active]).toEqual([1, active]);
+    expect(out).toMatch(/the reload interrupts messages: the standby .* has other rules/);
+    expect(err).toContain(`${standby} is not ready: its rules for regions differ`);
   });
 
   test("does not switch over for a reload that fails", async () => {
     const { active } = await roles();
-    await edit(active, forWest({ deny: "d", tls: { ca_file: pathOf(active, ".yaml") } }));
+    await edit(active, forHub("d"));
+    await edit(active, forWest({ tls: { ca_file: pathOf(active, ".yaml") } }));
     expect(await reload(active)).toBe(409);
     expect(await roles()).toMatchObject({ active });
-    await edit(active, forWest({ tls: undefined }));
+    for (const change of [forWest({ tls: undefined }), forHub("i")]) await edit(active, change);
   });
 
   test("rollout reloads the standby, and then the active server", async () => {
@@ -161,7 +173,7 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
       expect([code, err]).toEqual([0, ""]);
       expect(out.match(/.*healthy.*/g)).toEqual([
         `${standby}: healthy; ${active} is active`,
-        `${active}: healthy; ${standby} is active`,
+        `${active}: healthy; ${active} is active`,
       ]);
     });
   });
@@ -235,17 +247,24 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
     await reload(standby);
   });
 
-  test("rollout --restart asks for one restart after the other", async () => {
+  test.each([
+    ["", false],
+    [", also with new rules", true],
+  ])("rollout --restart asks for one restart after the other%s", async (_, hasNewRules) => {
     const { active, standby } = await roles();
+    if (hasNewRules) for (const name of NAMES) await edit(name, forWest({ deny: "j" }));
     const command = [...ISTHMUS_COMMAND, "rollout", "--restart", ...NAMES.map(socketOf)];
     await losesNothing(async () => {
       const tool = await ServerProcess.start({ name: "rollout", command, cwd: dir, ready: /restart it now/ });
       for (const name of [standby, active]) {
-        await tool.logged(new RegExp(`${name}: restart it now\n$`));
-        // A stop would switch over by itself.
-        await world.member(name).kill();
-        await world.member(name).start();
+        await tool.logged(new RegExp(`${name}: restart it now\n$`), 40_000);
+        // A stop switches over by itself, which only new rules need.
+        await world.member(name)[hasNewRules ? "stop" : "kill"]();
+        // start() would write the file of the first start again.
+        const edited = (await Bun.file(pathOf(name, ".yaml")).json()) as JsonObject;
+        await world.member(name).reconfigured(() => edited);
       }
+      expect(tool.log.includes("the standby has other rules")).toBe(hasNewRules);
       await until("the rollout ends", () => !tool.running);
       expect(tool.exitCode).toBe(0);
     });

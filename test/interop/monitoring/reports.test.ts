@@ -4,6 +4,7 @@ import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { type ExplanationLine, explanationOf } from "../../../src/monitoring-api/explanation.ts";
 import type { Explainz } from "../../../src/monitoring-api/shapes/explainz.ts";
 import type { Statusz } from "../../../src/monitoring-api/shapes/statusz.ts";
+import { findingsOf } from "../../../src/monitoring-api/status.ts";
 import { REPORT_FIELD, REPORT_PROBLEMS_MAX } from "../../../src/protocol/report.ts";
 import { cut, gatewayCables } from "../../lab/faults/faults.ts";
 import type { JsonObject, Member } from "../../lab/member.ts";
@@ -21,8 +22,8 @@ guardProcesses();
 
 const statusOf = (server: Member) => monitor<Statusz>(server, "/statusz");
 
-function linesOf({ problems }: Statusz): string[] {
-  return problems.map(({ region, critical, kind, code, accounts, account_count }) => {
+function linesOf(status: Statusz): string[] {
+  return findingsOf(status).map(({ region, critical, kind, code, accounts, account_count }) => {
     const of = account_count > accounts.length ? `${account_count} accounts` : accounts.join();
     return [`${region}${critical ? "!" : ":"}`, kind, code, of].filter(Boolean).join(" ");
   });
@@ -105,7 +106,7 @@ describeWith("two pairs of sidecars", ["isthmus", "2.15"], () => {
     await standby.reload(withLogin("BILLING", { user: "BILLING-user", password: "wrong-secret" }));
     for (const server of [east, active, standby]) {
       const status = await lists(server, ["west: account down Authentication Failure BILLING"]);
-      expect(status.problems[0]).toMatchObject({ servers: [standby.name], reported: server === east });
+      expect(status.notices![0]).toMatchObject({ servers: [standby.name], reported: server === east });
       expect(JSON.stringify(status)).not.toContain("wrong-secret");
     }
     await explains(east, "BILLING", "orders.eu", /\(no interest\)/);
@@ -142,8 +143,9 @@ describeWith("two pairs of sidecars", ["isthmus", "2.15"], () => {
     expect(regions[1]).toMatchObject({ link: "up", report: { accounts: 2, accounts_up: 0 } });
     await explains(east, "APP", "orders.eu", /that region has lost its cluster in this account: Dial Failed/);
     await explains(active, "APP", "orders.eu", /the link to the cluster is down/);
-    if (PROMTOOL !== undefined)
-      expect(await firedAlerts(well, await scrapes())).toEqual(["critical IsthmusOutage west"]);
+    // The warning is for the restart of the cluster in an earlier test.
+    const alerts = ["critical IsthmusOutage west", "warning IsthmusMessagesLost west"];
+    if (PROMTOOL !== undefined) expect(await firedAlerts(well, await scrapes())).toEqual(alerts);
     await world.member("WEST").start();
     await lists(east, []);
   });

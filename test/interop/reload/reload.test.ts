@@ -96,15 +96,10 @@ describeUnless(whyNoIsthmus(), "Isthmus between two nats-servers", () => {
     await isthmus.reload((config) =>
       withGateways(config, (all) => all.map((each) => (each["name"] === "B" ? { ...each, ...rule } : each))),
     );
-    await until("B is linked again, and its interest is known", async () => {
-      here.publish(`${stem}.open`, "open");
-      await here.flush();
-      return got.count > 0;
-    });
     here.publish(`${stem}.closed`, "closed");
     here.publish(`${stem}.open`, "last");
     await until("the last message arrives", () => got.texts.includes("last"));
-    expect(got.texts.filter((text) => text !== "open")).toEqual(["last"]);
+    expect(got.texts).toEqual(["last"]);
     const text = JSON.stringify(await gatewayz(isthmus));
     expect(text).toContain('"refused_by":"gateway.gateways[B].export"');
     await isthmus.reload((config) =>
@@ -115,25 +110,6 @@ describeUnless(whyNoIsthmus(), "Isthmus between two nats-servers", () => {
       await here.flush();
       return got.texts.includes("free");
     });
-  });
-
-  test("a reload with new export rules loses no received messages", async () => {
-    const [here, there] = await Promise.all([
-      world.client("A", { account: "ONE" }),
-      world.client("B", { account: "ONE" }),
-    ]);
-    const flow = await Flow.established(there, here, { everyMillis: 2 });
-    const before = (await gatewayz(isthmus)).outbound_gateways["B"]!.connection!.cid;
-    const rule = { export: { deny: ["secret"] } };
-    await isthmus.reload((config) =>
-      withGateways(config, (all) => all.map((each) => (each["name"] === "B" ? { ...each, ...rule } : each))),
-    );
-    await until("the link for what leaves is another one", async () => {
-      const { state, connection } = (await gatewayz(isthmus)).outbound_gateways["B"]!;
-      return state === "connected" && connection?.cid !== before;
-    });
-    await flow.flows(100);
-    await flow.intact();
   });
 
   test("a reload that removes a region closes its connections and rejects new ones", async () => {

@@ -1,4 +1,5 @@
-// One round of `bun run lab soak`, so that the command keeps working. docs/develop/soak.md.
+// One round of `bun run lab soak` with sidecars and one with tunnels, so that the command keeps working.
+// docs/develop/soak.md.
 
 import { expect, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -12,18 +13,22 @@ const TIMEOUT_MILLIS = 180_000;
 const whyNot = whyMissing("2.15") ?? whyNoCertificates() ?? whyNoLinux();
 
 describeUnless(whyNot, "the soak", () => {
-  test(
-    "kills an active server in five regions with TLS, and all promises hold",
-    async () => {
+  test.concurrent.each([
+    ["kill: the active server", "sidecars", []],
+    ["kill: a tunnel", "tunnels", ["--tunnels"]],
+  ])(
+    "causes %j among %s with TLS, and all promises hold",
+    async (fault, setup, flags) => {
       const out = mkdtempSync(join(tmpdir(), "soak-"));
-      const options = ["--hours=0", "--seed=7", "--only=kill: the active", `--out=${out}`];
+      const options = [...flags, "--hours=0", "--seed=7", `--only=${fault}`, `--out=${out}`];
       const command = [process.execPath, "test/lab/main.ts", "soak", ...options];
       const child = Bun.spawn(command, { cwd: REPO_ROOT, timeout: TIMEOUT_MILLIS - 5_000 });
       const [text, code] = await Promise.all([child.stdout.text(), child.exited]);
       rmSync(out, { recursive: true });
       const lost = /: (\d+) lost, gap/.exec(text)?.[1];
       expect(text).toContain(`No promise was broken. Excused: the loss of ${lost} of `);
-      expect(text).toMatch(/^\| kill: the active server \| 0 \| 1 \|/m);
+      expect(text).toContain(`### With ${setup}`);
+      expect(text).toContain(`| ${fault} | 0 | 1 |`);
       expect(code).toBe(0);
     },
     TIMEOUT_MILLIS,

@@ -17,6 +17,7 @@ guardProcesses();
 
 const WEST = ["west/1", "west/2"];
 const account = "APP";
+const HEALTHY = /^no problems(?!, \d+ notice)/;
 
 let world: World;
 
@@ -61,8 +62,12 @@ const FAULTS: readonly (readonly [title: string, named: RegExp, begin: () => Rep
     /^account down in west .*: APP, BILLING\n.*west\/\d.* says?: /m,
     () => kill(world.member("WEST")),
   ],
-  ["its standby is dead", /^no standby.*: west$/m, async () => kill(world.member(await standby()))],
-  ["its standby is frozen", /^no standby.*: west$/m, async () => freeze(world.member(await standby()))],
+  ["its standby is dead", /^notice: no standby.*: west$/m, async () => kill(world.member(await standby()))],
+  [
+    "its standby is frozen",
+    /^notice: no standby.*: west$/m,
+    async () => freeze(world.member(await standby())),
+  ],
   [
     "both its sidecars are dead",
     /^region down .*: west$/m,
@@ -83,7 +88,7 @@ const FAULTS: readonly (readonly [title: string, named: RegExp, begin: () => Rep
   ],
   [
     "its standby demands a password that east does not have",
-    /^server down .*: west\/\d\n.*\n?.*Authorization/m,
+    /^notice: server down .*: west\/\d\n.*\n?.*Authorization/m,
     async () =>
       restarted(await standby(), (config) => {
         const authorization = { user: "gateway", password: "new" };
@@ -113,17 +118,17 @@ const FAULTS: readonly (readonly [title: string, named: RegExp, begin: () => Rep
   ],
   [
     "one of its sidecars has a rule that the other lacks",
-    /^rules differ.*: west\n.*west\/1 and west\/2 have different rules/m,
-    () => {
+    /^notice: rules differ.*: west\n.*west\/1 and west\/2 have different rules/m,
+    async () => {
       const narrowed = withGateways((entries) =>
         entries.map((each) => (each["name"] === "east" ? { ...each, accounts: { APP: {} } } : each)),
       );
-      return reloaded(["west/2"], narrowed);
+      return reloaded([await standby()], narrowed);
     },
   ],
   [
     "its sidecars misspell an account",
-    /^account unmatched in west.*: Billing$/m,
+    /^account down in west.*: Billing$[\s\S]*login of its own account[\s\S]*^notice: account unmatched in west.*: Billing$/m,
     () => reloaded(WEST, (config) => JSON.parse(JSON.stringify(config).replaceAll('"BILLING"', '"Billing"'))),
   ],
   // Last, because it is listed for a minute after its end.
@@ -141,7 +146,7 @@ const FAULTS: readonly (readonly [title: string, named: RegExp, begin: () => Rep
 ];
 
 async function standby(): Promise<string> {
-  return /^west .* west\/1 /m.test(await shown(/^no problems/, 0)) ? "west/2" : "west/1";
+  return /^west .* west\/1 /m.test(await shown(HEALTHY, 0)) ? "west/2" : "west/1";
 }
 
 function shown(pattern: RegExp, code: number): Promise<string> {
@@ -149,7 +154,7 @@ function shown(pattern: RegExp, code: number): Promise<string> {
     await Bun.sleep(500);
     const told = await isthmus("status", "--admin", socketOf("east/2"));
     expect(told.out).toMatch(pattern);
-    expect(told.code).toBe(code);
+    expect(told.code, told.out).toBe(code);
     return told.out;
   };
   return until(`isthmus status shows ${pattern}`, ask, 60_000);
@@ -163,10 +168,10 @@ describeWith("isthmus status in east says of west that", ["isthmus", "2.15"], ()
 
   for (const [title, named, begin] of FAULTS) {
     test(title, async () => {
-      await shown(/^no problems/, 0);
+      await shown(HEALTHY, 0);
       const repair = await begin();
       try {
-        const screen = await shown(named, 1);
+        const screen = await shown(named, named.source.startsWith("^notice") ? 0 : 1);
         expect(screen).toContain("\n  remedy: ");
         expect(screen.split("\n").length).toBeLessThanOrEqual(24);
       } finally {

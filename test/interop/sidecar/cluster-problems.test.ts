@@ -79,6 +79,7 @@ describeWith("settings of the cluster's accounts", ["2.15"], () => {
     await listed([server], expected);
     const metrics = await metricsAt(server);
     expect(metrics).toMatch(/^isthmus_problems\{.*kind="mapping applied twice",severity="warning"\} 1$/m);
+    expect(metrics).toMatch(/^isthmus_notices\{.*kind="latency not tracked"\} 1$/m);
     expect(metrics).not.toContain('kind="account down"');
     await server.process.logged(
       /Problem \(mapping applied twice\) in account "APP": .*"canary".*has as its source/,

@@ -14,6 +14,7 @@ import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { type AccountKeys, Operator } from "../../lab/operator.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { regionAt } from "../../lab/scenarios/pair/pair.ts";
+import { withGateways } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { underTraffic } from "../../lab/traffic/flow.ts";
@@ -195,6 +196,19 @@ describeWith("sidecars whose files belong to other accounts", ["2.15"], () => {
       );
       await reachEachOther(await clientOf("EAST", "SHOP"), await clientOf("WEST", "SHOP"));
     });
+  });
+
+  test("the identities are compared again when a rule shares the account again", async () => {
+    const west = world.member("west/1");
+    const { config } = west;
+    const [here, there] = [await clientOf("EAST", "SHOP"), await clientOf("WEST", "SHOP")];
+    const log = west.logFromNow();
+    await losesNothing(async () => {
+      await west.reload(withGateways((all) => [...all, { name: "*", accounts: { MAIN: {} } }]));
+      await west.reload(() => config);
+      await reachEachOther(here, there);
+    });
+    expect(log()).not.toContain("Gateway connection closed");
   });
 
   test("a file that changes its tenant is refused, also by a reload", async () => {

@@ -48,7 +48,7 @@ async function imported(conf: string) {
     const own = mkdtempSync(join(dir, "server-"));
     const file = join(own, kind === "isthmus" ? "appliance.yaml" : "nats.conf");
     cpSync(join(root, certificate), join(own, "tls"), { recursive: true });
-    cpSync(join(root, "password"), join(own, "tls/password"));
+    for (const name of ["password", "other-password"]) cpSync(join(root, "password"), join(own, "tls", name));
     const here = text.replaceAll(":7422", `:${leaf}`);
     writeFileSync(file, here.replaceAll("/etc/nats/leaf-tls/", "tls/").replace("/run/isthmus", own));
     servers.push(await startWithFile(commandFor(kind), file, certificate));

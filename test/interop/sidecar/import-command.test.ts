@@ -82,9 +82,10 @@ describeUnless(whyNoIsthmus() ?? whyAbsent("2.15"), "isthmus import --sidecar", 
   test.each(CLUSTERS)("a cluster with %j", async (conf, login, accounts) => {
     const [client, http, leaf, monitor] = [freePort(), freePort(), freePort(), freePort()];
     const { dir, argv } = prepare(`listen: 127.0.0.1:${client}\nhttp: 127.0.0.1:${http}\n${conf}`);
-    expect((await commandLine(argv)).exitCode).toBe(0);
+    const { exitCode, stdout } = await commandLine(argv);
+    expect(exitCode).toBe(0);
     cpSync(join(root, "gw"), join(dir, "tls"), { recursive: true });
-    cpSync(join(root, "password"), join(dir, "tls/password"));
+    for (const name of ["password", "other-password"]) cpSync(join(root, "password"), join(dir, "tls", name));
     const here = { "0.0.0.0": "127.0.0.1", ":7422": `:${leaf}`, "/etc/nats/leaf-tls": "tls" };
     const file = ["nats.conf.new", "nats.conf"].map((name) => join(dir, name)).find(existsSync)!;
     await start("2.15", file, here);
@@ -96,6 +97,8 @@ describeUnless(whyNoIsthmus() ?? whyAbsent("2.15"), "isthmus import --sidecar", 
     app.subscribe("wanted");
     if (conf.includes(USERS))
       await expect(app.request("$SYS.REQ.ACCOUNT.PING.CONNZ")).rejects.toThrow(/permissions violation/i);
+    if (conf.includes(USERS) && !conf.includes("default_permissions"))
+      expect(stdout).toContain("`nats account report connections` fails");
     await until("the sidecar may send to a client", async () =>
       (await leafsAt(monitor)).some((link) => link.subscriptions_list?.includes("wanted")),
     ).finally(() => app.close());

@@ -3,6 +3,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { isthmus } from "../../lab/admin.ts";
 import { problemsAt } from "../../lab/monitoring/endpoints.ts";
+import { seededId } from "../../lab/seed.ts";
 import { socketOf } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { until } from "../../lab/wait.ts";
@@ -24,6 +25,8 @@ const AT_FIRST = [STREAM, SERVICE, NOWHERE(STREAM), NOWHERE(SERVICE)];
 /** Numbered messages, and how often each subscriber got each. */
 class Numbered {
   sent = 0;
+  /** Begins each payload: the last messages of the previous test can still be on their way. */
+  readonly #prefix = `${seededId()} `;
   readonly #seen: number[][] = [];
   readonly #stops: (() => void)[] = [];
 
@@ -36,8 +39,9 @@ class Numbered {
       this.#seen.push(seen);
       const subscription = (await this.regions.client(region!, account!)).subscribe(subject!, {
         callback: (_, message) => {
-          const number = Number.parseInt(message.string(), 10);
-          if (!Number.isNaN(number)) seen[number] = (seen[number] ?? 0) + 1;
+          if (!message.string().startsWith(this.#prefix)) return;
+          const number = Number(message.string().slice(this.#prefix.length));
+          seen[number] = (seen[number] ?? 0) + 1;
         },
       });
       this.#stops.push(() => subscription.unsubscribe());
@@ -49,7 +53,7 @@ class Numbered {
     const words = wheres.map((where) => where.split(" ") as [string, string, string]);
     const clients = await Promise.all(words.map(([region, account]) => this.regions.client(region, account)));
     const timer = setInterval(() => {
-      for (const [at, client] of clients.entries()) client.publish(words[at]![2], String(this.sent));
+      for (const [at, client] of clients.entries()) client.publish(words[at]![2], this.#prefix + this.sent);
       this.sent++;
     }, 5);
     this.#stops.push(() => clearInterval(timer));

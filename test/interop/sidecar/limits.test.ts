@@ -9,6 +9,7 @@ import { headers, type NatsConnection } from "@nats-io/transport-node";
 import type { Problem } from "../../../src/monitoring-api/shapes/servers.ts";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import type { JsonObject, Member } from "../../lab/member.ts";
+import { untilStatus } from "../../lab/monitoring/commands.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { Pair } from "../../lab/scenarios/pair/pair.ts";
@@ -225,6 +226,9 @@ describeWith("sidecars beside clusters with limits", ["2.15"], () => {
     const second = await subscribed(700);
     const isListed = async () => (await problemsAt(pair.active)).includes("subscription refused APP");
     await until("it is listed", isListed);
+    await untilStatus(pair.active, "it is recorded as a loss", ({ losses = [] }) =>
+      losses.some(({ causes }) => causes.includes("refused_interest")),
+    );
     await first.west.close();
     await until("the problem ends", async () => !(await isListed()));
     await until("the others are heard", async () => (await second.heard()) === 700);

@@ -56,14 +56,15 @@ describeUnless(why, "two regions with TLS and JetStream:", () => {
     const [host, started] = [servers[1]!, hosts.processes.length];
     const renewed = `${hosts.read(host, "etc/nats/nats-2.east.crt")}\n`;
     hosts.write(host, "etc/nats/nats-2.east.crt", renewed);
-    await hosts.run(`${INSTALL} tunnel east/tunnel ${host}`);
-    expect(await hosts.run(`${INSTALL} switch east/tunnel ${host}`)).toContain("is switched already");
+    await hosts.run(`${INSTALL} apply east ${host}`);
+    expect(await hosts.run(`${INSTALL} switch east ${host}`)).toContain("is switched already");
     expect([hosts.read(host, "etc/isthmus/tls/tls.crt"), hosts.processes.length]).toEqual([renewed, started]);
   });
 
-  test("the way back restores each file, and keeps later edits", async () => {
+  test("the way back restores each file, keeps later edits, and stops no tunnel before that", async () => {
     const { hosts, servers } = migration;
     for (const host of servers) hosts.write(host, CONF, `max_payload: 2MB\n${hosts.read(host, CONF)}`);
+    await expect(hosts.run(`${INSTALL} stop ${servers.join(" ")}`)).rejects.toThrow("still uses the tunnels");
     await expectLikePlainRestart(() => migration.back());
     for (const host of servers) {
       expect(hosts.read(host, CONF)).toBe(`max_payload: 2MB\n${migration.originalOf(host)}`);
@@ -77,18 +78,16 @@ describeUnless(why, "two regions with TLS and JetStream:", () => {
     const before = hosts.read(host, CONF);
     const refusal = (folder: string, variables = "") =>
       hosts.run(`${variables} ${INSTALL} switch ${folder} ${host}`).catch(String);
-    expect(await refusal("west/tunnel")).toContain("needs other tunnels than west/tunnel/appliance.yaml");
-    expect(await refusal("east/tunnel", "READY_SECONDS=0 MONITOR=http://127.0.0.1:1")).toContain(
-      "set MONITOR",
-    );
-    expect(await refusal("east/tunnel", "NATS_UNIT=nats")).toContain("has no systemd unit nats");
+    expect(await refusal("west")).toContain("needs other tunnels than west/tunnel/appliance.yaml");
+    expect(await refusal("east", "READY_SECONDS=0 MONITOR=http://127.0.0.1:1")).toContain("set MONITOR");
+    expect(await refusal("east", "NATS_UNIT=nats")).toContain("has no systemd unit nats");
     expect(hosts.read(host, CONF)).toBe(before);
     // As if the server had learned of west from others.
     hosts.write(host, CONF, before.replace("name: west", "name: north"));
     await hosts.run(
-      `scp -r root@${host}:/etc/nats other && isthmus import --tunnel other/nats.conf -o other/t`,
+      `scp -r root@${host}:/etc/nats other && isthmus import --tunnel other/nats.conf -o other/tunnel`,
     );
-    expect(await refusal("other/t")).toContain("is connected to the region west, which the tunnels lack");
+    expect(await refusal("other")).toContain("is connected to the region west, which the tunnels lack");
     expect(hosts.processes.length).toBe(started);
   });
 
@@ -98,7 +97,7 @@ describeUnless(why, "two regions with TLS and JetStream:", () => {
     hosts.write(host, CONF, migration.originalOf(host));
     // No tunnel runs, so the switched server reaches no region.
     for (const _run of ["first", "second"]) {
-      const said = await hosts.run(`READY_SECONDS=0 ${INSTALL} switch east/tunnel ${host}`).catch(String);
+      const said = await hosts.run(`READY_SECONDS=0 ${INSTALL} switch east ${host}`).catch(String);
       expect(said).toContain("is not ready, so the restart stops here");
     }
     expect(await hosts.run(`${INSTALL} revert ${host}`)).toContain("is ready");

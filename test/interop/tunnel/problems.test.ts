@@ -3,6 +3,7 @@
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { RegionProblem } from "../../../src/monitoring-api/shapes/statusz.ts";
+import { findingsOf } from "../../../src/monitoring-api/status.ts";
 import { whyNoCertificates } from "../../lab/certificates.ts";
 import { type JsonObject, type Member, whyAbsent, whyNoIsthmus } from "../../lab/member.ts";
 import { commandAt, untilNoProblem, untilProblem, untilStatus } from "../../lab/monitoring/commands.ts";
@@ -38,8 +39,8 @@ async function scrape(situation: string, members: readonly Member[], kind?: stri
 
 /** Waits until the tunnel lists a problem with these fields. */
 function lists(member: Member, fields: Partial<RegionProblem>): Promise<unknown> {
-  return untilStatus(member, JSON.stringify(fields), ({ problems }) =>
-    problems.some((each) => Bun.deepMatch(fields, each)),
+  return untilStatus(member, JSON.stringify(fields), (status) =>
+    findingsOf(status).some((each) => Bun.deepMatch(fields, each)),
   );
 }
 
@@ -175,8 +176,9 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus() ?? whyNoCertificates(), "prob
       ["cluster down", ["critical IsthmusOutage west"]],
     ])("%s raises %j", async (situation, alerts) => {
       const fired = await firedAlerts(scrapes.get(situation)!);
-      // East may have reported the same.
-      expect(fired.filter((alert) => alerts.length === 0 || alert.endsWith("west"))).toEqual(alerts);
+      // East may have reported the same. The restart of its only nats-server was a loss for west's tunnel.
+      const isOfSituation = (alert: string) => alert.endsWith("west") && !alert.includes("MessagesLost");
+      expect(fired.filter((alert) => alerts.length === 0 || isOfSituation(alert))).toEqual(alerts);
     });
   });
 });

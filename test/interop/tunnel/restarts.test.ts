@@ -1,6 +1,7 @@
 // Two regions with three nats-servers and two tunnels each, of which one after the other stops.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import type { Statusz } from "../../../src/monitoring-api/shapes/statusz.ts";
 import type { Member } from "../../lab/member.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { outbound } from "../../lab/monitoring/gatewayz.ts";
@@ -8,6 +9,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import { collect, reaches } from "../../lab/traffic/messages.ts";
+import { until } from "../../lab/wait.ts";
 import { whyNoTunnels, withEntry } from "./checks.ts";
 
 setDefaultTimeout(120_000);
@@ -47,12 +49,22 @@ describeUnless(whyNoTunnels(), "two tunnels in each region", () => {
 
   test("when a far tunnel is killed, its connections close at once and go through the other one", async () => {
     const logs = cluster.tunnels("east").map((tunnel) => tunnel.logFromNow());
+    const lossesAt = async (tunnel: Member) => (await monitor<Statusz>(tunnel, "/statusz")).losses ?? [];
+    expect(await Promise.all(cluster.tunnels("east").map(lossesAt))).toEqual([[], []]);
     for (const tunnel of cluster.tunnels("west")) {
       await tunnel.kill();
       await allConnected();
       await tunnel.start();
     }
     expect(logs.map((log) => log()).join()).toMatch(/Not Resumed: .* does not answer, but "gw-\d.west" does/);
+    // Each tunnel shows what all tunnels of its region have recorded, as one incident.
+    const agree = async () => {
+      const all = await Promise.all(cluster.tunnels("east").map(lossesAt));
+      const [one, other] = all.map((losses) => losses.filter(({ region }) => region === "east"));
+      expect(one).toMatchObject([{ about: "west", uncounted: true }]);
+      return Bun.deepEquals(one![0]!.servers, other![0]?.servers);
+    };
+    await until("both tunnels show the loss", agree, 30_000);
   });
 
   test("max_rate limits all connections of a tunnel to a region together", async () => {

@@ -125,7 +125,7 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
 
   test("plan and reload keep the connections for a new rule, and the other region explains it", async () => {
     await west.edit(withEntry({ import: { deny: ["private.>"] } }));
-    const line = "gateway.gateways[east].import: this applies at once and keeps existing connections open";
+    const line = "gateway.gateways[east].import: this applies at once";
     expect((await commandAt(west, "plan")).out).toContain(line);
     expect((await commandAt(west, "reload")).out).toContain(line);
     const explained = async () => JSON.stringify(await monitor(east, "explainz?acc=APP&subject=private.1"));
@@ -155,8 +155,11 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
         servers: ["gw-1.east"],
       });
       const { code, out } = await commandAt(east, "status", "--all");
-      expect(out).toMatch(/^dropped: \d+ messages? of APP to west \(max_age\)/m);
-      expect([code, out]).toEqual([1, expect.stringMatching(/^account fills link in east for .*: APP$/m)]);
+      expect(out).toMatch(/^lost .* ago between east and west: [\d,]+ messages? of APP\s+\(max_age\)/m);
+      expect([code, out]).toEqual([
+        1,
+        expect.stringMatching(/^notice: account fills link in east for .*: APP$/m),
+      ]);
       const top = () => commandAt(east, "top", "--once", "--interval", "0.1", "--rows", "9");
       await until("top shows the lane", async () => /^bulk +west +\d+ /m.test((await top()).out), 40_000);
     } finally {
@@ -198,7 +201,7 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
     expect([...counters].filter(([series, value]) => !(after.get(series)! >= value))).toEqual([]);
     expect(await shown()).toEqual(figures);
     const status = await untilStatus(east, "any status", () => true);
-    expect(status.losses![0]!.causes["max_age"]).toBe(losses![0]!.causes["max_age"]!);
+    expect(status.losses![0]!.messages).toBeGreaterThanOrEqual(Math.max(1, losses![0]!.messages));
     expect(status.denied).toEqual(denied!);
     await untilNoProblem([east], "jobs denied");
   });

@@ -1,6 +1,7 @@
 // The commands of the isthmus program, run against a member that has an admin socket.
 
 import type { RegionProblem, Statusz } from "../../../src/monitoring-api/shapes/statusz.ts";
+import { findingsOf } from "../../../src/monitoring-api/status.ts";
 import { isthmus } from "../admin.ts";
 import type { Member } from "../member.ts";
 import { until } from "../wait.ts";
@@ -22,16 +23,16 @@ export function untilStatus(member: Member, what: string, isWanted: (status: Sta
   return until(`${member.name}: ${what}`, probe, WAIT_MILLIS);
 }
 
-/** Waits until the server lists a problem of this kind, in whichever region, and returns it. */
+/** Waits until the server lists a problem or notice of this kind, in whichever region, and returns it. */
 export async function untilProblem(member: Member, kind: string): Promise<RegionProblem> {
   const isOfKind = (problem: RegionProblem): boolean => problem.kind === kind;
-  const { problems } = await untilStatus(member, kind, (status) => status.problems.some(isOfKind));
-  return problems.find(isOfKind)!;
+  const status = await untilStatus(member, kind, (now) => findingsOf(now).some(isOfKind));
+  return findingsOf(status).find(isOfKind)!;
 }
 
-/** Waits until these servers list no problem, or none of this kind. */
+/** Waits until these servers list no problem and no notice, or none of this kind. */
 export async function untilNoProblem(members: readonly Member[], kind?: string): Promise<void> {
-  const isOver = ({ problems }: Statusz) =>
-    problems.every((each) => kind !== undefined && each.kind !== kind);
+  const isOver = (status: Statusz) =>
+    findingsOf(status).every((each) => kind !== undefined && each.kind !== kind);
   for (const member of members) await untilStatus(member, `no ${kind ?? "problem"}`, isOver);
 }

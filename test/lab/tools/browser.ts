@@ -79,3 +79,13 @@ export async function openPage(
   await page.goto(url);
   return { page, complaints };
 }
+
+export const PHONE = { viewport: { width: 360, height: 740 } };
+
+/** The elements that are wider than the screen or cut off by its edge. */
+export function tooWide(page: Page): Promise<string[]> {
+  return page.evaluate(`[...document.querySelectorAll("body, #app *:not(svg *)")]
+    .filter((element) => !element.closest(".skip, .visually-hidden, thead"))
+    .filter((element) => element.getBoundingClientRect().right > document.documentElement.clientWidth)
+    .map((element) => element.outerHTML.slice(0, 80))`);
+}

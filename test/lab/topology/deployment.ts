@@ -6,6 +6,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Statusz } from "../../../src/monitoring-api/shapes/statusz.ts";
+import { findingsOf } from "../../../src/monitoring-api/status.ts";
 import { whyNoCertificates } from "../certificates.ts";
 import { startWithFile } from "../member.ts";
 import type { ServerProcess } from "../process.ts";
@@ -86,11 +87,11 @@ export class Deployment {
     return started;
   }
 
-  /** Waits until a server, with monitoring at port 8222, knows of no problem in any region. */
+  /** Waits until a server, with monitoring at port 8222, knows of no problem or notice in any region. */
   async hasNoProblems(name: string): Promise<void> {
     const hasNone = async (): Promise<boolean> => {
       const response = await fetch(`http://${this.addressOf(name)}:8222/statusz`, { keepalive: false });
-      const { problems } = (await response.json()) as Statusz;
+      const problems = findingsOf((await response.json()) as Statusz);
       if (problems.length > 0) throw new Error(JSON.stringify(problems));
       return true;
     };

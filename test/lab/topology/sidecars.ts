@@ -6,7 +6,8 @@
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { regionOf } from "../../../src/lib/region-name.ts";
-import type { JsonObject, Kind } from "../member.ts";
+import type { Authority } from "../certificates.ts";
+import type { JsonObject, Kind, Member } from "../member.ts";
 import { type ClusterSpec, type Description, type LeafLink, loginOf } from "./description.ts";
 
 export interface Layout {
@@ -73,6 +74,33 @@ export function descriptionOf(layout: Layout): Description {
   };
 }
 
+/** The same with mutual TLS and a remote that inspects, as the guide deploys sidecars. Each sidecar has its
+ *  own files for gateways and for its cluster. `more`: further keys of every cluster and server. */
+export function securedDescriptionOf(
+  layout: Layout,
+  authority: Authority,
+  more: JsonObject = {},
+): Description {
+  const { clusters, links = [] } = descriptionOf(layout);
+  const tlsOf = (name: string, use: string): JsonObject =>
+    authority.ownFiles(`${name.replace("/", "-")}-${use}`);
+  const secured = (spec: ClusterSpec): ClusterSpec => {
+    const top = { ...spec.top, ...more };
+    if (spec.kind === "isthmus") return { ...spec, top, gateway: { tls: tlsOf(spec.name, "gateway") } };
+    const leafnodes = { tls: { ...tlsOf(spec.name, "leaf"), verify: true } };
+    const accounts = [...layout.accounts, "SYS"];
+    return { ...spec, leafnodes, accounts, top: { ...top, system_account: "SYS" } };
+  };
+  const linksOf = (own: LeafLink[]): LeafLink[] => {
+    const { account: _, ...first } = own[0]!;
+    const remote = { ...first.remote, tls: tlsOf(first.from, "leaf") };
+    const inspecting = { ...first, login: "SYS-user:SYS-pass", remote: { ...remote, inspect: true } };
+    return [inspecting, ...own.map((link) => ({ ...link, remote }))];
+  };
+  const bySidecar = Map.groupBy(links, ({ from }) => from);
+  return { clusters: clusters.map(secured), links: [...bySidecar.values()].flatMap(linksOf) };
+}
+
 /** The path of a server's admin socket. */
 export function socketOf(name: string): string {
   return join(tmpdir(), `isthmus-${process.pid}-${name.replace("/", "-")}.sock`);
@@ -94,6 +122,15 @@ export function withRemotes(change: (remotes: JsonObject[]) => JsonObject[]): Ch
     const leafnodes = config["leafnodes"] as { remotes: JsonObject[] };
     return { ...config, leafnodes: { ...leafnodes, remotes: change(leafnodes.remotes) } };
   };
+}
+
+/** The tls blocks of an Isthmus server: for gateways, and for its cluster if it is a sidecar. */
+export function tlsBlocksOf({ config }: Member): { gateway: JsonObject; leaf: JsonObject | undefined } {
+  const { gateway, leafnodes } = config as {
+    gateway: { tls: JsonObject };
+    leafnodes?: { remotes: { tls: JsonObject }[] };
+  };
+  return { gateway: gateway.tls, leaf: leafnodes?.remotes[0]?.tls };
 }
 
 /** Removes a sidecar's remote with `inspect`, and says whether its cluster has no imports. */

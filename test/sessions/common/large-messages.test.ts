@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import { bytesOf } from "../../../src/lib/bytes.ts";
 import { Count } from "../../../src/lib/counters.ts";
-import { problemsOf } from "../../../src/monitoring/problems/problems.ts";
+import { problemsOf } from "../../../src/status/problems/problems.ts";
 import { TestServer } from "../../support/test-server.ts";
 
 const LONG = "x".repeat(70_000);

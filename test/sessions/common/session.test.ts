@@ -5,7 +5,7 @@ import { Log, SILENT } from "../../../src/lib/log.ts";
 import type { CloseReason } from "../../../src/sessions/common/close.ts";
 import { DirtyList, Egress } from "../../../src/sessions/common/egress.ts";
 import { Kind } from "../../../src/sessions/common/kind.ts";
-import { ResumableState } from "../../../src/sessions/common/resumable.ts";
+import { ResumableState } from "../../../src/sessions/common/resumable-state.ts";
 import { Session } from "../../../src/sessions/common/session.ts";
 import { CLEAR } from "../../../src/sessions/common/transport.ts";
 import { countBlocks } from "../../support/blocks.ts";

@@ -3,7 +3,8 @@
 
 import { expect, test } from "bun:test";
 import { resumableField } from "../../../src/protocol/resumable-field.ts";
-import { PLAIN_LINK, ResumableState } from "../../../src/sessions/common/resumable.ts";
+import { ResumableState } from "../../../src/sessions/common/resumable-state.ts";
+import { PLAIN_LINK } from "../../../src/wan/resumable/options.ts";
 import { infoOf, TestServer, url } from "../../support/test-server.ts";
 
 /** A server whose resumable link to region B was just cut. Its first dial is under way. */

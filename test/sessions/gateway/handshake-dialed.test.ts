@@ -2,8 +2,8 @@
 
 import { expect, test } from "bun:test";
 import { resumableField } from "../../../src/protocol/resumable-field.ts";
-import { PLAIN_LINK } from "../../../src/sessions/common/resumable.ts";
 import { Outage } from "../../../src/sessions/dialing/outage.ts";
+import { PLAIN_LINK } from "../../../src/wan/resumable/options.ts";
 import { infoOf, SERVER_ID, SERVER_NAME, start, TestServer } from "../../support/test-server.ts";
 
 test("the dialer waits for INFO, then sends CONNECT and INFO together", () => {

@@ -9,8 +9,8 @@ import {
   REGION_NAMES_MAX,
   REGION_URL_MAX,
 } from "../../../src/lib/limits.ts";
-import { PLAIN_LINK } from "../../../src/sessions/common/resumable.ts";
 import type { GatewayOptions } from "../../../src/sessions/gateway/options.ts";
+import { PLAIN_LINK } from "../../../src/wan/resumable/options.ts";
 import { infoOf, TestServer, url } from "../../support/test-server.ts";
 
 const REFUSED = "Maximum Connections Exceeded";

@@ -3,7 +3,7 @@
 
 import { expect, test } from "bun:test";
 import { createUser } from "@nats-io/nkeys";
-import { claimsOf } from "../../../src/appliance/credentials-file.ts";
+import { claimsOf } from "../../../src/appliance/secrets/credentials-file.ts";
 import { REFUSED_SIZE_MILLIS } from "../../../src/lib/limits.ts";
 import type { LeafRemoteOptions } from "../../../src/sessions/leaf/options.ts";
 import { connectOf, TestServer } from "../../support/test-server.ts";

@@ -3,7 +3,7 @@
 
 import { expect, test } from "bun:test";
 import { below, SeededRandom } from "../../../src/lib/random.ts";
-import { problemsOf } from "../../../src/monitoring/problems/problems.ts";
+import { problemsOf } from "../../../src/status/problems/problems.ts";
 import { TestServer } from "../../support/test-server.ts";
 
 class LimitedHub {

@@ -1,8 +1,10 @@
-// Rule 13: a cluster whose PONG waits behind messages is busy, and not dead.
+// Busy is not dead: neither a cluster whose PONG waits behind messages (rule 13), nor a peer or a cluster
+// whose bytes wait for this server (rule 4).
 
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import type { Millis } from "../../../src/lib/clock.ts";
 import { LOGINS_MAX } from "../../../src/sessions/leaf/login-queue.ts";
+import { heartbeatLine } from "../../../src/sidecar/failover/heartbeat.ts";
 import { BEGUN_MAX } from "../../../src/sidecar/failover/hub.ts";
 import { presenceOf, presencesIn, Scene } from "./scene.ts";
 
@@ -74,10 +76,70 @@ test("a connection that this server does not read responds, for however long", (
 test("a switchover goes on while the heartbeats of a busy successor arrive late", () => {
   const scene = Scene.active();
   scene.pair.yield("yield", scene.server.now);
-  scene.pass(500).says = { role: "joining", term: 1, step: "learns", echo: scene.server.now };
+  scene.pass(500).says = { role: "joining", term: 1, step: "StoringInterest", echo: scene.server.now };
   expect(scene.pass(3_000).role).toBe("leaving");
   scene.says = null;
   expect(scene.pass(2_600).role).toBe("active");
+});
+
+/** The server runs its steps for this time, but is behind with its sockets. Then it catches up. */
+function behindWithReads(scene: Scene, millis: Millis): Scene {
+  const { server, hub } = scene;
+  const readUntil = server.now;
+  server.core.world.readUntil = () => readUntil;
+  hub.readableBytes = 0;
+  server.wait(millis);
+  hub.resumeReading();
+  scene.pass(50);
+  delete server.core.world.readUntil;
+  return scene.pass(100);
+}
+
+test("a hub is not silent while its PONG waits for this server", () => {
+  const scene = Scene.active();
+  const step = spyOn(scene.pair.election, "step");
+  behindWithReads(scene, 3_000);
+  expect(new Set(step.mock.calls.map(([{ reach }]) => reach.accountsUp))).toEqual(new Set([1]));
+});
+
+test("a switchover is not given up while the successor's heartbeats wait for this server", () => {
+  const scene = Scene.active();
+  scene.pair.yield("yield", scene.server.now);
+  scene.pass(500).says = { role: "joining", term: 1, step: "StoringInterest" };
+  expect(behindWithReads(scene.pass(100), 3_000).role).toBe("leaving");
+});
+
+test("its report does not call the successor silent for that reason", () => {
+  const scene = Scene.active();
+  scene.pair.yield("yield", scene.server.now);
+  for (const step of ["AwaitingOffer", "AwaitingDeparture"] as const)
+    scene.pass(1_000).says = { role: "joining", term: 1, step };
+  scene.pass(1_000).says = { role: "active", term: 2, step: "AddingNormalInterest" };
+  behindWithReads(scene.pass(100), 3_000).says = { role: "active", term: 2, step: "Ended" };
+  const { isFinal, loss } = scene.pass(300).pair.report!;
+  expect([scene.role, isFinal, loss]).toEqual(["standby", true, null]);
+});
+
+test("its last steps close no connection to the cluster for that reason", () => {
+  const { scene, hubs } = standbyWith(1);
+  invite({ scene, hubs });
+  scene.pass(400).says = { ...scene.says, step: "Offering" };
+  scene.pass(400).says = { role: "standby", term: 1, cause: "yield" };
+  expect(scene.pass(50).role).toBe("active");
+  expect(behindWithReads(scene, 3_000).hub.ended).toBeNull();
+});
+
+test("heartbeats that have queued up share one step, also those of an earlier role", () => {
+  const { pair, link, server } = Scene.active();
+  const last = pair.election.peer!.heartbeat!;
+  const step = spyOn(pair.election, "step");
+  server.now += 1_500;
+  for (let i = 1; i <= 5; i++) {
+    link!.sendRaw(heartbeatLine({ ...last, time: last.time + i, accountsDown: i }));
+    link!.sendRaw(heartbeatLine({ ...last, time: last.time - i, role: "candidate" }));
+  }
+  server.wait(0);
+  expect([step.mock.calls.length, pair.election.peer!.heartbeat!.accountsDown]).toEqual([1, 5]);
 });
 
 /** A standby with this many connections to the cluster, each of which shows the active server. */
@@ -112,7 +174,14 @@ test.each([
 
 /** Invites a standby with 250 connections. Returns how many of them forward after its first step. */
 function invite({ scene, hubs }: ReturnType<typeof standbyWith>): number {
-  scene.says = { ...scene.says, role: "leaving", cause: "yield", peer: "A/1", step: "opens", group: "G" };
+  scene.says = {
+    ...scene.says,
+    role: "leaving",
+    cause: "yield",
+    peer: "A/1",
+    step: "AwaitingSuccessor",
+    group: "G",
+  };
   expect(scene.pass(50).role).toBe("joining");
   return hubs.filter(({ session }) => session.ready).length;
 }
@@ -120,14 +189,14 @@ function invite({ scene, hubs }: ReturnType<typeof standbyWith>): number {
 test("a successor begins with a hundred connections, and joins when all have begun", () => {
   const { scene, hubs } = standbyWith(250);
   expect(invite({ scene, hubs })).toBe(BEGUN_MAX);
-  expect(scene.pass(1_000).heartbeat?.step).toBe("waits");
+  expect(scene.pass(1_000).heartbeat?.step).toBe("AwaitingOffer");
   expect(hubs.filter(({ session }) => !session.ready)).toEqual([]);
 });
 
 test("a successor fences no claim while the other server is still ending them one by one", () => {
   const { scene, hubs } = standbyWith(4);
   invite({ scene, hubs });
-  scene.pass(400).says = { ...scene.says, step: "offers" };
+  scene.pass(400).says = { ...scene.says, step: "Offering" };
   scene.pass(400).says = { role: "standby", term: 1, cause: "yield" };
   for (const hub of hubs.slice(0, 3)) {
     hub.send(`LS- ${presenceOf()}`);

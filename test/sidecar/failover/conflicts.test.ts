@@ -1,8 +1,8 @@
 // Servers beside one cluster whose names do not make them peers, and presence subscriptions as text.
 
 import { expect, test } from "bun:test";
-import { problemsOf } from "../../../src/monitoring/problems/problems.ts";
 import { hasValidMac, readPresence } from "../../../src/sidecar/failover/presence.ts";
+import { problemsOf } from "../../../src/status/problems/problems.ts";
 import { PRESENCE, presenceOf, Scene } from "./scene.ts";
 
 test.each([

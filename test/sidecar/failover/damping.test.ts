@@ -1,8 +1,8 @@
 // Rule 12: switchovers to a better standby that repeat for one cause wait for a growing pause.
 
 import { expect, test } from "bun:test";
-import { problemsOf } from "../../../src/monitoring/problems/problems.ts";
 import { causesOf, Damping } from "../../../src/sidecar/failover/damping.ts";
+import { problemsOf } from "../../../src/status/problems/problems.ts";
 import { presenceOf, Scene } from "./scene.ts";
 
 const REGION = 'region "B"';

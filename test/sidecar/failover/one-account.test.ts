@@ -1,8 +1,8 @@
 // Rule 8: a leaf node sees the probes in its account, and can answer them. That stops no other account.
 
 import { expect, test } from "bun:test";
-import { problemsOf } from "../../../src/monitoring/problems/problems.ts";
 import type { Presence } from "../../../src/sidecar/failover/presence.ts";
+import { problemsOf } from "../../../src/status/problems/problems.ts";
 import { presenceOf, presencesIn, Scene } from "./scene.ts";
 
 const FORGED = "guess";

@@ -29,6 +29,7 @@ const STANDBY: HeartbeatState = {
   accountsDown: 0,
   name: "two",
   cluster: "A/2(y)",
+  rules: "",
   key: "key of two",
   probes: [],
 };

@@ -86,7 +86,14 @@ test("it closes a connection whose interest it cannot withdraw at once", () => {
 
 test("a successor fences only if the presence subscription of the server that has left stays for 2 s", () => {
   const scene = Scene.standby();
-  scene.says = { role: "leaving", term: 1, cause: "yield", peer: "A/1", step: "opens", group: "G" };
+  scene.says = {
+    role: "leaving",
+    term: 1,
+    cause: "yield",
+    peer: "A/1",
+    step: "AwaitingSuccessor",
+    group: "G",
+  };
   scene.pass(400).says = { role: "standby", term: 1, cause: "yield" };
   expect([scene.pass(1_900).role, scene.logins()]).toEqual(["active", []]);
   expect(scene.pass(400).logins()).toEqual(["two A/2(y)"]);

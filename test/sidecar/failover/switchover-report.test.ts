@@ -3,6 +3,7 @@
 
 import { expect, test } from "bun:test";
 import { switchoverGroupName } from "../../../src/sessions/common/switchover-group.ts";
+import type { Heartbeat } from "../../../src/sidecar/failover/heartbeat.ts";
 import type { PlannedCause } from "../../../src/sidecar/failover/status.ts";
 import { lossLine } from "../../../src/sidecar/failover/status.ts";
 import { interestIn, presenceOf, Scene } from "./scene.ts";
@@ -16,9 +17,10 @@ function request(scene: Scene, cause: PlannedCause = "yield"): Scene {
 }
 
 /** Plays the successor from the invitation to its end. */
-function succeed(scene: Scene, more: object = {}): Scene {
-  for (const step of ["waits", "serves"]) scene.pass(1_000).says = { ...JOINING, step };
-  scene.pass(1_000).says = { role: "active", term: 2, step: "ended", ...more };
+function succeed(scene: Scene, more: Partial<Heartbeat> = {}): Scene {
+  for (const step of ["AwaitingOffer", "AwaitingDeparture"] as const)
+    scene.pass(1_000).says = { ...JOINING, step };
+  scene.pass(1_000).says = { role: "active", term: 2, step: "Ended", ...more };
   return scene.pass(100);
 }
 
@@ -43,9 +45,9 @@ function readSlowly(scene: Scene, bytes: number, millis: number): Scene {
 }
 
 test("a switchover without a fault reports no loss, when the successor has ended too", () => {
-  const scene = succeed(request(Scene.active()), { step: "replaces" });
+  const scene = succeed(request(Scene.active()), { step: "AddingNormalInterest" });
   expect([resultOf(scene), scene.pair.isSwitchingOver]).toEqual(["not final", true]);
-  scene.says = { role: "active", term: 2, step: "ended" };
+  scene.says = { role: "active", term: 2, step: "Ended" };
   expect([resultOf(scene.pass(100)), scene.pair.isSwitchingOver]).toEqual([CLEAN, false]);
 });
 
@@ -93,7 +95,7 @@ test("messages that the successor's would overtake by seconds are dropped and re
   const group = switchoverGroupName(scene.heartbeat!.group, "$G");
   scene.toRegion.readableBytes = 0;
   scene.hub.send(`LMSG there | ${group} 1`, "e");
-  scene.says = { ...JOINING, step: "waits" };
+  scene.says = { ...JOINING, step: "AwaitingOffer" };
   const loss = 'The switchover dropped 1 message, and may have lost more: at "A/1", the link to "B" is cut';
   expect(resultOf(succeed(scene.pass(2_000)))).toEqual({ ...CLEAN, loss });
   expect([scene.toRegion.ended, scene.server.dropped]).toEqual(["Standby", 1]);
@@ -101,8 +103,8 @@ test("messages that the successor's would overtake by seconds are dropped and re
 
 test("the regions' messages switch over only when the successor reaches the regions too", () => {
   const scene = request(Scene.active()).pass(500);
-  scene.says = { ...JOINING, step: "waits", missing: ["B"] };
-  expect(scene.pass(4_000).heartbeat?.step).toBe("lingers");
+  scene.says = { ...JOINING, step: "AwaitingOffer", missing: ["B"] };
+  expect(scene.pass(4_000).heartbeat?.step).toBe("AwaitingResponses");
   expect(resultOf(succeed(scene))).toEqual(CLEAN);
 });
 
@@ -120,7 +122,14 @@ test("a connection that ends meanwhile is reported, and so is what the successor
 
 test("the successor reports a connection that ends in its heartbeats", () => {
   const scene = Scene.standby([presenceOf()]);
-  scene.says = { role: "leaving", term: 1, cause: "yield", peer: "A/1", step: "opens", group: "G" };
+  scene.says = {
+    role: "leaving",
+    term: 1,
+    cause: "yield",
+    peer: "A/1",
+    step: "AwaitingSuccessor",
+    group: "G",
+  };
   scene.pass(400).toRegion.disconnect();
   const reasons = ['at "A/1", a connection to "B" ended (Client Closed)'];
   expect(scene.pass(300).heartbeat?.loss).toEqual({ dropped: 0, reasons });
@@ -128,7 +137,7 @@ test("the successor reports a connection that ends in its heartbeats", () => {
 
 test("a switchover whose successor falls silent may have lost messages", () => {
   const scene = request(Scene.active()).pass(500);
-  scene.says = { ...JOINING, step: "learns" };
+  scene.says = { ...JOINING, step: "StoringInterest" };
   scene.pass(100).says = null;
   expect(scene.pass(2_000).role).toBe("leaving");
   expect(resultOf(scene.pass(1_500))).toEqual({

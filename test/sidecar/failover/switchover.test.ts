@@ -16,8 +16,8 @@ function leaving(scene = Scene.active()) {
 
 /** Plays the successor until the server has left. */
 function becomeActive(scene: Scene, millis = 500): Scene {
-  scene.says = { role: "joining", term: 1, step: "waits" };
-  scene.pass(500).says = { role: "joining", term: 1, step: "serves" };
+  scene.says = { role: "joining", term: 1, step: "AwaitingOffer" };
+  scene.pass(500).says = { role: "joining", term: 1, step: "AwaitingDeparture" };
   return scene.pass(millis);
 }
 
@@ -34,11 +34,11 @@ test("the leaving server forwards only what names the group, and leaves the clus
   hub.send(`LS+ there ${group} 100`);
   expect(fromRegion.received()).toEqual([]);
 
-  scene.says = { role: "joining", term: 1, step: "waits" };
+  scene.says = { role: "joining", term: 1, step: "AwaitingOffer" };
   expect(interestIn(scene.pass(100).hub.received())).toEqual([`LS- jobs ${group}`, `LS- there ${group}`]);
   expect(interestIn(scene.pass(500).hub.received())).toEqual(["LS- jobs", "LS- there"]);
-  expect([scene.heartbeat?.step, interestIn(fromRegion.received())]).toEqual(["offers", []]);
-  scene.says = { role: "joining", term: 1, step: "serves" };
+  expect([scene.heartbeat?.step, interestIn(fromRegion.received())]).toEqual(["Offering", []]);
+  scene.says = { role: "joining", term: 1, step: "AwaitingDeparture" };
   expect(interestIn(scene.pass(100).fromRegion.received())).toEqual([`RS- $G here ${group}`]);
   expect([scene.pass(300).role, hub.ended, toRegion.ended]).toEqual(["standby", null, null]);
   expect([scene.server.core.switchoverGroups.size, scene.pair.isSwitchingOver]).toEqual([0, true]);
@@ -64,8 +64,8 @@ test("the successor joins the group, and forwards everything when the other serv
   const scene = Scene.standby([presenceOf(), "there", `there ${G} 1`]).forget();
   const { hub, fromRegion } = scene;
   const leaver = { role: "leaving", term: 1, cause: "stop", peer: "A/1" } as const;
-  scene.says = { ...leaver, step: "opens", group: "G" };
-  expect(scene.pass(400).heartbeat).toMatchObject({ role: "joining", step: "waits" });
+  scene.says = { ...leaver, step: "AwaitingSuccessor", group: "G" };
+  expect(scene.pass(400).heartbeat).toMatchObject({ role: "joining", step: "AwaitingOffer" });
   expect(interestIn(hub.received())).toEqual([
     `LS+ jobs ${G} 1`,
     `LS+ jobs ${G} 100`,
@@ -74,8 +74,8 @@ test("the successor joins the group, and forwards everything when the other serv
   ]);
   expect(interestIn(fromRegion.received())).toEqual([]);
   hub.send(`LS- there ${G}`, "LS- there");
-  scene.forget().says = { ...leaver, step: "offers" };
-  expect(scene.pass(400).heartbeat?.step).toBe("serves");
+  scene.forget().says = { ...leaver, step: "Offering" };
+  expect(scene.pass(400).heartbeat?.step).toBe("AwaitingDeparture");
   expect(interestIn(fromRegion.received())).toEqual(["RS+ $G here", `RS+ $G here ${G} 1`]);
   scene.says = { role: "standby", term: 1, cause: "stop" };
   hub.send(`LS- ${presenceOf()}`);
@@ -93,10 +93,10 @@ test("the successor restores the regions' queue groups while the other server wa
   const scene = Scene.standby([presenceOf(), "both q 1"]);
   scene.toRegion.send("RS+ $G both q 1");
   const leaver = { role: "leaving", term: 1, cause: "stop", peer: "A/1" } as const;
-  scene.says = { ...leaver, step: "opens", group: "G" };
-  scene.pass(400).forget().says = { ...leaver, step: "leaves" };
+  scene.says = { ...leaver, step: "AwaitingSuccessor", group: "G" };
+  scene.pass(400).forget().says = { ...leaver, step: "LeavingGroup" };
   expect(interestIn(scene.pass(400).hub.received())).toEqual([]);
-  scene.says = { ...leaver, step: "lingers" };
+  scene.says = { ...leaver, step: "AwaitingResponses" };
   expect(interestIn(scene.pass(400).hub.received())).toEqual(["LS+ jobs q 1"]);
   scene.hub.send(`LMSG jobs | q ${G} 1`, "a");
   expect(scene.toRegion.received()).toEqual(["RMSG $G jobs | q 1", "a"]);
@@ -106,8 +106,8 @@ test("the leaving server does not send those groups back to the regions, unless 
   const scene = Scene.active();
   scene.hub.send("LS+ _INBOX.1", "LMSG there _INBOX.1 1", "?");
   const { group } = leaving(scene);
-  scene.says = { role: "joining", term: 1, step: "waits" };
-  expect(scene.pass(600).heartbeat?.step).toBe("lingers");
+  scene.says = { role: "joining", term: 1, step: "AwaitingOffer" };
+  expect(scene.pass(600).heartbeat?.step).toBe("AwaitingResponses");
   scene.forget().hub.send("LS+ jobs q 1", "LS+ new q 1");
   expect(interestIn(scene.fromRegion.received())).toEqual([`RS+ $G new ${group} 1`, "RS+ $G new q 1"]);
   scene.says = null;
@@ -120,7 +120,14 @@ test("the leaving server does not send those groups back to the regions, unless 
 
 test("a successor whose peer fails before the regions were offered tells them all interest", () => {
   const scene = Scene.standby().forget();
-  scene.says = { role: "leaving", term: 1, cause: "stop", peer: "A/1", step: "opens", group: "G" };
+  scene.says = {
+    role: "leaving",
+    term: 1,
+    cause: "stop",
+    peer: "A/1",
+    step: "AwaitingSuccessor",
+    group: "G",
+  };
   scene.pass(400).says = null;
   expect(scene.pass(4_000).role).toBe("active");
   expect(interestIn(scene.fromRegion.received())).toEqual([
@@ -132,7 +139,7 @@ test("a successor whose peer fails before the regions were offered tells them al
 
 test("the leaving server wants the replies of the regions' requests until it has forwarded the last one", () => {
   const { scene, group } = leaving();
-  scene.says = { role: "joining", term: 1, step: "waits" };
+  scene.says = { role: "joining", term: 1, step: "AwaitingOffer" };
   scene
     .pass(600)
     .forget()
@@ -144,7 +151,7 @@ test("the leaving server wants the replies of the regions' requests until it has
 
 test("the successor does not forward what the other server has forwarded, although it reads that after the last heartbeat", () => {
   const scene = Scene.standby([presenceOf(), `there ${G} 1`]);
-  scene.says = { role: "leaving", term: 1, cause: "yield", peer: "A/1", group: "G", step: "offers" };
+  scene.says = { role: "leaving", term: 1, cause: "yield", peer: "A/1", group: "G", step: "Offering" };
   scene.pass(600).says = { role: "standby", term: 1, cause: "yield" };
   expect(scene.pass(50).forget().role).toBe("active");
   scene.fromRegion.send("RMSG $G here 1", "a", `RMSG $G here | ${G} 1`, "b");
@@ -204,9 +211,9 @@ test("a switchover that fails in the middle of a list leaves nothing behind at t
   const scene = Scene.active();
   scene.toRegion.send(...LONG_SUBJECTS.map((subject) => `RS+ $G ${subject} q 1`));
   scene.pair.yield("yield", scene.server.now);
-  scene.pass(500).says = { role: "joining", term: 1, step: "waits" };
+  scene.pass(500).says = { role: "joining", term: 1, step: "AwaitingOffer" };
   scene.pass(100).hub.readableBytes = 0;
-  expect(scene.pass(200).heartbeat?.step).toBe("uncovers");
+  expect(scene.pass(200).heartbeat?.step).toBe("RemovingCover");
   scene.says = null;
   scene.link!.disconnect();
   scene.pass(50).hub.resumeReading();
@@ -221,7 +228,7 @@ test("a region that stalls from one failed switchover into the next keeps nothin
   scene.forget().pair.yield("yield", scene.server.now);
   // The region answers the check before the switchover, and then reads no more than a few lines.
   scene.fromRegion.resumeReading(100);
-  expect(scene.pass(6_000).heartbeat).toMatchObject({ role: "active", step: "ended" });
+  expect(scene.pass(6_000).heartbeat).toMatchObject({ role: "active", step: "Ended" });
   expect([scene.pair.report?.refusal, scene.pair.report?.loss]).toEqual([
     'the link to "B" does not respond',
     null,
@@ -231,7 +238,7 @@ test("a region that stalls from one failed switchover into the next keeps nothin
   scene.pair.yield("reload", scene.server.now);
   for (let i = 0; i < 200 && scene.role === "active"; i++) scene.pass(50);
   scene.fromRegion.resumeReading();
-  expect(scene.pass(7_000).heartbeat).toMatchObject({ role: "active", term: 3, step: "ended" });
+  expect(scene.pass(7_000).heartbeat).toMatchObject({ role: "active", term: 3, step: "Ended" });
   expect(stateAfter(scene.fromRegion.received()).length).toBe(0);
 });
 
@@ -248,14 +255,18 @@ test.each([
     scene.pass(700);
   }
   frozen.readableBytes = 0;
-  expect(scene.pass(millis).heartbeat).toMatchObject({ role: "leaving", cause: "degraded", step: "opens" });
+  expect(scene.pass(millis).heartbeat).toMatchObject({
+    role: "leaving",
+    cause: "degraded",
+    step: "AwaitingSuccessor",
+  });
 });
 
 test("the leaving server waits for responses, and a later one still reaches the cluster", () => {
   const scene = Scene.active().forget();
   scene.hub.send("LS+ _INBOX.1", "LMSG there _INBOX.1 1", "?");
   const reply = scene.toRegion.received()[0]!.split(" ")[3]!;
-  expect(becomeActive(leaving(scene).scene, 2_500).heartbeat?.step).toBe("lingers");
+  expect(becomeActive(leaving(scene).scene, 2_500).heartbeat?.step).toBe("AwaitingResponses");
   scene.pass(1_100).forget().fromRegion.send(`RMSG $G ${reply} 1`, "!");
   expect([scene.role, scene.hub.received()]).toEqual(["standby", ["LMSG _INBOX.1 1", "!"]]);
 });

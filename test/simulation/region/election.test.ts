@@ -2,6 +2,8 @@
 
 import { expect, test } from "bun:test";
 import { SWITCHOVER_PREFIX } from "../../../src/sessions/common/switchover-group.ts";
+import type { Incidents } from "../../../src/status/incidents/incidents.ts";
+import { watchLosses } from "../incidents.ts";
 import { seeds } from "../support.ts";
 import { RegionDeployment } from "./deployment.ts";
 import { PAIR } from "./layout.ts";
@@ -15,8 +17,21 @@ const FINDERS = (await Bun.file(new URL("finders.txt", import.meta.url)).text())
 
 test.each(FAILURE_TABLE.map((row) => [row.what, row] as const))("%s", (_, row) => {
   const trial = trialOfRow(row, 1, 100);
-  const outcome = runTrial(trial);
+  const watches: Incidents[] = [];
+  const outcome = runTrial(trial, (world) => {
+    const { onStart } = world;
+    world.onStart = (server) => {
+      onStart(server);
+      if (server.plan.gateway !== undefined) watches.push(watchLosses(server));
+    };
+  });
   expect(violationsOf(trial, outcome)).toEqual([]);
+  // Each loss has a record. A switchover without heartbeats reports that it may have lost messages.
+  const causes = watches.flatMap(({ log }) => log.all.flatMap((incident) => incident.causes));
+  if (row.gapMillisMax === 0)
+    expect(causes).toEqual(row.what.endsWith("and it yields") ? ["switchover"] : []);
+  // A split of the cluster is not seen if both sidecars are in the same part.
+  else if (outcome.strayed > 0 && !row.what.includes("cut in two")) expect(causes).not.toEqual([]);
   expect(outcome.changes).toBeLessThanOrEqual(row.changesMax);
   if (row.gapMillisMax === 0) expect(outcome.strayed).toBe(0);
   else expect(outcome.gapMillis).toBeLessThanOrEqual(row.gapMillisMax + trial.periodMillis);
@@ -41,6 +56,17 @@ test("jobs of an Isthmus region go to the new server while the old one is frozen
   // After 10 seconds, the region closes the silent connection.
   world.pass(13_000);
   expect(world.probes.strayed(from + 2_500, from + 12_900)).toEqual([]);
+});
+
+test("a split of the cluster between the two sidecars is an incident", () => {
+  const world = new RegionDeployment(1, PAIR, 100);
+  for (const [i, each] of world.east.entries()) world.sever(each, world.hubs.toSpliced(i, 1), 60_000);
+  world.start();
+  world.pass(3_000);
+  const { log } = watchLosses(world.standby);
+  world.sever(world.hubs[0]!, world.hubs, 8_000);
+  world.pass(7_000);
+  expect(log.all).toMatchObject([{ about: "", causes: ["cluster_split"], isUncounted: true }]);
 });
 
 // A known limit, see "Limits" in docs/guide/high-availability.md.

@@ -40,9 +40,14 @@ export interface TrialOutcome extends Disturbance {
 /** Time after the last fault, in which its effects show. */
 const EFFECT_MILLIS = 1_000;
 
-export function runTrial({ seed, layout, faults, periodMillis }: Trial): TrialOutcome {
+/** `prepare` gets the world before its start. */
+export function runTrial(
+  { seed, layout, faults, periodMillis }: Trial,
+  prepare?: (world: RegionDeployment) => void,
+): TrialOutcome {
   const world = new RegionDeployment(seed, layout, periodMillis);
   const { clock, probes, trace, violations } = world;
+  prepare?.(world);
   world.start();
   const startedAt = clock.now();
   const lasts = Math.max(...faults.map(({ at, millis }) => at + millis)) + EFFECT_MILLIS;

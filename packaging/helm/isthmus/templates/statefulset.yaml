@@ -28,7 +28,8 @@ livenessProbe:
   timeoutSeconds: 5
   failureThreshold: 6
 readinessProbe:
-  httpGet: { path: /readyz, port: monitor, scheme: HTTPS }
+  # An upgrade gives the standby its new rules first.
+  httpGet: { path: "/readyz?any_rules=1", port: monitor, scheme: HTTPS }
   periodSeconds: 2
   timeoutSeconds: 5
   {{- if .Values.config.gateway.tunnel }}
@@ -50,6 +51,7 @@ volumeMounts:
   - { name: {{ print "secret-" . | quote }}, mountPath: {{ print "/run/secrets/" . | quote }}, readOnly: true }
   {{- end }}
   - { name: run, mountPath: /run/isthmus }
+  - { name: state, mountPath: /var/lib/isthmus }
   - { name: tmp, mountPath: /tmp }
 {{- end }}
 
@@ -110,6 +112,9 @@ spec:
     {{- end }}
     - name: run
       emptyDir: { medium: Memory, sizeLimit: 1Mi }
+    # It outlasts a container, but not its pod. A volume claim template of this name takes its place.
+    - name: state
+      emptyDir: { sizeLimit: 16Mi }
     # The executable loads its S2 compressor from here.
     - name: tmp
       emptyDir: { medium: Memory, sizeLimit: 8Mi }

@@ -38,9 +38,9 @@ export class Hosts {
       const [host, action, ...rest] = (await request.text()).split(" ");
       const service = rest.at(-1) as Service;
       if (service !== "isthmus" && service !== "nats-server") return new Response(null, { status: 404 });
-      if (action === "cat") return new Response();
-      if (action !== "enable") await this.#services.get(`${host} ${service}`)?.stop();
-      if (action === "enable" || action === "restart") await this.start(host!, service);
+      if (action !== "restart" && action !== "disable") return new Response();
+      await this.#services.get(`${host} ${service}`)?.stop();
+      if (action === "restart") await this.start(host!, service);
       return new Response();
     },
   });
@@ -52,7 +52,7 @@ export class Hosts {
   ) {
     const here = `s#${FOLDERS}#$ROOT&#g; s#${SCRIPTS}#${SCRIPTS_HERE}#g; s#127.0.0.1:#$(cat address):#g`;
     const programs = {
-      isthmus: `case $1 in status|healthcheck) set -- "$@" --admin "$ROOT/run/isthmus/admin.sock" ;; esac
+      isthmus: `case $1 in status) set -- "$@" --admin "$ROOT/run/isthmus/admin.sock" ;; esac
 exec ${ISTHMUS_COMMAND.join(" ")} "$@"`,
       scp: `exec cp $(echo "$*" | sed -E 's#root@([^:]*):#${this.dir}/\\1#')`,
       ssh: `export HOST=\${1#root@}; export ROOT=${this.dir}/$HOST; shift; cd $ROOT

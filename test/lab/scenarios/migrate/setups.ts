@@ -44,7 +44,7 @@ function tunnelsOf(region: string, separator = ","): string {
 function inTurns(page: string): string {
   const hosts = [...new Set(page.match(/nats-\d\.\w+\.example\.com/g))].sort();
   const switches = hosts.map(
-    (host) => `/usr/share/isthmus/install.sh switch ${host.split(".")[1]}/tunnel ${host}\n`,
+    (host) => `/usr/share/isthmus/install.sh switch ${host.split(".")[1]} ${host}\n`,
   );
   return page
     .replace(/(?:^\S+install\.sh switch .*\n)+/m, switches.join(""))

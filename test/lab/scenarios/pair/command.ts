@@ -1,4 +1,4 @@
-// `bun run lab pair`: the table of failures in docs/guide/high-availability.md.
+// `bun run lab pair`: the table of failures in docs/develop/failures.md.
 
 import { loadavg } from "node:os";
 import { parseArgs, styleText } from "node:util";

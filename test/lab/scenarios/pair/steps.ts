@@ -37,7 +37,7 @@ export const UPGRADE: Step = {
 
 export const NEW_RULE: Step = {
   name: "both servers reload with a new rule, the standby first",
-  ...SWITCHOVER,
+  ...UNNOTICED,
   act: (pair) => {
     const change = withGateways((entries) => [...entries, { name: "*", deny: ["internal.>"] }]);
     return inTurn(pair, (server) => server.reload(change));

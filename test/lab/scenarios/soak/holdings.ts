@@ -3,12 +3,12 @@
 import { join } from "node:path";
 import type { Member } from "../../member.ts";
 import { descriptorsOf } from "../../sockets.ts";
-import { socketOf } from "../../topology/sidecars.ts";
 import { memoryOf } from "../../usage.ts";
 import { until } from "../../wait.ts";
-import type { Topology } from "./topology.ts";
+import type { Setup } from "./setup.ts";
 
 export interface Holding {
+  /** Without the two sockets of each connection that passes a tunnel: faults move these between tunnels. */
   readonly descriptors: number;
   readonly rows: number;
   readonly timers: number;
@@ -22,8 +22,7 @@ const MIB = 2 ** 20;
 /** Memory has room for the bounded tables of limits.md, and for resumable links that begin to compress: 2 MB
  *  each. */
 const GROWTH_MAX: Holding = {
-  // A server opens a second epoll for its first busy socket.
-  descriptors: 1,
+  descriptors: 0,
   rows: 0,
   timers: 0,
   heapBytes: 40 * MIB,
@@ -45,7 +44,7 @@ export class Holdings {
   /** An active server holds more than its standby. */
   readonly byRole: Record<string, readonly [first: Holding, last: Holding]> = {};
 
-  constructor(private readonly topology: Topology) {}
+  constructor(private readonly topology: Setup) {}
 
   /** The first call finds out where the servers are. Returns a sentence for all that has not returned. */
   async check(): Promise<string[]> {
@@ -66,11 +65,10 @@ export class Holdings {
     const { topology } = this;
     const look = async () => {
       await topology.whole(REST_MILLIS);
-      const logs = topology.gateways.map((server) => server.logFromNow());
-      await Bun.sleep(FORGET_MILLIS);
+      const logs = topology.isthmuses.map((server) => server.logFromNow());
       const servers = [...topology.roles()].filter(([, { kind }]) => kind === "isthmus");
       const all = await Promise.all(
-        servers.map(async ([role, one]) => [role, await holdingOf(one)] as const),
+        servers.map(async ([role, one]) => [role, await lowestHoldingOf(one, topology)] as const),
       );
       return logs.every((read) => !/connection|is active/.test(read())) && all;
     };
@@ -86,10 +84,24 @@ export async function probe(server: Member): Promise<Pick<Holding, "heapBytes" |
   return { heapBytes: Number(heapBytes), timers: Number(timers) };
 }
 
-async function holdingOf(server: Member): Promise<Holding> {
+/** The last sample is taken after FORGET_MILLIS. */
+async function lowestHoldingOf(server: Member, topology: Setup): Promise<Holding> {
+  const samples: Holding[] = [];
+  while (samples.length < topology.samples) {
+    await Bun.sleep(FORGET_MILLIS / topology.samples);
+    samples.push(await holdingOf(server, topology));
+  }
+  const lowest = (of: keyof Holding) => [of, Math.min(...samples.map((sample) => sample[of]))];
+  return Object.fromEntries((Object.keys(GROWTH_MAX) as (keyof Holding)[]).map(lowest));
+}
+
+async function holdingOf(server: Member, topology: Setup): Promise<Holding> {
   const probed = await probe(server);
-  const descriptors = descriptorsOf(server).length;
-  const answer = await fetch("http://isthmus/-/state", { unix: socketOf(server.name), keepalive: false });
+  const descriptors = descriptorsOf(server).length - 2 * (topology.connectionsAt?.(server).length ?? 0);
+  const answer = await fetch("http://isthmus/-/state", {
+    unix: server.config["admin"] as string,
+    keepalive: false,
+  });
   const { interest } = (await answer.json()) as { interest: { rows: number } };
   return {
     ...probed,

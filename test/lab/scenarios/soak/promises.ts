@@ -12,12 +12,15 @@ import {
 } from "../../traffic/delivery.ts";
 import type { FlowKind } from "../../traffic/flow.ts";
 import { REORDERED_MILLIS_MAX } from "../pair/outcome.ts";
-import type { Part } from "./topology.ts";
+import type { Part } from "./setup.ts";
 
 /** A crashed server is replaced at once. Source: high-availability.md, which has gaps of up to 151 ms. */
 export const GONE_MILLIS = 500;
 /** A silent one after 2 seconds, and one that misses a region after 1. The gaps there are up to 2.8 s. */
 export const SILENT_MILLIS = 3_000;
+/** A nats-server dials again a second after its tunnel has stopped. Source: tunnel.md; benchmarks-tunnel.md
+ *  has gaps of up to 2 s. */
+export const REDIALED_MILLIS = 2_000;
 /** From the end of a fault until all has recovered. */
 export const RECOVERY_MILLIS = 5_000;
 /** Without a fault, a message takes less than this. */
@@ -32,7 +35,8 @@ const SLOW_MILLIS = 1_000;
  * - "nothing", also beside other faults.
  * - "lossless": nothing, as long as no other fault has one of its parts.
  * - "delay": by SLOW_MILLIS.
- * - "wait": any delay, and what depends on interest or on a response may be lost.
+ * - "wait": any delay. What depends on new interest may be lost, and without tunnels also a request or a
+ *   message for a queue group.
  * - "loss".
  * - A number: a loss, for so many milliseconds from its beginning.
  */
@@ -51,6 +55,8 @@ export interface Event {
   readonly switchesOver?: true;
   /** The server says if it may have lost messages, so a fault of a link beside it is no further excuse. */
   readonly reportsLoss?: true;
+  /** The gateway connections that passed its server when the round began. It affects no others. */
+  readonly connections?: readonly string[] | undefined;
   readonly from: number;
   readonly to: number;
 }
@@ -61,6 +67,8 @@ export interface Path {
   readonly parts: readonly Part[];
   /** A nats-server chooses among the gateways of a pair, and may stay with one that is silent. */
   readonly followsDistance?: boolean;
+  /** With tunnels: the gateway connections that its messages may take. */
+  readonly connections?: readonly string[];
 }
 
 export interface Circumstances {
@@ -109,7 +117,10 @@ export function judge(
       // written the message already.
       const isBrief = lags[i]! < REORDERED_MILLIS_MAX + machineMillis;
       const wasUnderWay = gaps.some(([from]) => sentAt <= from + machineMillis && from <= undelayedAt);
-      if (!isSwitchedOver || !(isBrief || wasUnderWay || dueAt > undelayedAt)) note("were reordered", fate);
+      const isExcused = isSwitchedOver && (isBrief || wasUnderWay || dueAt > undelayedAt);
+      // What is left in a connection that a nats-server has replaced may arrive after newer messages.
+      const wasReplaced = path.connections !== undefined && mayBeLost;
+      if (!isExcused && !wasReplaced) note("were reordered", fate);
     }
   }
   const second = ({ sentAt }: Fate): string => ((sentAt - begunAt) / 1_000).toFixed(2);
@@ -156,15 +167,16 @@ function exceptionsOf(
   const [delays, losses]: [Delay[], Span[]] = [[], []];
   const recovered = (at: number): number => at + RECOVERY_MILLIS + machineMillis;
   for (const event of events.toSorted((a, b) => a.from - b.from)) {
-    const { parts, effect, from, to } = event;
-    if (!parts.every((part) => path.parts.includes(part))) continue;
+    if (!isOnPath(event, path)) continue;
+    const { effect, from, to } = combined(event, path, events);
     if (typeof effect === "number")
       losses.push([from, from + effect + heldUp(event, events) + machineMillis]);
     if (effect === "delay") delays.push([from, recovered(to), SLOW_MILLIS]);
     if (effect === "wait") delays.push([from, recovered(to), Number.POSITIVE_INFINITY]);
     const isMisled = effect === SILENT_MILLIS && path.followsDistance === true;
-    if (effect === "loss" || isMisled || (effect === "wait" && path.kind !== "messages"))
-      losses.push([from, recovered(to)]);
+    const canWait =
+      path.connections === undefined ? path.kind === "messages" : path.kind !== "new subscriptions";
+    if (effect === "loss" || isMisled || (effect === "wait" && !canWait)) losses.push([from, recovered(to)]);
   }
   for (const part of path.parts) {
     const all = disturbing(part, events).filter(({ effect }) => effect !== "delay");
@@ -174,4 +186,22 @@ function exceptionsOf(
     if (all.length > 1 && isElecting) losses.push([from, recovered(to)]);
   }
   return { delays, losses };
+}
+
+function isOnPath({ parts, connections }: Event, path: Path): boolean {
+  if (connections === undefined) return parts.every((part) => path.parts.includes(part));
+  return connections.some((connection) => path.connections?.includes(connection));
+}
+
+/** What a fault of a tunnel's connections may do together with the other faults of the path's regions. */
+function combined(event: Event, path: Path, events: readonly Event[]): Event {
+  if (event.connections === undefined) return event;
+  const all = path.parts.flatMap((part) => disturbing(part, events));
+  // After a cut, a tunnel that does not answer while another one does is given up (src/tunnel/README.md).
+  const isCut = all.some(
+    (other) => other.effect === "wait" && other.connections === undefined && isOnPath(other, path),
+  );
+  const isUnchanged = event.effect === "wait" ? !isCut : all.every((other) => other === event);
+  // Any other fault can hold up the connection that replaces a closed one, or close it again.
+  return isUnchanged ? event : { ...event, effect: "loss", to: Math.max(...all.map(({ to }) => to)) };
 }

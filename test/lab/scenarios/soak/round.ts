@@ -10,7 +10,7 @@ import { LOOP } from "../pair/pair.ts";
 import { BulkOutcome } from "./bulk.ts";
 import type { Planned } from "./plan.ts";
 import { disturbing, type Event, isEntangled, judge, RECOVERY_MILLIS, REPORTED_LOSS } from "./promises.ts";
-import { ACCOUNTS, type Topology } from "./topology.ts";
+import { ACCOUNTS, type Setup } from "./setup.ts";
 import type { Traffic } from "./traffic.ts";
 
 export interface Round extends Delivery {
@@ -46,7 +46,7 @@ const INTERNAL_ERROR = /^.*(?:unexpected|internal) error.*$/gim;
 
 /** `story`: what was done when, and what the servers have logged. */
 export async function runRound(
-  topology: Topology,
+  topology: Setup,
   traffic: Traffic,
   planned: readonly Planned[],
 ): Promise<[Round, story: string]> {
@@ -110,7 +110,10 @@ export async function runRound(
     isStuck: stuck.length > 0,
   };
   const second = (at: number): string => ((at - begunAt) / 1_000).toFixed(2);
-  const acts = events.map(({ name, from, to }) => `${second(from)} to ${second(to)} s: ${name}\n`);
+  const acts = events.map(
+    ({ name, from, to, connections }) =>
+      `${second(from)} to ${second(to)} s: ${[name, ...(connections ?? [])].join(", ")}\n`,
+  );
   return [round, `Begun at ${date.toISOString()}\n${acts.join("")}${log}`];
 }
 
@@ -124,16 +127,18 @@ function activationsIn(region: string, log: string): number {
   return log.match(line)?.length ?? 0;
 }
 
-function actAll(topology: Topology, planned: readonly Planned[]): Promise<Acted[]> {
+function actAll(topology: Setup, planned: readonly Planned[]): Promise<Acted[]> {
   const roles = topology.roles();
   const server = (role: string): Member => roles.get(role)!;
   const act = async ({ fault, afterMillis, millis }: Planned): Promise<Acted> => {
+    const connections = fault.isOfConnections && topology.connectionsAt?.(server(fault.holds[0]!));
     await Bun.sleep(afterMillis);
     const from = performance.now();
     const result = await fault.act({ topology, server, millis }).catch((error: unknown) => error);
     const name = `${fault.name} (${fault.holds.map((held) => roles.get(held)?.name ?? held).join(", ")})`;
     const to = result instanceof BulkOutcome ? result.overAt : performance.now();
-    return { ...fault, effect: result === REPORTED_LOSS ? "loss" : fault.effect, name, from, to, result };
+    const effect = result === REPORTED_LOSS ? "loss" : fault.effect;
+    return { ...fault, effect, connections, name, from, to, result };
   };
   return Promise.all(planned.map(act));
 }
@@ -141,7 +146,7 @@ function actAll(topology: Topology, planned: readonly Planned[]): Promise<Acted[
 /** Waits under traffic until all has recovered, all flows deliver, and the damping of switchovers has ended.
  *  Then stops the traffic, so that each message can be judged. `stuck`: why it has given up. */
 export async function recover(
-  topology: Pick<Topology, "whole">,
+  topology: Pick<Setup, "whole">,
   traffic: Pick<Traffic, "flows" | "stop">,
   overAt = performance.now(),
 ): Promise<[recoveryMillis: number, stuck: string[]]> {

@@ -1,0 +1,35 @@
+// Looks for lost messages once a second, and keeps the state file up to date.
+
+import type { Configuration } from "../config/blocks/config.ts";
+import type { Millis } from "../lib/clock.ts";
+import type { Core } from "../server/core.ts";
+import { Incidents } from "../status/incidents/incidents.ts";
+import { type StateFile, stateFileOf } from "./state-file.ts";
+
+const CHECK_MILLIS: Millis = 1_000;
+
+export class LossWatch {
+  readonly incidents: Incidents;
+  readonly #file: StateFile | null;
+  readonly #timer: Timer;
+
+  /** Reads the state file, and begins to check. */
+  constructor(core: Core, configuration: Configuration) {
+    this.incidents = new Incidents(core);
+    this.#file = stateFileOf(configuration, core, this.incidents);
+    this.#file?.restore();
+    this.#timer = setInterval(() => {
+      this.incidents.check();
+      void this.#file?.check();
+    }, CHECK_MILLIS).unref();
+  }
+
+  /** Calls `closeConnections`, and then saves the state including the messages lost by closing. */
+  async stop(closeConnections: () => Promise<void>): Promise<void> {
+    clearInterval(this.#timer);
+    this.incidents.check();
+    const { duty } = this.incidents;
+    await closeConnections();
+    await this.#file?.close(duty);
+  }
+}

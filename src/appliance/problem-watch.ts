@@ -1,0 +1,42 @@
+// The timer that periodically sends the list of problems to other servers, the log and the history.
+
+import type { MonitorSource } from "../monitoring/common/source.ts";
+import type { Problem } from "../monitoring-api/shapes/servers.ts";
+import { PROBLEM_CHECK_MILLIS, ProblemLog } from "../status/problems/log.ts";
+import { type ProblemSource, problemsOfServer } from "../status/problems/problems.ts";
+import { learnIncidents } from "../status/problems/region-losses.ts";
+import { REPORT_MILLIS, ReportSender, reportField } from "../status/problems/report-sender.ts";
+
+/**
+ * Computing the problems is expensive with many leaf node remotes. With more remotes than this, reports are
+ * sent only every PROBLEM_CHECK_MILLIS.
+ */
+const QUICK_REMOTES_MAX = 200;
+
+/**
+ * Starts the timer, which the caller must clear. `flush` must send the bytes that were written to
+ * connections. `record` is called with the list of problems every PROBLEM_CHECK_MILLIS.
+ */
+export function watchProblems(
+  source: ProblemSource & Pick<MonitorSource, "incidents">,
+  flush: () => void,
+  record: (problems: readonly Problem[]) => void,
+): Timer {
+  const log = new ProblemLog(source.core.world.log);
+  const sender = new ReportSender(source.core, source.incidents);
+  const { tunnel } = source.core;
+  if (tunnel !== null)
+    tunnel.censusFields = () => reportField(source.core, problemsOfServer(source), source.incidents);
+  let ticks = 0;
+  return setInterval(() => {
+    learnIncidents(source.core, source.incidents);
+    const isChecked = ++ticks % (PROBLEM_CHECK_MILLIS / REPORT_MILLIS) === 0;
+    if (!isChecked && (source.core.leafs?.remotes.all.length ?? 0) > QUICK_REMOTES_MAX) return;
+    const problems = isChecked ? problemsOfServer(source) : null;
+    sender.send(() => problems ?? problemsOfServer(source), source.selfChecks?.certificateChanges);
+    flush();
+    if (problems === null) return;
+    log.check(problems, source.core.pair?.status.role === "standby", source.core.now());
+    record(problems);
+  }, REPORT_MILLIS).unref();
+}

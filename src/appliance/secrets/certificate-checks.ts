@@ -1,0 +1,72 @@
+// Finds out whether peers will refuse a certificate of this server, before a handshake shows it.
+
+import type { Millis } from "../../lib/clock.ts";
+import { leadsToAuthority, validityOf } from "../../net/tls/certificate.ts";
+import type { TlsFiles } from "../../net/tls/options.ts";
+import { isAddress } from "../../sessions/dialing/tls-name.ts";
+import type { TlsUse } from "./tls-contexts.ts";
+
+const FOREIGN = "is not signed by an authority of ca_file";
+
+/**
+ * Throws an Error that says why the certificate of `next` must not replace the one in use. ca_file is for
+ * verifying peers, so it need not contain the CA of our own certificate. But if it contains the CA of the
+ * certificate in use, peers probably use the same ca_file, and would refuse a certificate from another CA.
+ */
+export function checkReplacement(inUse: TlsFiles, next: TlsFiles, date: Millis): void {
+  if (next.cert === inUse.cert) return;
+  const outOfDate = dateProblem(next, date);
+  if (outOfDate !== null) throw new Error(`the certificate ${outOfDate}`);
+  if (isForeign(next) && leadsToAuthority(inUse)) {
+    throw new Error(`the certificate ${FOREIGN}; add its authority to ca_file on all servers first`);
+  }
+}
+
+/**
+ * Whether the certificate is replaced, and the previous certificate's CA is removed from ca_file at the same
+ * time.
+ */
+export function dropsAuthority(before: TlsFiles, next: TlsFiles): boolean {
+  return next.cert !== before.cert && leadsToAuthority(before) && isForeign({ ...before, ca: next.ca });
+}
+
+/**
+ * Returns why the certificate is not valid at this date, such as "expired at …". Returns null if it is valid,
+ * or if there is no certificate.
+ */
+export function dateProblem({ cert }: TlsFiles, date: Millis): string | null {
+  if (cert === null) return null;
+  const { from, to } = validityOf(cert);
+  if (to <= date) return `expired at ${dateText(to)}`;
+  return from > date ? `is not valid before ${dateText(from)}` : null;
+}
+
+/**
+ * Returns warnings about the names and the CA of a certificate. An advertised IP address is not checked,
+ * because peers may verify the certificate against another name of the region.
+ */
+export function certificateWarnings(use: TlsUse): string[] {
+  const { context, advertised, tls } = use;
+  const problems: string[] = [];
+  if (advertised !== null && !isAddress(advertised) && !context.covers(advertised)) {
+    problems.push(`is not valid for ${advertised}, which is advertised: peers will refuse it`);
+  }
+  // Skip the tls blocks of listeners for clients and leaf nodes, which have a `verify` key. Their certificate
+  // often comes from a public CA, while their ca_file has a private CA for client certificates.
+  if (!("verify" in tls) && isForeign(context.files)) {
+    problems.push(`${FOREIGN}: peers with the same ca_file will refuse it`);
+  }
+  return problems.map((problem) => aboutCertificate(use, problem));
+}
+
+export function aboutCertificate({ who, tls }: Pick<TlsUse, "who" | "tls">, problem: string): string {
+  return `TLS of ${who}: the certificate ${tls.certFile} ${problem}`;
+}
+
+export function dateText(at: Millis): string {
+  return new Date(at).toISOString();
+}
+
+function isForeign(files: TlsFiles): boolean {
+  return files.cert !== null && files.ca !== null && !leadsToAuthority(files);
+}

@@ -1,0 +1,159 @@
+// TLS contexts, made from the tls blocks of the configuration. Reads the certificate files at the start and
+// when they change.
+
+import { readFileSync } from "node:fs";
+import type { Configuration } from "../../config/blocks/config.ts";
+import type { LeafConfiguration } from "../../config/blocks/leafnodes.ts";
+import type { CallerTlsConfiguration } from "../../config/blocks/resolver.ts";
+import type { ListenerTlsConfiguration, TlsConfiguration } from "../../config/blocks/tls.ts";
+import type { Running } from "../../config/running.ts";
+import type { ResolverTls } from "../../net/account-fetch.ts";
+import { TlsContext } from "../../net/tls/context.ts";
+import { checkOptions, type TlsFiles, type TlsOptions } from "../../net/tls/options.ts";
+import type { LeafTls, ListenerTls, TlsSettings } from "../../net/tls/settings.ts";
+
+/** A tls block and its context. */
+export interface TlsUse {
+  /** What the tls block is used for, as shown in log lines, such as `clients`. */
+  readonly who: string;
+  readonly tls: TlsConfiguration;
+  readonly context: TlsContext;
+  /** The host that this server advertises to its peers; null: none is configured. */
+  readonly advertised: string | null;
+}
+
+/** The contexts of all tls blocks. Throws an Error that names a block with unusable files. */
+export class TlsContexts implements TlsSettings {
+  readonly uses: TlsUse[] = [];
+  readonly clients: ListenerTls;
+  /** null: routes do not use TLS. */
+  readonly routes: TlsContext | null;
+  /** null: gateways do not use TLS. */
+  readonly gateways: TlsContext | null;
+  /** Remote gateways by name. */
+  readonly remotes: ReadonlyMap<string, TlsContext>;
+  readonly leafs: LeafTls;
+  readonly webSocket: TlsContext | null;
+  readonly #renewals: (() => void)[] = [];
+
+  /**
+   * `before` has the contexts in use. Listeners keep their existing context objects, and `renew` updates
+   * those.
+   */
+  constructor(
+    { client, cluster, gateway, leaf, webSocket }: Configuration,
+    private before: TlsContexts | null = null,
+  ) {
+    this.clients = {
+      context: this.#listener("clients", client.tls),
+      handshakeFirst: client.tls?.handshakeFirst ?? false,
+      allowClear: client.tls?.allowClear ?? false,
+      handshakesPerSecondMax: client.tls?.handshakesPerSecondMax ?? null,
+    };
+    this.routes = this.#listener("routes", cluster?.tls ?? null);
+    this.gateways = this.#listener("gateways", gateway?.tls ?? null, gateway?.advertise?.host);
+    this.remotes = this.#all(gateway?.remotes ?? [], ({ name, tls }) => [name, `gateway ${name}`, tls]);
+    this.leafs = this.#leafs(leaf);
+    this.webSocket = this.#listener("websocket", webSocket?.tls ?? null);
+    this.before = null;
+  }
+
+  get notAfter(): Running["notAfter"] {
+    return {
+      client: this.clients.context?.notAfter ?? null,
+      websocket: this.webSocket?.notAfter ?? null,
+      gateway: this.gateways?.notAfter ?? null,
+      leafnode: this.leafs.context?.notAfter ?? null,
+    };
+  }
+
+  /** Applies the new files to all handshakes from now on. */
+  renew(): void {
+    for (const renew of this.#renewals.splice(0)) renew();
+  }
+
+  #leafs(leaf: LeafConfiguration | null): LeafTls {
+    const listenerTls = leaf?.listener?.tls ?? null;
+    const remotes = [...(leaf?.remotes ?? []).entries()];
+    return {
+      context: this.#listener("leafnodes", listenerTls),
+      handshakeFirst: listenerTls?.handshakeFirst ?? false,
+      handshakesPerSecondMax: listenerTls?.handshakesPerSecondMax ?? null,
+      remotes: this.#all(remotes, ([at, { tls }]) => [at, `leafnodes.remotes[${at}]`, tls]),
+      proxies: this.#all(remotes, ([at, { proxyTls }]) => [at, `leafnodes.remotes[${at}].proxy`, proxyTls]),
+    };
+  }
+
+  /** The contexts by key, for those that have a tls block. */
+  #all<T, K>(
+    each: readonly T[],
+    read: (one: T) => readonly [key: K, who: string, tls: TlsConfiguration | null],
+  ): Map<K, TlsContext> {
+    const contexts = new Map<K, TlsContext>();
+    for (const [key, who, tls] of each.map(read)) {
+      const context = this.#use(who, tls);
+      if (context !== null) contexts.set(key, context);
+    }
+    return contexts;
+  }
+
+  #listener(who: string, tls: TlsConfiguration | null, advertised?: string): TlsContext | null {
+    const known = this.before?.uses.find((use) => use.who === who)?.context;
+    return this.#use(who, tls, known, advertised);
+  }
+
+  #use(
+    who: string,
+    tls: TlsConfiguration | null,
+    known?: TlsContext,
+    advertised: string | null = null,
+  ): TlsContext | null {
+    if (tls === null) return null;
+    try {
+      const options = tlsOptions(tls);
+      checkOptions(options);
+      const context = known ?? new TlsContext(options);
+      if (!context.hasOptions(options)) this.#renewals.push(() => context.renew(options));
+      this.uses.push({ who, tls, context, advertised });
+      return context;
+    } catch (error) {
+      throw new Error(`TLS of ${who}: ${(error as Error).message}`);
+    }
+  }
+}
+
+/** Reads the files of a tls block. Throws the system's error for a file. */
+export function tlsOptions(tls: TlsConfiguration | ListenerTlsConfiguration): TlsOptions {
+  return {
+    ...readFiles(tls),
+    // Gateways always verify each other; other listeners only if configured.
+    verify: "verify" in tls ? tls.verify : true,
+    insecure: tls.insecure,
+    pinned: tls.pinnedCerts,
+    timeoutMillis: tls.timeoutMillis,
+    minVersion: tls.minVersion,
+    ciphers: tls.ciphers,
+    curves: tls.curves,
+  };
+}
+
+/** Reads the files of a tls block for HTTPS requests to a resolver. Throws an Error that names the block. */
+export function resolverTls(who: string, tls: CallerTlsConfiguration): ResolverTls {
+  try {
+    return { ...readFiles(tls), insecure: tls.insecure };
+  } catch (error) {
+    throw new Error(`TLS of ${who}: ${(error as Error).message}`);
+  }
+}
+
+type FileNames = Pick<TlsConfiguration, "certFile" | "keyFile" | "caFile">;
+
+function readFiles({ certFile, keyFile, caFile }: FileNames): TlsFiles {
+  const read = (file: string | null): string | null => (file === null ? null : readFileSync(file, "utf8"));
+  return { cert: read(certFile), key: read(keyFile), ca: read(caFile) };
+}
+
+/** The files that a tls block names. */
+export function filesOf({ certFile, keyFile, caFile }: FileNames): string[] {
+  return [certFile, keyFile, caFile].filter((file) => file !== null);
+}

@@ -1,0 +1,100 @@
+// The timers with which a server looks for its own problems: in its state, in its files on disk, in the
+// logins that it will need next, and in its traffic after a reload.
+
+import type { Change } from "../config/plan.ts";
+import type { Loaded } from "../config/read/read.ts";
+import type { MonitorSource } from "../monitoring/common/source.ts";
+import { TimeBudget } from "../monitoring/common/time-budget.ts";
+import type { History } from "../monitoring/history/history.ts";
+import type { Driver } from "../net/driver.ts";
+import { ProblemLosses } from "../status/incidents/problem-losses.ts";
+import { LoginProbes, type RefusedLogin } from "../status/login-probes.ts";
+import type { SelfCheckResults } from "../status/self-check-results.ts";
+import { StoppedTraffic, type TrafficStop } from "../status/stopped-traffic.ts";
+import type { Load } from "./control.ts";
+import { FileCheck } from "./file-check.ts";
+import { probeTargets } from "./probe-targets.ts";
+import { watchProblems } from "./problem-watch.ts";
+import type { CertificateWatch } from "./secrets/certificate-watch.ts";
+import type { TlsContexts } from "./secrets/tls-contexts.ts";
+import { CHECK_MILLIS } from "./secrets/watched-files.ts";
+
+/** The parts of the server that a reload replaces. */
+interface InUse {
+  readonly loaded: Loaded;
+  readonly tls: TlsContexts;
+  readonly certificates: CertificateWatch;
+}
+
+export class SelfChecks implements SelfCheckResults {
+  certificateChanges = 0;
+  stoppedTraffic: readonly TrafficStop[] = [];
+  readonly #files: FileCheck;
+  #logins: LoginProbes | null = null;
+  /** The texts of all certificates and CAs in use, at the last check. */
+  #certificates: ReadonlySet<string | null>;
+  #timers: Timer[] = [];
+
+  /** `load` reads `file`, which is null if the server has none. */
+  constructor(
+    private readonly inUse: () => InUse,
+    private readonly driver: Driver,
+    load: Load,
+    file: string | null,
+  ) {
+    this.#files = new FileCheck(load, file);
+    this.#certificates = certificatesOf(inUse().tls);
+  }
+
+  start(source: MonitorSource, history: History): void {
+    const { core } = source;
+    const traffic = new StoppedTraffic(core);
+    const losses = new ProblemLosses(source.incidents);
+    const slices = new TimeBudget();
+    const targets = () => probeTargets(core, this.driver, this.inUse().loaded.configuration);
+    this.#logins = new LoginProbes(targets, core.now());
+    const problems = watchProblems(
+      source,
+      () => this.driver.planTurn(),
+      (found) => {
+        losses.check(core.pair?.isForwarding === false ? [] : found, core.now());
+        traffic.sample();
+        this.stoppedTraffic = traffic.all;
+        slices.run(() => history.sample(found));
+      },
+    );
+    this.#timers = [problems, setInterval(() => this.#check(), CHECK_MILLIS).unref()];
+    this.#check();
+  }
+
+  stop(): void {
+    for (const timer of this.#timers) clearInterval(timer);
+  }
+
+  get unusableFiles(): string[] {
+    const { error } = this.#files.resultFor(this.inUse().loaded);
+    return [...(error === null ? [] : [error]), ...this.inUse().certificates.refusals];
+  }
+
+  get pendingChanges(): readonly Change[] {
+    return this.#files.resultFor(this.inUse().loaded).changes;
+  }
+
+  get refusedLogins(): RefusedLogin[] {
+    return this.#logins?.refused ?? [];
+  }
+
+  #check(): void {
+    const { loaded, tls } = this.inUse();
+    const now = this.driver.clock.now();
+    const certificates = certificatesOf(tls);
+    if (certificates.symmetricDifference(this.#certificates).size > 0) this.certificateChanges++;
+    this.#certificates = certificates;
+    void this.#files.check(loaded, now);
+    void this.#logins!.check(this.certificateChanges, now);
+  }
+}
+
+function certificatesOf({ uses }: TlsContexts): Set<string | null> {
+  return new Set(uses.flatMap(({ context: { files } }) => [files.cert, files.ca]));
+}

@@ -1,0 +1,148 @@
+// The file that keeps the incidents and the bytes sent to other regions across a restart. It is written
+// asynchronously, and an error in reading or writing it never stops the server.
+
+import { closeSync, constants, fstatSync, openSync, readFileSync } from "node:fs";
+import { open, rename, rm, utimes } from "node:fs/promises";
+import { join } from "node:path";
+import type { Configuration } from "../config/blocks/config.ts";
+import type { Millis } from "../lib/clock.ts";
+import type { Core } from "../server/core.ts";
+import type { Duty, Incidents } from "../status/incidents/incidents.ts";
+import { readState, STATE_BYTES_MAX, stateText } from "../status/incidents/saved-state.ts";
+import { gatewayOptionsOf, updateCounts, usageOf } from "../status/region-links.ts";
+
+const FILE_NAME = "isthmus-state.json";
+
+/**
+ * SAVE_MILLIS is the longest time between two writes. While the incidents change, the file is written every
+ * INCIDENT_SAVE_MILLIS.
+ */
+const SAVE_MILLIS: Millis = 60_000;
+const INCIDENT_SAVE_MILLIS: Millis = 5_000;
+
+/** Maximum time that a stop waits for the last write, in case the disk hangs. */
+const STOP_MILLIS: Millis = 2_000;
+
+/**
+ * Returns null without a state folder. Of several folders in systemd's STATE_DIRECTORY, the first is used.
+ */
+export function stateFileOf(
+  { stateDir, serverName }: Pick<Configuration, "stateDir" | "serverName">,
+  core: Core,
+  incidents: Incidents,
+): StateFile | null {
+  const folder = stateDir ?? process.env["STATE_DIRECTORY"]?.split(":")[0] ?? "";
+  const owner = `${gatewayOptionsOf(core)?.identity.gateway ?? ""} ${serverName ?? ""}`;
+  return folder === "" ? null : new StateFile(join(folder, FILE_NAME), owner, core, incidents);
+}
+
+export class StateFile {
+  /** The start time of the last write, and the log version and duty that it saved. */
+  #saved = { at: Number.NEGATIVE_INFINITY, version: 0, duty: "none" as Duty };
+  /** The write that is under way. */
+  #writing: Promise<void> | null = null;
+  #isFailing = false;
+
+  constructor(
+    private readonly path: string,
+    private readonly owner: string,
+    private readonly core: Core,
+    private readonly incidents: Incidents,
+  ) {}
+
+  /** Call it once, before the server forwards. */
+  restore(): void {
+    const { core, incidents, path } = this;
+    try {
+      const { text, modifiedAt } = readBounded(path);
+      const state = readState(text, this.owner);
+      incidents.log.learn(state.incidents);
+      incidents.restarted({ ...state, aliveAt: modifiedAt });
+      if (gatewayOptionsOf(core) !== null) usageOf(core).restore(state.usage);
+    } catch (error) {
+      const { code, message } = error as NodeJS.ErrnoException;
+      if (code === "ENOENT" || code === "ENOTDIR") return;
+      core.world.log.warn(`The state file ${path} is ignored, and will be replaced: ${message}`);
+    }
+  }
+
+  /**
+   * Call it once a second. Between writes it updates the file's modification time, to record when the process
+   * was last alive.
+   */
+  check(): Promise<void> {
+    if (this.#writing !== null) return this.#writing;
+    const { duty, log } = this.incidents;
+    const saved = this.#saved;
+    const pause = log.version === saved.version ? SAVE_MILLIS : INCIDENT_SAVE_MILLIS;
+    if (duty !== saved.duty || this.core.now() - saved.at >= pause) return this.#save(duty, false);
+    const date = new Date();
+    // Ignore errors: if the file is missing or read-only, the next write recreates it or reports the error.
+    return this.#begin(utimes(this.path, date, date).catch(() => {}));
+  }
+
+  /** Writes the file for the last time. `duty` says how much the region depended on this server before the
+   *  server closed its connections. */
+  async close(duty: Duty): Promise<void> {
+    const late = Promise.withResolvers<void>();
+    const timer = setTimeout(late.resolve, STOP_MILLIS);
+    await Promise.race([Promise.resolve(this.#writing).then(() => this.#save(duty, true)), late.promise]);
+    clearTimeout(timer);
+  }
+
+  #save(duty: Duty, hasStopped: boolean): Promise<void> {
+    const { core, owner, path } = this;
+    const { log } = this.incidents;
+    this.#saved = { at: core.now(), version: log.version, duty };
+    updateCounts(core);
+    const usage = gatewayOptionsOf(core) === null ? [] : usageOf(core).rows();
+    const text = stateText({ owner, duty, hasStopped, incidents: log.all, usage });
+    const written = (): void => {
+      if (this.#isFailing) core.world.log.info(`The state file ${path} is written again`);
+      this.#isFailing = false;
+    };
+    const failed = ({ message }: Error): void => {
+      const effect = "a restart will forget losses and sent bytes; check state_dir";
+      if (!this.#isFailing) core.world.log.warn(`The state file cannot be written, so ${effect}: ${message}`);
+      this.#isFailing = true;
+    };
+    return this.#begin(replaceFile(path, text).then(written, failed));
+  }
+
+  #begin(work: Promise<void>): Promise<void> {
+    this.#writing = work.finally(() => {
+      this.#writing = null;
+    });
+    return this.#writing;
+  }
+}
+
+/** Throws the system's error, or one for a file that is too large or not regular. */
+function readBounded(path: string): { text: string; modifiedAt: Millis } {
+  // Opening a pipe would otherwise wait for its writer.
+  const descriptor = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
+  try {
+    const stats = fstatSync(descriptor);
+    if (!stats.isFile()) throw new Error("it is not a regular file");
+    if (stats.size > STATE_BYTES_MAX) throw new Error(`it has more than ${STATE_BYTES_MAX} bytes`);
+    return { text: readFileSync(descriptor, "utf8"), modifiedAt: stats.mtimeMs };
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+/**
+ * Replaces the file atomically: after a crash or a power failure, it has either the old text or the new one.
+ */
+async function replaceFile(path: string, text: string): Promise<void> {
+  const temporary = `${path}.new`;
+  await rm(temporary, { force: true });
+  const file = await open(temporary, "wx", 0o600);
+  try {
+    await file.writeFile(text);
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+  await rename(temporary, path);
+}

@@ -1,0 +1,87 @@
+// The part of `isthmus plan` that says what new rules would do to the counted traffic.
+
+import { bytesPerSecond, count, many, perSecond } from "../monitoring-api/format.ts";
+import type { Doubt, RuleTrial, TriedRow } from "../monitoring-api/shapes/rule-trial.ts";
+import {
+  COUNTING_IS_OFF,
+  linkText,
+  patternText,
+  periodText,
+  sumOfVolumes,
+  uncountedText,
+} from "../monitoring-api/traffic.ts";
+import { table } from "./output.ts";
+import { cut } from "./screen.ts";
+
+/** Number of rows that each list shows. */
+const ROWS_MAX = 10;
+
+/** A longer name or pattern is cut. Unit: characters. */
+const CELL_COLUMNS_MAX = 56;
+
+const DOUBTS: Readonly<Record<Doubt, string>> = {
+  pattern: "the change affects only a part of these",
+  remainder: "their accounts and subjects are not known",
+  inbox: "responses pass an allow list, other messages to inboxes do not",
+  named: "denied for a subject in the reply or headers, or by earlier rules",
+};
+
+const NOT_TRIED = "Not tried: subjects in replies and headers, for which a message can be denied too.";
+const NOT_KNOWN =
+  "Not known: what was never sent because rules withheld interest, and whether denied messages are wanted.";
+
+export function trialLines(trial: RuleTrial): string[] {
+  const { enabled, server_name: name, messages, stopped, let_through: letThrough } = trial;
+  if (!enabled) return ["", `The new rules were not tried: ${COUNTING_IS_OFF}.`];
+  const tried = `${many(messages, "message")} of ${periodText(trial)} at ${name}`;
+  const isHarmless = stopped.length + letThrough.length === 0;
+  const notes = [
+    uncountedText(trial),
+    trial.tightens ? NOT_TRIED : "",
+    trial.loosens ? NOT_KNOWN : "",
+  ].filter((note) => note !== "");
+  return [
+    "",
+    `The new rules were tried on ${tried}${isHarmless ? ", and change nothing for them" : ""}.`,
+    ...listLines("stop", stopped, trial),
+    ...listLines("newly let through", letThrough, trial),
+    ...(notes.length === 0 ? [] : ["", ...notes]),
+  ];
+}
+
+/** Lists the rows that the new rules certainly affect, and then the rows that they may affect. */
+function listLines(verb: string, rows: readonly TriedRow[], { seconds }: RuleTrial): string[] {
+  const rate = (amount: number): number => amount / Math.max(1, seconds);
+  const cellsOf = (row: TriedRow): string[] => [
+    ...[linkText(row), row.account, patternText(row)],
+    ...[count(row.messages), rateText(rate(row.messages)), bytesPerSecond(rate(row.bytes)), row.rule],
+  ];
+  const heads = ["LINK", "ACCOUNT", "SUBJECTS", "MESSAGES", "RATE", "BYTES", "RULE"];
+  return [...Map.groupBy(rows, ({ unsure }) => unsure === undefined)].flatMap(([isCertain, group]) => {
+    const { messages } = sumOfVolumes(group);
+    const amount = `${many(messages, "message")} (${rateText(rate(messages))})`;
+    const shown = group.slice(0, ROWS_MAX);
+    const [head, ...lines] = table([
+      heads,
+      ...shown.map((row) => cellsOf(row).map((text) => cut(text, CELL_COLUMNS_MAX))),
+    ]);
+    const more = group.length - shown.length;
+    return [
+      "",
+      isCertain ? `They would ${verb} ${amount}:` : `They may ${verb} up to ${amount}:`,
+      `  ${head}`,
+      ...shown.flatMap((row, at) => [`  ${lines[at]}`, ...doubtLines(row)]),
+      ...(more === 0 ? [] : [`  ${many(more, "more row")}, which --json shows`]),
+    ];
+  });
+}
+
+function doubtLines({ unsure, example }: TriedRow): string[] {
+  if (unsure === undefined) return [];
+  return [`    unsure: ${DOUBTS[unsure]}${example === undefined ? "" : `, such as ${example}`}`];
+}
+
+/** Formats a message rate. Low rates are shown per hour, because they would be rounded to "0/s". */
+function rateText(messagesPerSecond: number): string {
+  return messagesPerSecond < 0.1 ? `${count(3_600 * messagesPerSecond)}/h` : perSecond(messagesPerSecond);
+}

@@ -1,0 +1,40 @@
+// Puts /statusz into words, for `isthmus status`, `top` and the dashboard.
+
+import { duration, many, timeOf } from "./format.ts";
+import type { RegionProblem, RegionStatus, Statusz } from "./shapes/statusz.ts";
+
+type Findings = Pick<Statusz, "problems" | "notices">;
+
+/** The problems, and then the notices. */
+export function findingsOf({ problems, notices = [] }: Findings): RegionProblem[] {
+  return [...problems, ...notices];
+}
+
+/** Such as "2 problems, 1 notice". `none` stands for zero problems. */
+export function findingsText({ problems, notices = [] }: Findings, none = "no problems"): string {
+  const text = problems.length === 0 ? none : many(problems.length, "problem");
+  return notices.length === 0 ? text : `${text}, ${many(notices.length, "notice")}`;
+}
+
+/** Such as "EU, US" or "1000 accounts: EU, US, …"; "" if it is not a problem of accounts. */
+export function accountsText({ accounts, account_count: count }: RegionProblem): string {
+  const names = accounts.join(", ");
+  return count > accounts.length ? `${count} accounts: ${names}, …` : names;
+}
+
+/** Such as "for 5 s"; "" if its start is not known. `now`: in milliseconds since 1970. */
+export function ageText({ since }: RegionProblem, now: number): string {
+  const start = timeOf(since);
+  return start === null ? "" : `for ${duration(Math.max(1_000, now - start))}`;
+}
+
+/**
+ * Groups the regions without a report by the reason. Regions that are down are left out, because they are
+ * already listed as problems.
+ */
+export function unreportedRegions(regions: readonly RegionStatus[]): { names: string; why: string }[] {
+  const silent = regions.filter(({ link, unknown }) => unknown !== undefined && link !== "down");
+  return [...Map.groupBy(silent, ({ unknown }) => unknown!)].map(([why, all]) => {
+    return { names: all.map(({ name }) => name).join(", "), why };
+  });
+}

@@ -1,0 +1,172 @@
+// What `isthmus traffic`, `isthmus plan` and the dashboard make of /trafficz: sums, order and texts.
+
+import { bytes, count, duration } from "./format.ts";
+import {
+  type CountingServer,
+  type LinkTraffic,
+  type TrafficRow,
+  type TrafficSort,
+  type TrafficVolume,
+  type Trafficz,
+  VERDICTS,
+  type Verdict,
+} from "./shapes/trafficz.ts";
+
+type Link = Pick<TrafficRow, "region" | "direction">;
+type Subjects = Pick<TrafficRow, keyof Link | "account" | "pattern" | "stream">;
+
+export const COUNTING_IS_OFF = "count_traffic is off, so this server does not count subjects";
+
+/**
+ * Whether this is a remainder row, which sums the patterns that are too small for a row of their own. It
+ * covers the row's account, or all accounts if `account` is "".
+ */
+export function isRemainder({ pattern }: Subjects): boolean {
+  return pattern === ">";
+}
+
+/** Returns a key that is the same for rows that differ only in their verdict and their figures. */
+export function subjectKeyOf({ region, direction, account, pattern, stream }: Subjects): string {
+  return JSON.stringify([region, direction, account, pattern, stream]);
+}
+
+/** Adds up the responses of several servers, each with all its rows. The rows are in no order. */
+export function sumOfTraffic(all: readonly Trafficz[]): Trafficz {
+  if (all.length === 1) return all[0]!;
+  const byLink = Map.groupBy(
+    all.flatMap((each) => each.links),
+    linkText,
+  );
+  const links = new Map([...byLink].map(([name, group]) => [name, sumOfLinks(group)]));
+  const byRow = Map.groupBy(
+    all.flatMap((each) => each.rows),
+    (row) => row.verdict + subjectKeyOf(row),
+  );
+  const rows = [...byRow.values()].map((group): TrafficRow => {
+    const sum = { ...group[0]!, ...sumOfVolumes(group), ...sumOfField(group, "cost") };
+    return { ...sum, share: sum.bytes / Math.max(1, bytesOfLink(links.get(linkText(sum))!)) };
+  });
+  const totals = byVerdict((verdict) => {
+    const own = rows.filter((row) => row.verdict === verdict);
+    return { ...sumOfVolumes(own), rows: own.length };
+  });
+  const names = all.map(({ server_name }) => server_name);
+  const { now, period, active } = all[0]!;
+  const others = new Set(all.flatMap(({ other_tunnels = [] }) => other_tunnels)).difference(new Set(names));
+  return {
+    server_id: all.map(({ server_id }) => server_id).join(", "),
+    server_name: names.join(", "),
+    ...(active !== undefined && all.every((each) => each.active !== undefined) ? { active } : {}),
+    ...(others.size === 0 ? {} : { other_tunnels: [...others] }),
+    now,
+    enabled: all.every(({ enabled }) => enabled),
+    period,
+    seconds: Math.max(...all.map(({ seconds }) => seconds)),
+    links: [...links.values()],
+    totals,
+    rows,
+  };
+}
+
+function sumOfLinks(links: readonly LinkTraffic[]): LinkTraffic {
+  const saved = links.flatMap(({ interest_saved }) => interest_saved ?? []);
+  return {
+    ...links[0]!,
+    ...byVerdict((verdict) => sumOfVolumes(links.map((link) => link[verdict]))),
+    ...sumOfField(links, "wire_bytes"),
+    ...sumOfField(links, "compression_saved_bytes"),
+    ...sumOfField(links, "cost"),
+    ...(saved.length === 0 ? {} : { interest_saved: sumOfVolumes(saved) }),
+  };
+}
+
+function byVerdict<T>(of: (verdict: Verdict) => T): Record<Verdict, T> {
+  return { sent: of("sent"), denied: of("denied"), dropped: of("dropped") };
+}
+
+export function sumOfVolumes(all: readonly TrafficVolume[]): TrafficVolume {
+  return { messages: 0, bytes: 0, ...sumOfField(all, "messages"), ...sumOfField(all, "bytes") };
+}
+
+/** Returns an object with the sum under that name; an empty one if no item has the field. */
+function sumOfField<Name extends string>(all: readonly { readonly [name in Name]?: number }[], name: Name) {
+  const values = all.flatMap((each): number | number[] => each[name] ?? []);
+  return values.length === 0 ? {} : { [name]: values.reduce((sum, value) => sum + value) };
+}
+
+/** Returns the link's sent, denied and dropped bytes together. */
+export function bytesOfLink(link: LinkTraffic): number {
+  return sumOfVolumes(VERDICTS.map((verdict) => link[verdict])).bytes;
+}
+
+/**
+ * Sorts numbers in descending order and texts alphabetically. In a tie, the row with more bytes comes first.
+ */
+export function sortedRows(rows: readonly TrafficRow[], sort: TrafficSort): TrafficRow[] {
+  const compare = (a: TrafficRow, b: TrafficRow): number => {
+    if (sort === "bytes" || sort === "messages" || sort === "cost") return (b[sort] ?? 0) - (a[sort] ?? 0);
+    return Number(a[sort] > b[sort]) - Number(a[sort] < b[sort]);
+  };
+  return rows.toSorted((a, b) => compare(a, b) || b.bytes - a.bytes || b.messages - a.messages);
+}
+
+/** Says which of the region's traffic is missing from these counts; "" if nothing is missing. */
+export function uncountedText({ active, other_tunnels: others = [] }: CountingServer): string {
+  if (active !== undefined)
+    return `This server is a standby: ${active} forwards and counts the messages now.`;
+  return others.length === 0 ? "" : `The traffic through ${others.join(", ")} is not included.`;
+}
+
+/** Such as "the last 12 min 5 s". */
+export function periodText({ seconds }: { readonly seconds: number }): string {
+  return `the last ${duration(1_000 * Math.max(1, Math.round(seconds)))}`;
+}
+
+/** Such as "to west". */
+export function linkText({ region, direction }: Link): string {
+  return `${direction === "outbound" ? "to" : "from"} ${region}`;
+}
+
+export function patternText(row: Subjects): string {
+  if (isRemainder(row)) return "(all smaller patterns)";
+  return row.stream === undefined ? row.pattern : `${row.pattern} (stream ${row.stream})`;
+}
+
+export function shareText(share: number): string {
+  return share > 0 && share < 0.001 ? "<0.1 %" : `${(100 * share).toFixed(1)} %`;
+}
+
+/** The cost of a minute is small, so it has two significant digits, and at least two decimal places. */
+export function costText(cost: number | undefined): string {
+  if (cost === undefined) return "";
+  if (cost < 1e-6) return cost === 0 ? "0" : "<0.000001";
+  return cost.toFixed(Math.max(2, 1 - Math.floor(Math.log10(cost))));
+}
+
+export interface LinkFigure {
+  readonly title: string;
+  /** "" if the link has no such figure. */
+  text(link: LinkTraffic): string;
+}
+
+const LINK_FIGURES: readonly LinkFigure[] = [
+  { title: "Messages", text: ({ sent }) => count(sent.messages) },
+  { title: "Bytes", text: ({ sent }) => bytes(sent.bytes) },
+  { title: "Denied", text: ({ denied }) => count(denied.messages) },
+  // Show nothing instead of 0, which would mislead: messages lost while the link is down are not counted
+  // here.
+  { title: "Dropped", text: ({ dropped }) => (dropped.messages === 0 ? "" : count(dropped.messages)) },
+  { title: "On the wire", text: (link) => bytesIfAny(link.wire_bytes) },
+  { title: "Cost", text: ({ cost }) => costText(cost) },
+  { title: "Saved by compression", text: (link) => bytesIfAny(link.compression_saved_bytes) },
+  { title: "Saved by interest", text: (link) => bytesIfAny(link.interest_saved?.bytes) },
+];
+
+/** Returns the columns in which one of these links has a figure. */
+export function linkFiguresOf(links: readonly LinkTraffic[]): LinkFigure[] {
+  return LINK_FIGURES.filter(({ text }) => links.some((link) => text(link) !== ""));
+}
+
+function bytesIfAny(value: number | undefined): string {
+  return value === undefined ? "" : bytes(Math.max(0, value));
+}

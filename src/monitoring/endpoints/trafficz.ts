@@ -1,0 +1,46 @@
+// /trafficz: which subjects have crossed between this server and the other regions.
+
+import {
+  DIRECTIONS,
+  PERIODS,
+  TRAFFIC_SORTS,
+  type Trafficz,
+  VERDICTS,
+} from "../../monitoring-api/shapes/trafficz.ts";
+import { trafficOf } from "../../status/traffic/report.ts";
+import { declared, type Option, type OptionValue, parsed, text, uint } from "../common/options.ts";
+import { QueryError } from "../common/query.ts";
+import { head } from "../common/response.ts";
+import type { Sliced } from "../common/slices.ts";
+import type { MonitorSource } from "../common/source.ts";
+
+const DEFAULT_ROWS = 1_024;
+
+export const TRAFFICZ_OPTIONS = declared({
+  period: oneOf("period", PERIODS, "minute"),
+  region: text("region"),
+  direction: oneOf("direction", DIRECTIONS, ""),
+  account: text("account"),
+  verdict: oneOf("verdict", VERDICTS, ""),
+  sort: oneOf("sort", TRAFFIC_SORTS, "bytes"),
+  limit: parsed(uint("limit"), (limit) => limit || DEFAULT_ROWS),
+});
+
+function oneOf<Value extends string, const Absent extends string>(
+  name: string,
+  values: readonly Value[],
+  absent: Absent,
+): Option<Value | Absent> {
+  return parsed(text(name), (given) => {
+    const value = given === "" ? absent : values.find((each) => each === given);
+    if (value !== undefined) return value;
+    throw new QueryError(`Invalid ${name} ${JSON.stringify(given)}: write one of ${values.join(", ")}`);
+  });
+}
+
+export function* trafficz(
+  source: MonitorSource,
+  query: OptionValue<typeof TRAFFICZ_OPTIONS>,
+): Sliced<Trafficz> {
+  return { ...head(source), ...(yield* trafficOf(source.core, source.history.subjects, query)) };
+}

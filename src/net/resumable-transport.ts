@@ -1,0 +1,400 @@
+// The transport of a session whose connection may be replaced: one resumable link runs over successive
+// connections.
+
+import { textOf } from "../lib/bytes.ts";
+import { type Clock, type Millis, NEVER } from "../lib/clock.ts";
+import type { CloseReason } from "../sessions/common/close.ts";
+import { Compression } from "../wan/resumable/compression.ts";
+import { CompressionLevel } from "../wan/resumable/compression-level.ts";
+import { Decompression } from "../wan/resumable/decompression.ts";
+import { type ChunkFrame, End, endFrame } from "../wan/resumable/frame.ts";
+import { MessageMarks } from "../wan/resumable/message-marks.ts";
+import type { ResumableOptions } from "../wan/resumable/options.ts";
+import { ENDINGS, type Ending, ResumableLink } from "../wan/resumable/resumable-link.ts";
+import { PLAIN_BYTES_MAX } from "../wan/resumable/zstd.ts";
+import type { Carried, Link } from "./link/link.ts";
+import type { Transport } from "./link/transport.ts";
+
+/** Received bytes are acknowledged at least this often, so that the peer can release memory. */
+const ACKNOWLEDGE_MILLIS: Millis = 1_000;
+
+/** A connection counts as broken if the peer owes an acknowledgement and nothing arrives for this long. A
+ *  working peer acknowledges every second. */
+const SILENCE_MILLIS: Millis = 10_000;
+
+/** An acknowledgement is overdue after this much silence: the peer may have frozen. */
+const DOUBT_MILLIS: Millis = 2_000;
+
+/** The first byte of -ERR. No frame begins with it. */
+const MINUS = 0x2d;
+
+/** The events that the transport reports to its session. */
+export interface ResumableEvents {
+  data(bytes: Uint8Array): void;
+  /** More bytes can be written again. */
+  writable(): void;
+  /** The connection is lost but another may continue the link, or an attempt to continue it has failed.
+   *  `why`: a close reason, or the text of the peer's error. */
+  paused(why: string): void;
+  /** The peer refused a new connection, and the link continues on its current one. */
+  refused(why: string): void;
+  resumed(): void;
+  /** An acknowledgement has become overdue, or no longer is. */
+  overdue(isOverdue: boolean): void;
+  /** The last round trip, for the choice of compression. */
+  rttMillis(): Millis;
+  /** The link is over. `why`: "" if either side closed it on purpose, else why it was given up. */
+  over(reason: CloseReason, why: string): void;
+}
+
+/** A new connection on which we have asked the peer to resume the link, and have no answer yet. */
+interface Asked {
+  readonly link: Link;
+  readonly since: Millis;
+}
+
+export class ResumableTransport implements Transport, Carried {
+  readonly #resumable: ResumableLink;
+  readonly #compression = new Compression();
+  readonly #marks = new MessageMarks();
+  readonly #level = new CompressionLevel();
+  readonly #decompression: Decompression;
+  #link: Link | null = null;
+  #asked: Asked | null = null;
+  /** Why the last connection was lost, while some of its input is still unread. */
+  #lostFor: CloseReason | null = null;
+  #isEnding = false;
+  #isOver = false;
+  /** We have ended the link, and all output before the end was sent. */
+  #hasSentAll = false;
+  /** We have refused the session's output, wholly or in part, so we owe it a `writable` event. */
+  #isFull = false;
+  /** Since when there is no connection; NEVER while there is one that can send. */
+  #disconnectedAt: Millis = NEVER;
+  /** When a connection was lost, and how far the peer had acknowledged by then. Reset to null once the peer
+   *  acknowledges more, or nothing is outstanding. Keeps a link without progress from resuming forever. */
+  #broken: { readonly at: Millis; readonly acknowledged: number } | null = null;
+  /** Since when nothing has arrived although the peer owes an acknowledgement. */
+  #silentSince: Millis = NEVER;
+  #isOverdue = false;
+  #acknowledgedAt: Millis = 0;
+  /** We dialed the first connection, and have not received anything yet. */
+  #isUnanswered: boolean;
+  /** Bytes sent on the wire, including framing and retransmitted chunks. */
+  wireBytes = 0;
+  readonly chunkBytes = PLAIN_BYTES_MAX;
+
+  constructor(
+    id: string,
+    /** The only login that may resume the link; "" if this end dials. */
+    readonly owner: string,
+    private readonly options: () => ResumableOptions,
+    private readonly clock: Clock,
+    private readonly events: ResumableEvents,
+  ) {
+    this.#resumable = new ResumableLink(id, options().keptBytesMax);
+    this.#decompression = new Decompression(clock);
+    this.#isUnanswered = owner === "";
+    this.#chooseLevel(clock.now(), 0);
+  }
+
+  get id(): string {
+    return this.#resumable.id;
+  }
+
+  /** Bytes that were sent and may not have arrived; 0 after an orderly end with a responsive peer. */
+  get unconfirmedBytes(): number {
+    return this.#hasSentAll && !this.#isOverdue ? 0 : this.#resumable.keptBytes;
+  }
+
+  get heldBytes(): number {
+    return this.#resumable.heldBytes + this.#compression.heldBytes + this.#decompression.heldBytes;
+  }
+
+  get confirmedMessages(): number {
+    return this.#marks.acknowledged;
+  }
+
+  tookMessages(count: number): void {
+    this.#marks.add(this.#resumable.acknowledged + this.#resumable.keptBytes, count);
+  }
+
+  get connection(): Link | null {
+    return this.#link;
+  }
+
+  /** Whether bytes are outstanding, and none were acknowledged since a connection was lost. */
+  get isStuck(): boolean {
+    return this.#broken !== null;
+  }
+
+  // ---- connections ----
+
+  /** We dialed this connection, and the link begins on it. */
+  begin(link: Link): void {
+    this.#attach(link);
+    this.#resumable.dialed();
+    this.#opened();
+  }
+
+  /** Asks the peer to continue the link on this connection, which we dialed. If we dialed only to log in
+   *  again, the old connection still works, and is used until the peer answers. */
+  ask(link: Link): void {
+    this.#forgetAsked();
+    this.#asked = { link, since: this.clock.now() };
+    link.carried = { drained() {}, disconnected: (reason) => this.#refused(reason) };
+    link.input = (input) => this.#answered(link, input);
+    const opening = this.#resumable.ask();
+    this.wireBytes += opening.length;
+    if (link.write(opening, 0, opening.length) < opening.length) link.close("Write Error");
+  }
+
+  #answered(link: Link, input: Uint8Array): void {
+    // Instead of a frame, the peer sent a line that says why it refuses the login.
+    if (input[0] === MINUS) return this.#refused(textOf(input).trim());
+    this.#asked = null;
+    this.#disconnectedAt = Math.min(this.#disconnectedAt, this.clock.now());
+    this.#attach(link);
+    this.#resumable.answered();
+    this.#silentSince = this.clock.now();
+    this.#feed(input);
+  }
+
+  /** The connection that we dialed last is refused or lost. */
+  #refused(why: string): void {
+    this.#forgetAsked();
+    this.#resumable.refused();
+    if (this.#link !== null) this.events.refused(why);
+    else if (this.#lostFor === null) this.events.paused(why);
+  }
+
+  #forgetAsked(): void {
+    const link = this.#asked?.link;
+    this.#asked = null;
+    if (link !== undefined) release(link);
+  }
+
+  /** We accepted this connection, and its dialer has `received` bytes of the link. Returns false if the link
+   *  cannot continue from there; it then stays as it is. */
+  accepted(link: Link, received: number): boolean {
+    if (!this.#resumable.accepted(received)) return false;
+    this.#marks.acknowledge(received);
+    this.#attach(link);
+    this.#opened();
+    return true;
+  }
+
+  #attach(link: Link): void {
+    if (this.#link !== null) release(this.#link);
+    this.#link = link;
+    link.carried = this;
+    link.input = (input) => this.#feed(input);
+    this.#lostFor = null;
+    if (this.#resumable.isPaused) link.transport.pause?.();
+  }
+
+  #opened(): void {
+    this.#silentSince = this.clock.now();
+    this.#pump();
+    this.#continued();
+  }
+
+  /** Notes progress on an open link, and tells the session once that the link has resumed. */
+  #continued(): void {
+    const { isOpen, keptBytes, acknowledged } = this.#resumable;
+    if (!isOpen) return;
+    if (keptBytes === 0 || acknowledged !== this.#broken?.acknowledged) this.#broken = null;
+    if (this.#disconnectedAt === NEVER) return;
+    this.#disconnectedAt = NEVER;
+    this.events.resumed();
+    this.#hasRoom();
+  }
+
+  disconnected(reason: CloseReason): void {
+    if (this.#isOver) return;
+    this.#link = null;
+    // Unless we are ending, delay reporting the loss until all input is read: it may hold the peer's End.
+    this.#lostFor = this.#resumable.hasUnread && !this.#isEnding ? reason : null;
+    if (this.#lostFor !== null) return;
+    this.#resumable.disconnected();
+    this.#silentSince = NEVER;
+    const { resumeMillisMax } = this.options();
+    if (this.#isEnding || resumeMillisMax === 0) return this.giveUp("");
+    if (this.clock.now() - (this.#broken?.at ?? NEVER) >= resumeMillisMax)
+      return this.giveUp(`resumed, but nothing was acknowledged within ${resumeMillisMax / 1_000} s`);
+    if (this.#disconnectedAt === NEVER) this.#disconnectedAt = this.clock.now();
+    this.#broken ??= { at: this.#disconnectedAt, acknowledged: this.#resumable.acknowledged };
+    if (this.#asked === null) this.events.paused(reason);
+  }
+
+  get isDisconnected(): boolean {
+    return this.#disconnectedAt !== NEVER;
+  }
+
+  /** Ends the link. `why`: the reason for giving it up; "" if either side closed it on purpose. */
+  giveUp(why: string, reason: CloseReason = why === "" ? "Client Closed" : "Not Resumed"): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#compression.close();
+    this.#decompression.close();
+    this.#forgetAsked();
+    if (reason === "Protocol Violation") this.#link?.write(endFrame(End.Violation), 0, 2);
+    this.#link?.endOutput();
+    this.events.over(reason, why);
+  }
+
+  /** Must be called several times a second. `load`: see ThreadLoad. */
+  tick(now: Millis, load = 0): void {
+    const { resumeMillisMax, keptBytesMax } = this.options();
+    if (now - this.#disconnectedAt >= resumeMillisMax)
+      return this.giveUp(`not resumed within ${resumeMillisMax / 1_000} s`);
+    this.#resumable.keptBytesMax = keptBytesMax;
+    this.#resumable.trim();
+    this.#chooseLevel(now, load);
+    if (this.#asked !== null && now - this.#asked.since >= SILENCE_MILLIS)
+      this.#asked.link.close("Stale Connection");
+    const isOwed = this.#resumable.keptBytes > 0 || !this.#resumable.isOpen;
+    // Silence does not count while we are paused: the acknowledgement may be waiting in our socket.
+    if (!isOwed || this.#resumable.isPaused) this.#silentSince = NEVER;
+    else if (this.#silentSince === NEVER) this.#silentSince = now;
+    // An overdue acknowledgement stays overdue after the silent connection is closed.
+    const isOverdue = now - this.#silentSince >= DOUBT_MILLIS || (this.#isOverdue && this.isDisconnected);
+    if (isOverdue !== this.#isOverdue) this.events.overdue(isOverdue);
+    this.#isOverdue = isOverdue;
+    if (now - this.#silentSince >= SILENCE_MILLIS) this.#link?.close("Stale Connection");
+    else if (this.#resumable.owesAcknowledgement && now - this.#acknowledgedAt >= ACKNOWLEDGE_MILLIS) {
+      this.#acknowledgedAt = now;
+      this.#resumable.acknowledge();
+      this.#pump();
+    }
+  }
+
+  // ---- input ----
+
+  #feed(input: Uint8Array): void {
+    const link = this.#link;
+    if (link === null) return; // A late tick closed the connection. The peer will resend this input.
+    // Instead of the first frame, the peer sent a line that says why it refuses the login.
+    if (this.#isUnanswered && input[0] === MINUS) {
+      link.input = this.events.data;
+      return this.events.data(input);
+    }
+    this.#isUnanswered = false;
+    this.#fed(link, this.#resumable.feed(input, this.#deliver));
+  }
+
+  #fed(link: Link | null, ending: Ending | null): void {
+    // The session may have closed the connection meanwhile.
+    if (link !== this.#link) return;
+    this.#marks.acknowledge(this.#resumable.acknowledged);
+    this.#silentSince = NEVER;
+    if (ending === "closed") return this.giveUp("");
+    if (ending !== null)
+      return this.giveUp(ENDINGS[ending], ending === "unknown" ? "Not Resumed" : "Protocol Violation");
+    this.#continued();
+    this.#pump();
+    this.#hasRoom();
+  }
+
+  readonly #deliver = (frame: ChunkFrame, chunk: Uint8Array): boolean => {
+    // Ignore input after the end: it would open decoders that nothing closes.
+    if (this.#isOver) return false;
+    const plain = this.#decompression.decode(frame, chunk);
+    if (plain !== null) this.events.data(plain);
+    return plain !== null;
+  };
+
+  // ---- output ----
+
+  write(buf: Uint8Array, from: number, length: number): number {
+    if (this.#isOver || this.#isEnding) return -1;
+    let taken = 0;
+    while (taken < length && this.#takesMore) {
+      const chunk = buf.subarray(from + taken, from + Math.min(length, taken + PLAIN_BYTES_MAX));
+      this.#resumable.write(...this.#compression.encode(chunk, this.#level.value));
+      taken += chunk.length;
+      this.#pump();
+    }
+    this.#isFull = taken < length;
+    return taken;
+  }
+
+  isReady(): boolean {
+    this.#isFull = !this.#takesMore;
+    return !this.#isFull;
+  }
+
+  #chooseLevel(now: Millis, load: number): void {
+    const { compression, isMetered } = this.options();
+    const isBlocked = this.#resumable.isOpen && !this.#takesMore;
+    this.#level.update({ compression, isMetered, rttMillis: this.events.rttMillis(), isBlocked, load }, now);
+  }
+
+  /** Whether write() takes more. Other output stays with the session, where urgent lines can overtake it. */
+  get #takesMore(): boolean {
+    return !this.#isOver && this.#resumable.isIdle && !this.#resumable.isFull;
+  }
+
+  #hasRoom(): void {
+    if (!this.#isFull || !this.#takesMore) return;
+    this.events.writable();
+  }
+
+  /** Writes frames until the connection takes no more. */
+  #pump(): void {
+    const link = this.#link;
+    if (link === null) return;
+    for (let head = this.#resumable.head(); head !== null; head = this.#resumable.head()) {
+      const taken = link.write(head, 0, head.length);
+      // The socket is closed. Its close event will report that.
+      if (taken < 0) return;
+      this.wireBytes += taken;
+      this.#resumable.consumed(taken);
+      if (taken < head.length) return;
+    }
+    if (!this.#isEnding) return;
+    this.#hasSentAll = true;
+    link.endOutput();
+  }
+
+  drained(): void {
+    this.#pump();
+    this.#hasRoom();
+  }
+
+  /** The session is closed, and everything that it wrote was taken. */
+  end(): void {
+    if (this.#isEnding || this.#isOver) return;
+    this.#isEnding = true;
+    this.#resumable.end();
+    if (this.#link === null) this.giveUp("");
+    else this.#pump();
+  }
+
+  terminate(): void {
+    this.#isEnding = true;
+    if (this.#link === null) this.giveUp("");
+    else this.#link.transport.terminate();
+  }
+
+  pause(): void {
+    this.#resumable.isPaused = true;
+    this.#link?.transport.pause?.();
+  }
+
+  resume(): void {
+    this.#resumable.isPaused = false;
+    // If called during the delivery of a chunk, nothing is unread, and the delivering loop continues.
+    if (this.#resumable.hasUnread) this.#fed(this.#link, this.#resumable.readOn(this.#deliver));
+    if (this.#resumable.isPaused) return;
+    this.#link?.transport.resume?.();
+    if (this.#lostFor !== null) this.disconnected(this.#lostFor);
+  }
+}
+
+/** Closes a connection that the link no longer uses. */
+function release(link: Link): void {
+  link.carried = null;
+  link.input = () => {};
+  link.transport.terminate();
+}

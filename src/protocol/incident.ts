@@ -1,0 +1,59 @@
+// The record of an incident in which messages were lost, as reports and the state file contain it.
+
+import type { Millis } from "../lib/clock.ts";
+import { countOf, listOf, NAME_LENGTH_MAX, textOf, WORD_LENGTH_MAX } from "./report-fields.ts";
+
+/** Bounds of one record. */
+const INCIDENT_ACCOUNTS_MAX = 5;
+const INCIDENT_CAUSES_MAX = 8;
+
+export interface Incident {
+  /** The server that has recorded it. With `about` and `start`, it identifies the record. */
+  readonly server: string;
+  /** The other region, or words such as "leaf nodes". "": the server itself, or its own cluster. */
+  readonly about: string;
+  /** The first and the latest loss, in whole milliseconds since 1970. */
+  readonly start: Millis;
+  readonly end: Millis;
+  readonly causes: readonly string[];
+  /** Accounts known to be affected; only the first INCIDENT_ACCOUNTS_MAX are listed. */
+  readonly accounts: readonly string[];
+  /** The number of lost messages that were counted. */
+  readonly messages: number;
+  /** True if more messages may have been lost than `messages`, because no server could count them. */
+  readonly isUncounted: boolean;
+  /** The time without a link; 0 if there was none, or its length is unknown. */
+  readonly gapMillis: Millis;
+}
+
+/** The end of the year 9999. A later time cannot be formatted with a four-digit year. */
+const DATE_MAX: Millis = 253_402_300_799_000;
+
+/** Returns the first `max` records of a list, within the bounds and with printable texts. It never fails: a
+ *  field of the wrong type counts as empty, and a record without a cause is left out. */
+export function readIncidents(value: unknown, max: number): Incident[] {
+  const incidents = listOf(value).slice(0, max).map(readIncident);
+  return incidents.filter(({ causes }) => causes.length > 0);
+}
+
+/** Reads one record, and shortens and escapes its texts. Our own records pass through it too, because they
+ *  contain names that peers have chosen. */
+export function readIncident(value: unknown): Incident {
+  const { server, about, start, end, causes, accounts, messages, isUncounted, gapMillis } = Object(value);
+  return {
+    server: textOf(server, NAME_LENGTH_MAX),
+    about: textOf(about, NAME_LENGTH_MAX),
+    start: Math.min(countOf(start), DATE_MAX),
+    end: Math.min(countOf(end), DATE_MAX),
+    causes: textsOf(causes, INCIDENT_CAUSES_MAX, WORD_LENGTH_MAX),
+    accounts: textsOf(accounts, INCIDENT_ACCOUNTS_MAX, NAME_LENGTH_MAX),
+    messages: countOf(messages),
+    isUncounted: isUncounted === true,
+    gapMillis: countOf(gapMillis),
+  };
+}
+
+function textsOf(value: unknown, countMax: number, lengthMax: number): string[] {
+  const texts = listOf(value).slice(0, countMax);
+  return texts.map((text) => textOf(text, lengthMax)).filter((text) => text !== "");
+}

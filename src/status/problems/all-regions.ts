@@ -1,0 +1,243 @@
+// Builds one list of the problems of all regions, from our own report and the reports of the servers that we
+// have dialed. Reports are used only for monitoring, and never affect what the server does.
+
+import { type Millis, NEVER } from "../../lib/clock.ts";
+import type { Lasting } from "../../lib/lasting.ts";
+import { printable } from "../../lib/printable.ts";
+import { regionOf } from "../../lib/region-name.ts";
+import { NEVER_TRIED } from "../../monitoring-api/links.ts";
+import type { Problem } from "../../monitoring-api/shapes/servers.ts";
+import type { RegionProblem, Statusz } from "../../monitoring-api/shapes/statusz.ts";
+import {
+  type ProblemGroup,
+  REPORT_FIELD,
+  REPORT_PROBLEMS_MAX,
+  type Report,
+  readReport,
+} from "../../protocol/report.ts";
+import type { Core } from "../../server/core.ts";
+import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
+import type { Tunnel } from "../../tunnel/tunnel.ts";
+import { gatewayOptionsOf } from "../region-links.ts";
+import { socketsTo } from "../tunnel-outages.ts";
+import { otherTunnels } from "../tunnel-status.ts";
+import { isKnownKind, REMEDIES, remedyOf } from "./kinds.ts";
+import { keyOfGroup, ownName, ownReport } from "./own-report.ts";
+import { type ProblemSeverity, severityOf } from "./severity.ts";
+
+const NAMED_ACCOUNTS_MAX = 5;
+
+const GENERAL_REMEDY = "this version does not know that problem: run isthmus status in that region";
+
+/**
+ * A report and the server that sent it. `gateway` comes from the connection, whatever name the report claims.
+ */
+export interface ServerReport {
+  readonly gateway: string;
+  readonly report: Report;
+  /**
+   * The sender's name in the list of problems. For a tunnel it is the server name, because the tunnels of a
+   * region share one gateway name.
+   */
+  readonly server: string;
+  /** null for this server, and in a tunnel. */
+  readonly session: GatewayOutbound | null;
+}
+
+/** Returns the current reports by region. Within a region, the active server's report comes first. Our own
+ *  region is the first key. */
+export function reportsByRegion(core: Core, problems: readonly Problem[]): Map<string, ServerReport[]> {
+  const server = core.tunnel?.options.identity.serverName ?? ownName(core);
+  const own = { gateway: ownName(core), server, report: ownReport(core, problems), session: null };
+  const regions = Map.groupBy([own, ...receivedReports(core)], ({ gateway }) => regionOf(gateway));
+  for (const reports of regions.values()) reports.sort(activeFirst);
+  return regions;
+}
+
+/**
+ * Returns the reports of other servers. The report of a disconnected link is left out until the link resumes.
+ */
+export function receivedReports({ outbounds, tunnel }: Core): ServerReport[] {
+  if (tunnel !== null) return reportsOfTunnels(tunnel);
+  const all = outbounds.flatMap((session) => {
+    const { gateway, report, disconnectedAt } = session;
+    return report === null || disconnectedAt !== NEVER ? [] : [{ gateway, server: gateway, report, session }];
+  });
+  return all.sort(activeFirst);
+}
+
+/** Returns the reports that a tunnel has received. The other tunnels of our region send theirs in their
+ *  replies to the census (tunnel/census.ts). The tunnels of other regions send theirs on each connection that
+ *  we have dialed to them, so one report may appear several times. */
+function reportsOfTunnels(tunnel: Tunnel): ServerReport[] {
+  const own = otherTunnels(tunnel).map(([server, { greeting }]): ServerReport => {
+    const { gateway } = tunnel.options.identity;
+    return { gateway, server, report: readReport(greeting!.get(REPORT_FIELD), gateway, null), session: null };
+  });
+  const others = [...tunnel.regions].flatMap(([gateway, region]) =>
+    socketsTo(region).flatMap(({ report, peerTunnel, disconnectedAt }): ServerReport[] => {
+      const server = peerTunnel?.name ?? gateway;
+      return report === null || disconnectedAt !== NEVER ? [] : [{ gateway, server, report, session: null }];
+    }),
+  );
+  return [...own, ...others];
+}
+
+function activeFirst(a: ServerReport, b: ServerReport): number {
+  return (
+    Number(isStandby(a)) - Number(isStandby(b)) ||
+    Number(a.gateway > b.gateway) - Number(a.gateway < b.gateway)
+  );
+}
+
+export function isStandby({ gateway, report: { active } }: ServerReport): boolean {
+  return active !== "" && active !== gateway;
+}
+
+/**
+ * Whether the sender of the report does not have this account, or does not share it with us. An Isthmus
+ * server starts an interest snapshot for each account that it shares, so an account without a snapshot counts
+ * as missing. The exception is an account whose identity the sender is still comparing with ours. Must not be
+ * called with our own report.
+ */
+export function lacksAccount(core: Core, { session, report }: ServerReport, account: number): boolean {
+  const name = core.accounts.text(account);
+  if (core.gateways!.identities.isAt(session!.gateway, name)) return false;
+  const mode = session!.accounts.get(account)?.mode ?? "Unknown";
+  return mode === "Unknown" || mode === "NoInterest" || report.removed.includes(name);
+}
+
+/** An entry of /statusz. Its severity decides whether it is listed under `problems` or `notices`. */
+interface Entry extends RegionProblem {
+  readonly severity: ProblemSeverity;
+}
+
+/** Returns for how long the entry with this key has existed; null until two consecutive checks have found
+ *  it. */
+type LastedMillis = (key: string) => Millis | null;
+
+/** Returns the problems and notices of all regions. Our own region's entries come first, so that no other
+ *  region can push them off a screen. `lasting` holds the entries that earlier checks have found. */
+export function problemsOfRegions(
+  core: Core,
+  regions: ReadonlyMap<string, ServerReport[]>,
+  lasting?: Lasting,
+): Pick<Statusz, "problems" | "notices"> {
+  const lasted: LastedMillis = (key) => {
+    const streak = lasting?.get(key);
+    return streak === undefined ? null : core.now() - streak.since;
+  };
+  const [ours, ...others] = regions;
+  // Tunnels have no single active server: all are active, and the others take over the work of a missing one.
+  const active = new Set(core.tunnel === null ? others.map(([, reports]) => reports[0]!.report.active) : []);
+  const name = gatewayOptionsOf(core) === null ? "" : ours![0];
+  const own = merged(name, ours![1], false, active, lasted);
+  const reported = others
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .flatMap(([region, reports]) => shortened(merged(region, reports, true, new Set(), lasted)));
+  const all = withoutRepeats([...own, ...reported.sort(worstFirst)], own);
+  const listOf = (isNotice: boolean): RegionProblem[] =>
+    all.flatMap(({ severity, ...entry }) => ((severity === "notice") === isNotice ? entry : []));
+  const notices = listOf(true);
+  return { problems: listOf(false), ...(notices.length === 0 ? {} : { notices }) };
+}
+
+/** Identifies an entry from check to check, even if its code changes, or another server reports it. */
+export function keyOfEntry(
+  entry: Pick<RegionProblem, "region" | "kind" | "about" | "account_count">,
+): string {
+  const { region, kind, about = "", account_count: count } = entry;
+  return JSON.stringify([region, kind, count > 0 ? "" : about]);
+}
+
+/** Limits the number of a region's entries. If there are as many as a report can hold, the sender may have
+ *  left out further entries. The last entry is then replaced by a "more problems" entry. */
+function shortened(all: Entry[]): Entry[] {
+  const shown = REPORT_PROBLEMS_MAX - 1;
+  if (all.length <= shown) return all;
+  const { region, servers, severity, critical = false } = all[shown]!;
+  const kind = "more problems";
+  const texts = { reason: `only the first ${shown} problems are shown`, remedy: REMEDIES[kind] };
+  const more = { region, kind, ...texts, critical, servers, reported: true, accounts: [], account_count: 0 };
+  return [...all.slice(0, shown), { ...more, severity }];
+}
+
+/** Removes the duplicates that arise because every region reports the same missing region or server. If we
+ *  have found that problem ourselves, the entries of other regions are dropped. A missing standby is the
+ *  exception: only the entry from the standby's own region is kept. */
+function withoutRepeats(all: readonly Entry[], own: readonly Entry[]): Entry[] {
+  const isAtHome = ({ kind, about = "", region }: RegionProblem): boolean =>
+    kind === "server down" && regionOf(about) === region;
+  const atHome = new Set(all.filter(isAtHome).map(({ about }) => about));
+  return all.filter((problem) => {
+    const { kind, about, critical, reported } = problem;
+    if ((kind !== "server down" && kind !== "region down") || isAtHome(problem)) return true;
+    if (kind === "server down" && !critical && atHome.has(about)) return false;
+    const covers = (ours: RegionProblem): boolean =>
+      ours.kind === kind && ours.about === about && (ours.critical === true || !critical);
+    return !reported || !own.some(covers);
+  });
+}
+
+const WORST_FIRST: readonly ProblemSeverity[] = ["critical", "warning", "notice"];
+
+function worstFirst(a: Entry, b: Entry): number {
+  return WORST_FIRST.indexOf(a.severity) - WORST_FIRST.indexOf(b.severity);
+}
+
+/** Merges the problems that the servers of one region report, so that each has one entry, the worst first.
+ *  `active`: the active servers of other regions. */
+function merged(
+  region: string,
+  reports: readonly ServerReport[],
+  reported: boolean,
+  active: ReadonlySet<string>,
+  lasted: LastedMillis,
+): Entry[] {
+  const found = reports.flatMap((author) => author.report.problems.map((group) => ({ author, group })));
+  const byKey = Map.groupBy(found, ({ group: { kind, code, about, count } }) =>
+    keyOfGroup(kind, code, about, count > 0),
+  );
+  const entries = [...byKey.values()].map((all): Entry => {
+    const { group } = all[0]!;
+    const { kind, code, about, since } = group;
+    const accounts = [...new Set(all.flatMap(({ group }) => group.accounts))].sort();
+    const entry = {
+      region: printable(region),
+      kind,
+      ...(about === "" ? {} : { about }),
+      reason: group.reason || bareReason(group),
+      remedy: isKnownKind(kind) ? remedyOf(kind, code, group.reason) : GENERAL_REMEDY,
+      ...(code === "" ? {} : { code }),
+      ...(since === "" ? {} : { since }),
+      servers: [...new Set(all.map(({ author }) => printable(author.server)))].sort(),
+      reported,
+      accounts: accounts.slice(0, NAMED_ACCOUNTS_MAX),
+      account_count: Math.max(accounts.length, ...all.map(({ group }) => group.count)),
+    };
+    const severity = severityOf(kind, {
+      isAtStandby: all.every(({ author }) => isCovered(author, reports, code)),
+      isAboutActive: about !== "" && active.has(about),
+      isFirstAttempt: code === NEVER_TRIED,
+      lastedMillis: lasted(keyOfEntry(entry)),
+    });
+    return { ...entry, critical: severity === "critical", severity };
+  });
+  return entries.sort(worstFirst);
+}
+
+/** Whether another server forwards the messages of the region of `author`, the server that reports a problem.
+ *  A server that has just started does not know the active server yet, so in that case the other reports of
+ *  its region decide. `code`: the code of the problem. */
+function isCovered(author: ServerReport, reports: readonly ServerReport[], code: string): boolean {
+  const isStarting = author.report.active === "" || code === NEVER_TRIED;
+  const isOtherActive = ({ server, gateway, report }: ServerReport): boolean =>
+    server !== author.server && report.active === gateway;
+  return isStandby(author) || (isStarting && reports.some(isOtherActive));
+}
+
+/** Returns the reason to show for a problem that was reported without one. A region that has rules for our
+ *  region removes all reason texts from its report. */
+function bareReason({ code }: ProblemGroup): string {
+  return `${code === "" ? "" : `${code}; `}isthmus status in that region has the details`;
+}

@@ -1,0 +1,75 @@
+// The list of problems: what this server finds wrong and cannot fix itself. It is computed from the present
+// state each time, so an entry disappears with its cause. /healthz, the log and our report all show this
+// list.
+
+import type { Running } from "../../config/running.ts";
+import { dateOf } from "../../lib/clock.ts";
+import type { Lasting } from "../../lib/lasting.ts";
+import type { Problem } from "../../monitoring-api/shapes/servers.ts";
+import type { Core } from "../../server/core.ts";
+import type { SelfCheckResults } from "../self-check-results.ts";
+import { CLUSTER_CHECKS } from "./cluster.ts";
+import { HUB_CHECKS } from "./hubs.ts";
+import { type Found, remedyOf } from "./kinds.ts";
+import { LIMIT_CHECKS } from "./limits.ts";
+import { LINK_CHECKS } from "./links.ts";
+import { MISMATCH_CHECKS } from "./mismatches.ts";
+import { processProblems, selfCheckProblems } from "./process.ts";
+import { QUEUE_GROUP_CHECKS } from "./queue-groups.ts";
+import { slowRoundTrips } from "./round-trips.ts";
+import { isNoticeKind } from "./severity.ts";
+import { THROUGHPUT_CHECKS } from "./throughput.ts";
+import { TUNNEL_CHECKS } from "./tunnel.ts";
+
+export interface ProblemSource {
+  readonly core: Core;
+  running(): Running;
+  /** Tracks how long each entry of /statusz has existed across the periodic checks. Absent if there are no
+   *  such checks; every entry then counts as new. */
+  readonly lasting?: Lasting;
+  readonly selfChecks?: SelfCheckResults;
+}
+
+/** A check only reads state that other parts of the server keep. It must be quick with 1,000 accounts, and
+ *  yield a bounded number of entries per account. Checks for problems that stop messages come first. */
+const CHECKS: readonly ((core: Core) => Iterable<Found>)[] = [
+  ...LINK_CHECKS,
+  ...TUNNEL_CHECKS,
+  ...HUB_CHECKS,
+  ...MISMATCH_CHECKS,
+  ...THROUGHPUT_CHECKS,
+  slowRoundTrips,
+  ...LIMIT_CHECKS,
+  ...CLUSTER_CHECKS,
+  ...QUEUE_GROUP_CHECKS,
+];
+
+export function problemsOfServer(source: ProblemSource): Problem[] {
+  const ofProcess = processProblems(source.running(), dateOf(source.core.world.clock));
+  const ofChecks = source.selfChecks === undefined ? [] : selfCheckProblems(source.selfChecks, source);
+  return [...problemsOf(source.core), ...[...ofProcess, ...ofChecks].map(withRemedy)];
+}
+
+export function problemsOf(core: Core): Problem[] {
+  return CHECKS.flatMap((check) => Array.from(check(core), withRemedy));
+}
+
+function withRemedy(found: Found): Problem {
+  return {
+    ...found,
+    remedy: remedyOf(found.kind, found.code, found.reason),
+    ...(isNoticeKind(found.kind) ? { notice: true } : {}),
+  };
+}
+
+/**
+ * The kinds of problems that affect all accounts: without an `inspect` remote, no account's imports are
+ * known.
+ */
+const OF_ALL_ACCOUNTS: ReadonlySet<string> = new Set<Found["kind"]>(["imports not read", "imports unknown"]);
+
+export function problemsOfAccount(core: Core, name: string): Problem[] {
+  return problemsOf(core).filter(({ kind, account }) =>
+    account === undefined ? OF_ALL_ACCOUNTS.has(kind) : account === name,
+  );
+}

@@ -1,0 +1,46 @@
+// Problems of the process around the core: its files, its certificates, and what a reload has done.
+
+import type { Running } from "../../config/running.ts";
+import { dayText, type Millis } from "../../lib/clock.ts";
+import { timeText } from "../../lib/go-time.ts";
+import { EXPIRY_WARNING_MILLIS } from "../../server/auth/credentials-problems.ts";
+import type { Core } from "../../server/core.ts";
+import type { SelfCheckResults } from "../self-check-results.ts";
+import type { Found } from "./kinds.ts";
+
+/** `date`: the current time in milliseconds since 1970. */
+export function* processProblems({ reloadFailed, notAfter }: Running, date: Millis): Iterable<Found> {
+  if (reloadFailed)
+    yield { kind: "reload failed", reason: "the last reload failed, so an older configuration is in use" };
+  for (const [about, at] of Object.entries(notAfter)) {
+    if (at == null || at - date >= EXPIRY_WARNING_MILLIS) continue;
+    const reason = `the ${about} certificate ${at <= date ? "has expired" : "expires"} on ${dayText(at)}`;
+    yield { kind: "certificate expires", about, reason };
+  }
+}
+
+export function* selfCheckProblems(
+  { unusableFiles, pendingChanges, refusedLogins, stoppedTraffic }: SelfCheckResults,
+  { core, running }: { readonly core: Core; running(): Running },
+): Iterable<Found> {
+  const { clock } = core.world;
+  for (const { peer: about, code, why, since } of refusedLogins) {
+    const reason = `the connection to ${about} works, but a new one is refused: ${why}`;
+    yield { kind: "next login fails", about, code, reason, since: timeText(clock, since) };
+  }
+  for (const { region: about, direction, account, before, after, since } of stoppedTraffic) {
+    const which = `its messages ${direction === "outbound" ? "to" : "from"} ${about}`;
+    const rates = `from ${before.toFixed(1)} to ${after.toFixed(1)} a second`;
+    const reason = `${which} have fallen ${rates} since a reload has narrowed the rules`;
+    yield { kind: "rule stops traffic", account, about, reason, since: timeText(clock, since) };
+  }
+  // After a failed reload, skip the checks of the files on disk: "reload failed" already covers them.
+  if (running().reloadFailed) return;
+  if (unusableFiles.length > 0)
+    yield { kind: "file unusable", reason: `what is on disk cannot be used: ${unusableFiles.join("; ")}` };
+  const [first, ...more] = pendingChanges;
+  if (first === undefined) return;
+  const keys = `${first.key}${more.length === 0 ? "" : ` and ${more.length} more`}`;
+  const restart = pendingChanges.some(({ effect }) => effect === "restart") ? ", which needs a restart" : "";
+  yield { kind: "file not reloaded", reason: `the configuration on disk differs in ${keys}${restart}` };
+}

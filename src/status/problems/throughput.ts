@@ -1,0 +1,117 @@
+// Problems of links that are connected, but send nothing or too little.
+
+import { type Millis, NEVER } from "../../lib/clock.ts";
+import { timeText } from "../../lib/go-time.ts";
+import type { Core } from "../../server/core.ts";
+import type { Direction } from "../../server/statistics/region-connection.ts";
+import type { Session } from "../../sessions/common/session.ts";
+import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
+import type { LeafSession } from "../../sessions/leaf/session.ts";
+import { type Bottleneck, RECONNECT_MILLIS } from "../../wan/link-progress.ts";
+import { connectionsOf } from "../region-links.ts";
+import type { Found } from "./kinds.ts";
+
+export const THROUGHPUT_CHECKS = [noProgress, stalledLeafNodes, bottlenecks, tooSlow];
+
+/** Requests that wait for this long have usually timed out. */
+const LONG_WAIT_MILLIS: Millis = 10_000;
+
+type Whose = { readonly account?: string; readonly about: string };
+
+export type SendingLink = readonly [session: Session, whose: Whose];
+
+export function* noProgress(core: Core): Iterable<Found> {
+  const stalls = new Map<string, Found>();
+  const add = (whose: Whose, stalledSince: Millis, disconnectedAt: Millis): void => {
+    if (whose.about === "" || core.now() - disconnectedAt > RECONNECT_MILLIS) return;
+    const reason = `the link to ${whose.about} is connected, but what it sends is not acknowledged`;
+    const since = timeText(core.world.clock, stalledSince);
+    stalls.set(`${whose.account} ${whose.about}`, { kind: "no progress", ...whose, reason, since });
+  };
+  for (const [session, whose] of [...regionLinks(core, "inbound"), ...senders(core)]) {
+    const { progress, disconnectedAt } = session;
+    if (progress.isStalled && !(session instanceof LeafAccepted))
+      add(whose, progress.stalledSince, disconnectedAt);
+  }
+  for (const { name, stall, session } of core.remotes?.all.values() ?? [])
+    if (stall !== null && session?.confirmed !== true) add({ about: name }, stall.since, stall.endedAt);
+  yield* stalls.values();
+}
+
+/**
+ * Finds stalled leaf nodes that dialed this server. Such a leaf node may disappear at any time, so a stall is
+ * a problem only while data still arrives from it.
+ */
+function* stalledLeafNodes(core: Core): Iterable<Found> {
+  for (const session of core.leafs?.all ?? []) {
+    const { isStalled, stalledSince } = session.progress;
+    if (!isStalled || !(session instanceof LeafAccepted) || session.lastActivity <= stalledSince) continue;
+    const whose = whoseLeaf(core, session);
+    const reason = `the leaf node ${whose.about} is heard from, but does not acknowledge what it is sent`;
+    yield { kind: "leaf node stalled", ...whose, reason, since: timeText(core.world.clock, stalledSince) };
+  }
+}
+
+function* bottlenecks(core: Core): Iterable<Found> {
+  for (const [session, whose] of senders(core)) {
+    const { bottleneck, congestionControl, isStalled } = session.progress;
+    if (bottleneck === null || isStalled) continue;
+    const { cause: kind, bytesPerSecond, rttMillis, since } = bottleneck;
+    const figures = `${(bytesPerSecond / 1e6).toFixed(1)} MB/s at ${Math.round(rttMillis)} ms`;
+    const reason = `the link to ${whose.about} ${symptomOf(bottleneck, congestionControl)}: ${figures}`;
+    yield { kind, ...whose, reason, since: timeText(core.world.clock, since) };
+  }
+}
+
+function symptomOf({ cause, retransmitted }: Bottleneck, congestionControl: string): string {
+  if (cause === "send buffer") return "waits for its send buffer";
+  if (cause === "receive window") return "waits for the receiver's window";
+  return `loses ${(retransmitted * 100).toFixed(1)} % of its packets, which slows ${congestionControl}`;
+}
+
+/**
+ * Finds links that drop messages or delay them for long, because messages arrive faster than the link can
+ * send.
+ */
+function* tooSlow(core: Core): Iterable<Found> {
+  // A tunnel has several connections to one region.
+  for (const links of Map.groupBy(
+    senders(core),
+    ([, { account, about }]) => `${account} ${about}`,
+  ).values()) {
+    let [since, messages, waitedMillis] = [NEVER, 0, 0];
+    for (const lanes of links.flatMap(([{ egress }]) => egress.lanes ?? [])) {
+      since = Math.min(since, lanes.lossPeriod.since ?? NEVER);
+      messages += lanes.lossPeriod.messages;
+      // A stalled link is reported as "no progress" instead.
+      if (lanes.awaitedBytes > 0 && !lanes.isStalled)
+        waitedMillis = Math.max(waitedMillis, lanes.ageMillis());
+    }
+    if (since === NEVER && waitedMillis < LONG_WAIT_MILLIS) continue;
+    const [, whose] = links[0]!;
+    const effect =
+      since === NEVER ? `they wait for ${Math.round(waitedMillis / 1_000)} s` : `${messages} were dropped`;
+    yield {
+      kind: "link too slow",
+      ...whose,
+      reason: `the link to ${whose.about} is slower than messages come: ${effect}`,
+      code: "Link Too Slow",
+      ...(since === NEVER ? {} : { since: timeText(core.world.clock, since) }),
+    };
+  }
+}
+
+/** The links on which this server sends messages. */
+export function senders(core: Core): SendingLink[] {
+  const leafs = Array.from(core.leafs?.all ?? [], (leaf): SendingLink => [leaf, whoseLeaf(core, leaf)]);
+  return [...regionLinks(core, "outbound"), ...leafs];
+}
+
+function regionLinks(core: Core, direction: Direction): SendingLink[] {
+  const connections = connectionsOf(core).filter((each) => each.direction === direction);
+  return connections.map(({ session, gateway }) => [session, { about: gateway }]);
+}
+
+function whoseLeaf({ accounts }: Core, { account, remoteName }: LeafSession): Whose {
+  return { account: accounts.text(account), about: remoteName };
+}

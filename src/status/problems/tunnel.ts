@@ -1,0 +1,134 @@
+// Problems that only a tunnel has, or that a tunnel detects differently from other servers.
+
+import type { Millis } from "../../lib/clock.ts";
+import { timeText } from "../../lib/go-time.ts";
+import type { Core } from "../../server/core.ts";
+import { urlKey } from "../../sessions/gateway/options.ts";
+import type { Tunnel } from "../../tunnel/tunnel.ts";
+import { outageAt, type RemoteOutage, recentRefusal } from "../tunnel-outages.ts";
+import { serverNameOf } from "../tunnel-status.ts";
+import type { Found } from "./kinds.ts";
+import { outageFields } from "./links.ts";
+import { noProgress } from "./throughput.ts";
+
+export const TUNNEL_CHECKS = [
+  destinationsDown,
+  tunnelsDown,
+  unlisted,
+  bypasses,
+  systemAccount,
+  fullLinks,
+  deniedJobs,
+].map((check) => (core: Core) => (core.tunnel === null ? [] : check(core.tunnel, core)));
+
+/** A connection of this age must have seen the name of the system account, either in an interest line or in
+ *  one of the nats-servers' periodic messages in that account. */
+const SYSTEM_ACCOUNT_MILLIS: Millis = 35_000;
+
+/** How long a problem is shown after a rule has denied a message for a queue group. */
+const RECENT_MILLIS: Millis = 60_000;
+
+/**
+ * Finds regions, or our own cluster, that cannot be reached. If a login is refused while other connections to
+ * the same destination work, the problem is only "server down".
+ */
+function* destinationsDown(tunnel: Tunnel, core: Core): Iterable<Found> {
+  const stalled = new Set(Array.from(noProgress(core), ({ about }) => about));
+  for (const destination of [tunnel.cluster, ...tunnel.regions.values()]) {
+    const { name, side } = destination;
+    const [outage, refusal] = [outageAt(destination), recentRefusal(destination)];
+    const found = (kind: Found["kind"], peer: string, cause: RemoteOutage): Found => {
+      return { kind, ...outageFields(core, peer, cause), about: name };
+    };
+    if (outage === null) {
+      if (refusal !== null) yield found("server down", `a server of ${name}`, refusal);
+    } else if (side === "cluster") yield found("cluster down", `the nats-servers of ${name}`, outage);
+    else if (!stalled.has(name)) yield found("region down", name, outage);
+  }
+}
+
+/**
+ * Finds tunnels of our region that do not answer the census. While one is missing, the census cannot tell
+ * whether a nats-server bypasses the tunnels.
+ */
+function* tunnelsDown({ census }: Tunnel): Iterable<Found> {
+  for (const { url, reason: code, why } of census.tunnels.failures) {
+    const reason = `a tunnel of this region does not answer: ${why}`;
+    yield { kind: "server down", about: urlKey(url), reason, code };
+  }
+}
+
+function* unlisted(tunnel: Tunnel, { world }: Core): Iterable<Found> {
+  for (const { name: about, detail, since } of tunnel.unlisted.all) {
+    const effect = detail === "refused" ? "its connections are refused" : "this cluster does not learn of it";
+    const reason = `region "${about}" has no entry in gateway.gateways, so ${effect}`;
+    yield { kind: "region without entry", about, reason, since: timeText(world.clock, since) };
+  }
+}
+
+/**
+ * One entry for each nats-server that bypasses its tunnels. Servers of our cluster are found by the census,
+ * and servers of other regions by their login.
+ */
+function* bypasses({ census, connections }: Tunnel, { world }: Core): Iterable<Found> {
+  const found = (about: string, reason: string, since: Millis): Found => {
+    return { kind: "tunnels bypassed", about, reason, since: timeText(world.clock, since) };
+  };
+  for (const [server, all] of Map.groupBy(census.bypasses, (each) => each.server)) {
+    const regions = all.map(({ region }) => region).join(", ");
+    const reason = `"${server}" runs, but no tunnel of this region has its connection to ${regions}: it goes around them, or they refuse it`;
+    yield found(server, reason, Math.min(...all.map(({ since }) => since)));
+  }
+  for (const { ready, relay, accepted, region } of connections) {
+    if (!ready || relay!.redirection === null || accepted.closing !== null) continue;
+    const server = serverNameOf(accepted);
+    yield found(server, `"${server}" has dialed this tunnel, and not one of ${region}`, accepted.startedAt);
+  }
+}
+
+/**
+ * Finds a misspelled system account. Without this check, the mistake would show only when the link is full.
+ */
+function* systemAccount({ connections, options }: Tunnel, core: Core): Iterable<Found> {
+  const ready = [...connections].filter((connection) => connection.ready);
+  const id = core.accounts.idOf(options.systemAccount);
+  if (ready.some(({ relay }) => relay!.accounts.all.has(id))) return;
+  if (!ready.some(({ accepted }) => core.now() - accepted.startedAt >= SYSTEM_ACCOUNT_MILLIS)) return;
+  const about = options.systemAccount;
+  const reason = `the nats-servers have no account "${about}", so Raft and JetStream's API do not go first`;
+  yield { kind: "system account unknown", about, reason };
+}
+
+function* fullLinks(_: Tunnel, { tunnelStatistics, world }: Core): Iterable<Found> {
+  for (const {
+    gateway: about,
+    account,
+    since,
+    bytes,
+    linkBytes,
+  } of tunnelStatistics!.fullLinks.all.values()) {
+    const share = `${Math.round((100 * bytes) / linkBytes)} % of the ${(linkBytes / 1e6).toFixed(1)} MB`;
+    const reason = `it sends more than the link to ${about} takes, and has ${share} that wait`;
+    yield { kind: "account fills link", account, about, reason, since: timeText(world.clock, since) };
+  }
+}
+
+/**
+ * Finds denied messages for queue groups. A tunnel withholds interest in a denied subject, but passes on a
+ * wildcard subscription that also covers allowed subjects. So a nats-server may still choose the remote group
+ * for a message that the tunnel then denies.
+ */
+function deniedJobs({ connections }: Tunnel, core: Core): Iterable<Found> {
+  const since = core.now() - RECENT_MILLIS;
+  const found = new Map<string, Found>();
+  for (const { relay, region: about, direction } of connections) {
+    for (const state of relay?.accounts.all.values() ?? []) {
+      if (state.deniedJobAt <= since) continue;
+      const account = core.accounts.text(state.account);
+      const which = `messages ${direction === "outbound" ? "to" : "from"} ${about}`;
+      const reason = `in the last minute, a rule has denied ${which} for a queue group, and no other member has got them`;
+      found.set(`${account} ${about}`, { kind: "jobs denied", account, about, reason });
+    }
+  }
+  return found.values();
+}

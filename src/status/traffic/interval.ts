@@ -1,0 +1,150 @@
+// Counts the messages of about ten seconds, as the data path reports them.
+
+import { Crossing, type MeteredMessage, type TrafficMeter } from "../../border/traffic-meter.ts";
+import { bytesOf } from "../../lib/bytes.ts";
+import type { Millis } from "../../lib/clock.ts";
+import { hashBytes } from "../../lib/hash.ts";
+import type { NameTable } from "../../lib/intern.ts";
+import { regionOf } from "../../lib/region-name.ts";
+import type { TrafficDirection } from "../../monitoring-api/shapes/trafficz.ts";
+import { type Flow, PatternTree } from "./pattern-tree.ts";
+import { type CountedLink, NO_COUNTS, type Row, type RowCounts, remainderRow } from "./row.ts";
+import { byStream, readDeliveringStream } from "./streams.ts";
+import { Tokens } from "./tokens.ts";
+
+/** Denied messages have a tree of their own, so that other traffic cannot keep them from getting a node. */
+const PASSED_NODES_MAX = 16_384;
+const DENIED_NODES_MAX = 2_048;
+/**
+ * Target number of sampled messages per account and interval under steady traffic. With more traffic, each
+ * sample represents several messages. For a pattern with 1 % of the bytes, the standard deviation is then at
+ * most 4 %.
+ */
+const SAMPLES = 65_536;
+
+/** The counts of one link that are not attributed to a subject pattern. */
+class LinkCounts implements CountedLink {
+  readonly key: string;
+  readonly hash: number;
+  /** Messages for which the trees have no node. */
+  readonly passed: RowCounts = { ...NO_COUNTS };
+  readonly denied: RowCounts = { ...NO_COUNTS };
+  /** Messages in which the region has no interest. */
+  readonly unwanted: RowCounts = { ...NO_COUNTS };
+
+  constructor(
+    readonly region: string,
+    readonly direction: TrafficDirection,
+    seed: number,
+  ) {
+    this.key = `${direction} ${region}`;
+    const bytes = bytesOf(this.key);
+    this.hash = hashBytes(seed, bytes, 0, bytes.length);
+  }
+}
+
+export class Interval implements TrafficMeter {
+  /** By their keys. */
+  readonly #links = new Map<string, LinkCounts>();
+  /** The same objects by gateway name. The gateways of one region share one. */
+  readonly #outbound = new Map<string, LinkCounts>();
+  readonly #inbound = new Map<string, LinkCounts>();
+  /** By account: the number of bytes that its samples represent. */
+  readonly #sampledBytes = new Map<number, { bytes: number }>();
+  /** The `#sampledBytes` of the interval before. */
+  readonly #previousBytes: ReadonlyMap<number, { bytes: number }>;
+  readonly #tokens: Tokens;
+  readonly #passed: PatternTree;
+  readonly #denied: PatternTree;
+  readonly #flow: Flow;
+
+  constructor(
+    private readonly accounts: Pick<NameTable, "text">,
+    private readonly seed: number,
+    readonly from: Millis,
+    previous: Interval | null = null,
+  ) {
+    this.#previousBytes = previous === null ? new Map() : previous.#sampledBytes;
+    this.#tokens = new Tokens(seed);
+    this.#passed = new PatternTree(PASSED_NODES_MAX, this.#tokens);
+    this.#denied = new PatternTree(DENIED_NODES_MAX, this.#tokens);
+    const link = new LinkCounts("", "outbound", seed);
+    this.#flow = { link, accountId: 0, account: "", streamFrom: 0, streamTo: 0 };
+  }
+
+  /** @hot */
+  count(crossing: Crossing, gateway: string, account: number, message: MeteredMessage, weight: number): void {
+    const isInbound = crossing === Crossing.Received || crossing === Crossing.DeniedInbound;
+    const link = (isInbound ? this.#inbound : this.#outbound).get(gateway) ?? this.#add(gateway, isInbound);
+    const bytes = message.size * weight;
+    let counts = link.unwanted;
+    if (crossing === Crossing.DeniedOutbound || crossing === Crossing.DeniedInbound)
+      counts = this.#find(this.#denied, link, account, message, bytes + weight) ?? link.denied;
+    else if (crossing !== Crossing.Unwanted)
+      counts = this.#find(this.#passed, link, account, message, bytes + weight) ?? link.passed;
+    if (crossing === Crossing.Dropped) {
+      counts.droppedMessages += weight;
+      counts.droppedBytes += bytes;
+    } else {
+      counts.messages += weight;
+      counts.bytes += bytes;
+    }
+  }
+
+  /** @hot */
+  #find(
+    tree: PatternTree,
+    link: CountedLink,
+    id: number,
+    message: MeteredMessage,
+    weight: number,
+  ): RowCounts | null {
+    const { buf, subjectFrom, subjectTo } = message;
+    if (subjectTo === subjectFrom) return null;
+    const flow = this.#flow;
+    flow.link = link;
+    flow.accountId = id;
+    flow.account = this.accounts.text(id);
+    readDeliveringStream(message, flow);
+    this.#tokens.read(buf, subjectFrom, subjectTo);
+    return tree.find(flow, buf, Math.abs(weight));
+  }
+
+  #add(gateway: string, isInbound: boolean): LinkCounts {
+    const made = new LinkCounts(regionOf(gateway), isInbound ? "inbound" : "outbound", this.seed);
+    const link = this.#links.get(made.key) ?? made;
+    this.#links.set(link.key, link);
+    (isInbound ? this.#inbound : this.#outbound).set(gateway, link);
+    return link;
+  }
+
+  /** @hot */
+  samplesPerByte(account: number): number {
+    const before = this.#previousBytes.get(account)?.bytes ?? 0;
+    return SAMPLES / Math.max(1, before, this.#sampledBytes.get(account)?.bytes ?? 0);
+  }
+
+  /** @hot */
+  sampled(account: number, bytes: number): void {
+    const sum = this.#sampledBytes.get(account);
+    // Allocates only for the first sample of an account.
+    if (sum === undefined) this.#sampledBytes.set(account, { bytes });
+    else sum.bytes += bytes;
+  }
+
+  /** Yields the rows counted in this interval. Several rows may have the same pattern. */
+  *rows(): Generator<Row, void> {
+    yield* this.#passed.rows(false).map(byStream);
+    yield* this.#denied.rows(true).map(byStream);
+    for (const link of this.#links.values()) {
+      const { passed, denied } = link;
+      if (passed.messages !== 0 || passed.droppedMessages > 0) yield remainderRow(link, false, "", passed);
+      if (denied.messages > 0) yield remainderRow(link, true, "", denied);
+    }
+  }
+
+  /** The messages that were not sent for lack of interest. */
+  unwanted(): (Readonly<RowCounts> & { readonly region: string })[] {
+    return Array.from(new Set(this.#outbound.values()), ({ region, unwanted }) => ({ region, ...unwanted }));
+  }
+}

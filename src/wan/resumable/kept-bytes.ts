@@ -1,0 +1,66 @@
+// The part of a resumable link that was sent and may have to be sent again.
+
+import { freeBytes } from "../../lib/bytes.ts";
+
+/** Memory is allocated and released in blocks of this size. */
+const BLOCK_BYTES = 65_536;
+/** Released blocks are used again, because allocating one takes longer than filling it. trim() keeps this
+ *  many spare blocks. */
+const SPARE_BLOCKS = 4;
+
+/** Positions are byte offsets from the start of the link. */
+export class KeptBytes {
+  readonly #blocks: Uint8Array[] = [];
+  readonly #spare: Uint8Array[] = [];
+  /** The position of the first block's first byte. */
+  #base = 0;
+  /** The position of the first kept byte. */
+  from = 0;
+  /** The position after the last kept byte. */
+  to = 0;
+
+  get length(): number {
+    return this.to - this.from;
+  }
+
+  push(bytes: Uint8Array): void {
+    for (let done = 0; done < bytes.length; ) {
+      const at = (this.to - this.#base) % BLOCK_BYTES;
+      const index = Math.floor((this.to - this.#base) / BLOCK_BYTES);
+      if (index === this.#blocks.length) this.#blocks.push(this.#spare.pop() ?? new Uint8Array(BLOCK_BYTES));
+      const part = bytes.subarray(done, done + BLOCK_BYTES - at);
+      this.#blocks[index]!.set(part, at);
+      done += part.length;
+      this.to += part.length;
+    }
+  }
+
+  /** Copies up to `length` bytes at the position to target[at…). Returns how many there were. */
+  copy(position: number, target: Uint8Array, at: number, length: number): number {
+    const end = Math.min(this.to, position + length);
+    for (let next = position; next < end; ) {
+      const offset = (next - this.#base) % BLOCK_BYTES;
+      const block = this.#blocks[Math.floor((next - this.#base) / BLOCK_BYTES)]!;
+      const part = block.subarray(offset, offset + end - next);
+      target.set(part, at + next - position);
+      next += part.length;
+    }
+    return end - position;
+  }
+
+  /** Forgets everything before the position. */
+  release(position: number): void {
+    this.from = position;
+    // Release every block once all bytes are acknowledged, so that an idle link uses none.
+    const isEmpty = this.length === 0;
+    const count = isEmpty ? this.#blocks.length : Math.floor((position - this.#base) / BLOCK_BYTES);
+    const released = this.#blocks.splice(0, count);
+    this.#base = isEmpty ? position : this.#base + count * BLOCK_BYTES;
+    for (const block of released) this.#spare.push(block);
+  }
+
+  /** Frees all spare blocks beyond SPARE_BLOCKS, which are left over after a burst. */
+  trim(): void {
+    while (this.#spare.length > SPARE_BLOCKS) freeBytes(this.#spare.pop()!);
+  }
+}

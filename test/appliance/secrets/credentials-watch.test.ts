@@ -1,0 +1,39 @@
+// Many files are not all looked at in each check, but a new one is still found by the next.
+
+import { expect, test } from "bun:test";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createUser } from "@nats-io/nkeys";
+import type { CredentialsSet } from "../../../src/appliance/secrets/credentials.ts";
+import { CredentialsWatch } from "../../../src/appliance/secrets/credentials-watch.ts";
+import { Log } from "../../../src/lib/log.ts";
+import type { Core } from "../../../src/server/core.ts";
+import { configuration } from "../../config/support.ts";
+import { until } from "../../lab/wait.ts";
+
+test("a new file among 3,000 is found long before all of them are due", async () => {
+  const dir = join(mkdtempSync(join(tmpdir(), "isthmus-watch-")), "/");
+  const seed = new TextDecoder().decode(createUser().getSeed());
+  const add = (name: string) =>
+    writeFileSync(`${dir}${name}.creds`, `------\ne30.e30.c2ln\n------\n${seed}\n`);
+  for (let at = 0; at < 3_000; at++) add(`A${at}`);
+  const counts: number[] = [];
+  const server = {
+    log: new Log({ write: () => {} }, { now: () => 0 }),
+    core: { pair: null, leafs: null } as Core,
+    useCredentials: ({ remotes }: CredentialsSet) => void counts.push(remotes.length),
+  };
+  const watch = new CredentialsWatch(server, async () => {});
+  try {
+    watch.watch(watch.read(configuration(`leafnodes: {remotes: [{url: "nats://h", credentials: ${dir}}]}`)));
+    for (const [at, name] of ["FIRST", "SECOND"].entries()) {
+      add(name);
+      await until(`${name} is found`, () => counts.length > at, 20_000);
+    }
+    expect(counts).toEqual([3_001, 3_002]);
+  } finally {
+    watch.stop();
+    rmSync(dir, { recursive: true, force: true });
+  }
+}, 60_000);

@@ -1,0 +1,196 @@
+// Two regions of sidecars beside real nats-servers. A cut between them loses messages, and then both
+// sidecars of east restart. The tests follow each other.
+
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { Gatewayz } from "../../src/monitoring-api/shapes/gatewayz.ts";
+import type { RegionLoss, Statusz } from "../../src/monitoring-api/shapes/statusz.ts";
+import { isthmus } from "../lab/admin.ts";
+import { cut, gatewayCables } from "../lab/faults/faults.ts";
+import { monitor } from "../lab/monitoring/endpoints.ts";
+import { guardProcesses } from "../lab/process.ts";
+import { testUnless, whyNo } from "../lab/skip.ts";
+import { describeInBrowser, launchBrowser, openPage } from "../lab/tools/browser.ts";
+import { firedAlerts, PROMTOOL } from "../lab/tools/promtool.ts";
+import { descriptionOf, SMALLEST } from "../lab/topology/sidecars.ts";
+import { describeWith } from "../lab/topology/sides.ts";
+import { World } from "../lab/topology/world.ts";
+import { Flow } from "../lab/traffic/flow.ts";
+import { until } from "../lab/wait.ts";
+import { yields } from "./sidecars.ts";
+
+setDefaultTimeout(120_000);
+guardProcesses();
+
+const WAIT_MILLIS = 40_000;
+const EAST = ["east/1", "east/2"];
+const SERVERS = [...EAST, "west/1"];
+
+describeWith("lost messages", ["isthmus", "2.15"], () => {
+  let world: World;
+  let dir: string;
+  /** East's record of the cut. */
+  let loss: RegionLoss;
+
+  const statusOf = (name: string) => monitor<Statusz>(world.member(name), "/statusz");
+  const lossesAt = async (name: string) => (await statusOf(name)).losses ?? [];
+  const active = async () => (await statusOf("east/1")).regions[0]!.report!.active;
+  const standby = async () => ((await active()) === "east/1" ? "east/2" : "east/1");
+  const flow = async () => {
+    const [from, to] = await Promise.all(
+      ["EAST", "WEST"].map((name) => world.client(name, { account: "APP" })),
+    );
+    return Flow.established(from!, to!);
+  };
+  const monthAt = async (name: string) => {
+    const { outbound_gateways } = await monitor<Gatewayz>(world.member(name), "/gatewayz");
+    return Object.values(outbound_gateways!["west/1"]!.usage.months).at(-1)!.wire_bytes;
+  };
+  async function settled(): Promise<void> {
+    const isWell = async (name: string) => {
+      const { regions, problems } = await statusOf(name);
+      const east = regions.find((region) => region.name === "east")!.report;
+      return east?.standbys === 1 && regions.every(({ report }) => report?.active) && problems.length === 0;
+    };
+    for (const name of SERVERS) await until(`${name} has no problem`, () => isWell(name), WAIT_MILLIS);
+  }
+
+  beforeAll(async () => {
+    dir = mkdtempSync(join(tmpdir(), "isthmus-losses-"));
+    const description = descriptionOf({ ...SMALLEST, west: ["west/1"], cabled: true });
+    const clusters = description.clusters.map((spec) => {
+      if (spec.kind !== "isthmus") return spec;
+      const top = { ...spec.top, state_dir: mkdtempSync(join(dir, "state-")) };
+      return { ...spec, top, gateway: { link: { resume: { max_time: "2s" } } } };
+    });
+    world = await World.start({ ...description, clusters });
+    await settled();
+  });
+  afterAll(async () => {
+    await world?.close();
+    rmSync(dir, { recursive: true });
+  });
+
+  test("a yield, a reload, and a restart of the active server under traffic make no record", async () => {
+    const messages = await flow();
+    const first = await active();
+    await until("the standby takes over", () => yields(first), WAIT_MILLIS);
+    await settled();
+    const second = world.member(await active());
+    await second.reload((config) => ({ ...config, debug: false }));
+    await second.restart();
+    await settled();
+    // A switchover may reorder messages.
+    expect(await messages.stop()).toMatchObject({ lost: 0, duplicated: 0 });
+    expect(await Promise.all(SERVERS.map(lossesAt))).toEqual([[], [], []]);
+  });
+
+  test("a cut that outlasts the link is one record, which the standby and the other region show too", async () => {
+    const messages = await flow();
+    const [name, other] = [await active(), await standby()];
+    const cables = gatewayCables(
+      world,
+      world.members().filter((each) => EAST.includes(each.name)),
+      [world.member("west/1")],
+    );
+    const begun = performance.now();
+    const repair = cut("sever", cables);
+    const hasGap = async () => (await lossesAt(name)).some(({ no_link_ms }) => no_link_ms >= 3_000);
+    await until("the link is given up", hasGap, WAIT_MILLIS);
+    expect((await isthmus("status", "--url", world.member(name).monitorUrl)).code).toBe(1);
+    repair();
+    await messages.flows(1, WAIT_MILLIS);
+    const { lost } = await messages.stop();
+    await settled();
+    const ofEast = async (at: string) =>
+      (await lossesAt(at)).filter(({ region, about }) => region === "east" && about === "west");
+    const agree = async () => {
+      const all = await Promise.all([name, other, "west/1"].map(ofEast));
+      loss = all[0]![0]!;
+      return all.every((each) => each.length === 1 && each[0]!.end === loss.end);
+    };
+    await until("all servers have the record", agree, WAIT_MILLIS);
+    expect(loss).toMatchObject({ uncounted: true, reported: false });
+    // The servers' own events in the system account are lost too, if one is sent during the cut.
+    expect(loss.accounts.filter((account) => account !== "SYS")).toEqual(["APP"]);
+    expect(loss.causes).toEqual(expect.arrayContaining(["closed", "no_link"]));
+    // The messages of the first two seconds have waited, and were counted. A few of them may have arrived.
+    expect(loss.messages).toBeWithin(1, lost + 250);
+    expect(loss.no_link_ms).toBeWithin(3_000, performance.now() - begun);
+  });
+
+  test("a restart forgets neither the record nor the month's bytes, and a kill is an incident", async () => {
+    const [name, other] = [await active(), await standby()];
+    const sent = await monthAt(name);
+    // No server of east runs that could pass the record on.
+    await world.member(other).stop();
+    await world.member(name).restart();
+    expect(await lossesAt(name)).toContainEqual(
+      expect.objectContaining({ start: loss.start, about: "west" }),
+    );
+    await world.member(other).start();
+    await settled();
+    expect(await monthAt(name)).toBeGreaterThanOrEqual(sent);
+    const own = async (at: string) => (await lossesAt(at)).find(({ about }) => about === "")?.causes ?? [];
+    await until("the stop without a standby is recorded", async () => (await own(name)).includes("stop"));
+    const [killed, successor] = [world.member(await active()), await standby()];
+    await killed.kill();
+    await until(
+      "the failover is recorded",
+      async () => (await own(successor)).includes("failover"),
+      WAIT_MILLIS,
+    );
+    await killed.start();
+    await settled();
+  });
+
+  test("status and top show it, and the exit code is 0", async () => {
+    const url = world.member(await standby()).monitorUrl;
+    const { code, out } = await isthmus("status", "--all", "--url", url);
+    expect([code, out]).toEqual([
+      0,
+      expect.stringMatching(/^no problems now, .*\d+ messages lost in the last/),
+    ]);
+    expect(out.replaceAll("\n", " ")).toMatch(
+      /between east and west: .*\d+ messages of APP.* without a link/,
+    );
+    const top = await isthmus("top", "--once", "--interval", "0.1", "--url", url);
+    expect(top.out).toMatch(/messages lost in the last hour.*\nlost .* ago /);
+  });
+
+  testUnless(
+    whyNo("promtool", PROMTOOL),
+    "the metrics of one server fire the alert for both regions",
+    async () => {
+      const text = await (await fetch(`${world.member(await active()).monitorUrl}/metrics`)).text();
+      expect(await firedAlerts({ east: text })).toEqual([
+        "warning IsthmusMessagesLost east",
+        "warning IsthmusMessagesLost west",
+      ]);
+    },
+  );
+
+  describeInBrowser("the dashboard", () => {
+    test("has the loss in its header, its figures and its timeline", async () => {
+      const browser = await launchBrowser();
+      try {
+        const { page, complaints } = await openPage(browser, `${world.member("east/1").monitorUrl}/ui/`);
+        await page
+          .locator(".health.is-degraded", { hasText: /\d+ messages lost in the last hour/ })
+          .waitFor();
+        await page.getByRole("list", { name: "Losses" }).getByText("between east and west").waitFor();
+        expect(await page.locator(".figures").textContent()).toMatch(/\d+ messages lost/);
+        await page.getByRole("tab", { name: "Timeline" }).click();
+        const event = page.locator('.event[data-kind="loss"]', { hasText: "between east and west" });
+        expect(await event.textContent()).toMatch(/\d+ messages of APP.* s without a link.*no_link/);
+        await page.setViewportSize({ width: 360, height: 740 });
+        expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(360);
+        expect(complaints).toEqual([]);
+      } finally {
+        await browser.close();
+      }
+    });
+  });
+});

@@ -1,0 +1,235 @@
+// Faults with which all connections stay up. `isthmus status` must name each one, beside sidecars and in
+// tunnels. The tests run at the same time, because each mostly waits for a periodic check.
+
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
+import { delay } from "../../lab/faults/faults.ts";
+import { type JsonObject, type Member, whyAbsent, whyNoIsthmus } from "../../lab/member.ts";
+import { commandAt, untilNoProblem, untilProblem, untilStatus } from "../../lab/monitoring/commands.ts";
+import { monitor, problemsAt } from "../../lab/monitoring/endpoints.ts";
+import { freePort, loopback } from "../../lab/ports.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { describeUnless } from "../../lab/skip.ts";
+import { SMALLEST, securedDescriptionOf, tlsBlocksOf, withGateways } from "../../lab/topology/sidecars.ts";
+import { SuperCluster } from "../../lab/topology/super-cluster.ts";
+import { World } from "../../lab/topology/world.ts";
+import { Flow } from "../../lab/traffic/flow.ts";
+import { reaches } from "../../lab/traffic/messages.ts";
+import { until } from "../../lab/wait.ts";
+
+setDefaultTimeout(180_000);
+guardProcesses();
+
+const WAIT_MILLIS = 60_000;
+const ACCOUNTS = ["APP", "PAY"];
+const PINGS = { ping_interval: "1s", ping_max: 60 };
+const ACCOUNT_CLOSED = /Leafnode connection closed.*"(APP|PAY)"/;
+const MODES = ["sidecar", "tunnel"] as const;
+
+let world: World;
+let tunnels: SuperCluster;
+let foreign: Authority;
+/** The Isthmus servers of east and west. */
+let servers: Record<(typeof MODES)[number], readonly [east: Member, west: Member]>;
+const flows: Flow[] = [];
+/** Two tests write the file of the tunnel in west. */
+const tunnelReloaded = Promise.withResolvers<void>();
+
+/** Each sidecar is connected to the first of two nats-servers. Both clusters have the same domain. */
+async function startSidecars(): Promise<World> {
+  const cluster = { servers: 2, jetstream: true, domain: "main", cabled: false } as const;
+  const layout = { ...SMALLEST, east: ["east/1"], west: ["west/1"], accounts: ACCOUNTS, cabled: true };
+  const except = { EAST: cluster, WEST: cluster };
+  return World.start((dir) => {
+    const { clusters, links } = securedDescriptionOf(
+      { ...layout, except },
+      new Authority(dir, "ours"),
+      PINGS,
+    );
+    return { clusters, links: links!.map((link) => ({ ...link, only: () => 0 })) };
+  });
+}
+
+/** Returns the ids of the open connections to regions and to the cluster. */
+async function connectionIds(server: Member): Promise<string[]> {
+  const all = await Promise.all(["gatewayz", "leafz"].map((path) => monitor(server, path)));
+  return [...new Set(JSON.stringify(all).match(/"(cid|id)":\d+/g))].sort();
+}
+
+async function hasSamples(server: Member, count: number): Promise<void> {
+  const samples = async () => (await monitor<{ at: number[] }>(server, "historyz")).at.length;
+  const before = await samples();
+  await until("the traffic is sampled", async () => (await samples()) >= before + count, WAIT_MILLIS);
+}
+
+describeUnless(whyAbsent("2.15") ?? whyNoIsthmus() ?? whyNoCertificates(), "isthmus status names", () => {
+  beforeAll(async () => {
+    [world, tunnels] = await Promise.all([
+      startSidecars(),
+      SuperCluster.up({ isSecure: true, isTapped: true, accounts: ACCOUNTS, top: () => PINGS }),
+    ]);
+    foreign = new Authority(world.dir, "foreign");
+    servers = {
+      sidecar: [world.member("east/1"), world.member("west/1")],
+      tunnel: [tunnels.tunnels("east")[0]!, tunnels.tunnels("west")[0]!],
+    };
+    for (const [owner, east, west] of [
+      [world, "EAST", "WEST"],
+      [tunnels.world, "east-1", "west-1"],
+    ] as const) {
+      const [from, to] = await owner
+        .clients([east, west], { account: "PAY" })
+        .then((all) => [all[0]!, all.at(-1)!]);
+      await reaches(from!, to!, WAIT_MILLIS);
+      flows.push(new Flow(from!, [to!], { subject: "orders.new", everyMillis: 50 }).start());
+    }
+  });
+  afterAll(async () => {
+    for (const flow of flows) flow.stopPublishing();
+    await Promise.all([world?.close(), tunnels?.[Symbol.asyncDispose]()]);
+  });
+
+  test.concurrent("equal JetStream domains", async () => {
+    const { reason } = await untilProblem(servers.sidecar[0], "equal JetStream domains");
+    expect(reason).toContain('the JetStream domain "main" too');
+  });
+
+  test.concurrent("old gateway blocks, also at nats-servers to which no sidecar is connected", async () => {
+    const members = [world.member("EAST", 1), world.member("WEST", 1)];
+    const entries = ["EAST", "WEST"].map((name, at) => ({
+      name,
+      url: `nats://${loopback(members[at]!.ports.gateway)}`,
+    }));
+    for (const [at, member] of members.entries()) {
+      const gateway = { name: entries[at]!.name, listen: loopback(member.ports.gateway), gateways: entries };
+      await member.stop();
+      await member.reconfigured((config) => ({ ...config, gateway }));
+    }
+    const isOurs = ({ kind, region }: { kind: string; region: string }) =>
+      kind === "gateways beside sidecars" && region === "east";
+    const { problems } = await untilStatus(servers.sidecar[0], "gateways", (now) =>
+      now.problems.some(isOurs),
+    );
+    expect(problems.find(isOurs)).toMatchObject({
+      about: "west",
+      reason: expect.stringContaining("at EAST2"),
+    });
+  });
+
+  test.concurrent.each([...MODES])("a file that is not reloaded, and a broken one, of a %s", async (mode) => {
+    const [, west] = servers[mode];
+    if (mode === "tunnel") await tunnelReloaded.promise;
+    const { config } = west;
+    await west.edit(() => ({ ...config, debug: true }));
+    const { notices } = await untilStatus(west, "a notice", (now) =>
+      /file not reloaded/.test(JSON.stringify(now)),
+    );
+    expect(notices!.find(({ kind }) => kind === "file not reloaded")!.reason).toEndWith("differs in debug");
+    await west.edit(() => ({ ...config, "s3cret-in-the-wrong-place": 1 }));
+    const { reason } = await untilProblem(west, "file unusable");
+    expect(reason).toMatch(/an error in .*\.yaml, line \d+/);
+    expect(reason).not.toContain("s3cret");
+    expect((await commandAt(west, "status")).code).toBe(1);
+    await west.edit(() => config);
+    await untilNoProblem([west], "file unusable");
+  });
+
+  test.concurrent("a certificate that the sidecar's cluster will refuse, and keeps the connections", async () => {
+    const [, west] = servers.sidecar;
+    const log = west.logFromNow();
+    foreign.renew(tlsBlocksOf(west).leaf!);
+    const { remedy } = await untilProblem(west, "next login fails");
+    expect(remedy).toContain("ca_file");
+    expect(log()).not.toMatch(ACCOUNT_CLOSED);
+  });
+
+  test.concurrent("nothing after a good certificate, which the sidecar has tried at its cluster", async () => {
+    const [[east], hub] = [servers.sidecar, world.member("EAST")];
+    const [log, hubLog] = [east.logFromNow(), hub.logFromNow()];
+    const { cert_file } = tlsBlocksOf(east).leaf!;
+    await Bun.write(cert_file as string, `${await Bun.file(cert_file as string).text()}\n`);
+    await until("the hub has seen the login", () => /Leafnode connection closed/.test(hubLog()), WAIT_MILLIS);
+    expect(log()).not.toMatch(ACCOUNT_CLOSED);
+    expect((await problemsAt(east)).map(({ kind }) => kind)).not.toContain("next login fails");
+  });
+
+  test.concurrent("a tunnel's certificate that its cluster and the other region will refuse", async () => {
+    const [east, west] = servers.tunnel;
+    const before = await connectionIds(west);
+    const ca_file = `${tlsBlocksOf(west).gateway["ca_file"]}`;
+    const tls = foreign.ownFiles("west");
+    await Bun.write(
+      tls["ca_file"] as string,
+      (await Bun.file(ca_file).text()) + (await Bun.file(foreign.certificate).text()),
+    );
+    const refusedAt = async (server: Member) =>
+      (await problemsAt(server))
+        .flatMap(({ kind, about }) => (kind === "next login fails" ? about : []))
+        .sort()
+        .join();
+    await west.reload((config) => ({ ...config, gateway: { ...(config["gateway"] as JsonObject), tls } }));
+    tunnelReloaded.resolve();
+    await until("west is refused twice", async () => (await refusedAt(west)) === "east,west", WAIT_MILLIS);
+    await until("east refuses west", async () => (await refusedAt(east)) === "west", WAIT_MILLIS);
+    expect(await connectionIds(west)).toEqual(before);
+  });
+
+  test.concurrent.each([...MODES])("a typo in a rule that stops most messages of a %s", async (mode) => {
+    const [east] = servers[mode];
+    await hasSamples(east, 3);
+    // A tunnel has no allow lists.
+    const rule = mode === "tunnel" ? { deny: ["orders.>"] } : { allow: ["order.>"] };
+    const accounts = { APP: {}, PAY: { export: rule } };
+    await east.reload(
+      withGateways((all) => all.map((each) => (each["name"] === "west" ? { ...each, accounts } : each))),
+    );
+    expect(await untilProblem(east, "rule stops traffic")).toMatchObject({
+      accounts: ["PAY"],
+      reason: expect.stringMatching(/^its messages to west have fallen from .* to 0\.0 a second/),
+      remedy: expect.stringContaining("isthmus traffic --period hour"),
+    });
+  });
+
+  test.concurrent("a remedy of its own for a closed port, a login and certificates, and a broken certificate file", async () => {
+    const hub = loopback(world.member("WEST").ports.leaf!);
+    const { leaf } = tlsBlocksOf(servers.sidecar[0]);
+    const remotes = [
+      { account: "PORT", url: `nats-leaf://${loopback(freePort())}` },
+      { account: "LOGIN", url: `nats-leaf://APP-user:wrong@${hub}`, tls: leaf! },
+      { account: "TLS", url: `nats-leaf://APP-user:APP-pass@${hub}`, tls: foreign.tls("box") },
+      {
+        account: "OWN",
+        url: `nats-leaf://APP-user:APP-pass@${hub}`,
+        tls: { ...foreign.tls("own"), ca_file: leaf!["ca_file"]! },
+      },
+    ];
+    const accounts = { PORT: {}, LOGIN: {}, TLS: {}, OWN: {} };
+    const box = await world.run("box", "isthmus", { accounts, leafnodes: { remotes } });
+    const hasRemedies = async (): Promise<boolean> => {
+      expect((await problemsAt(box)).map(({ remedy }) => remedy)).toEqual(
+        ["nothing accepts connections", "refuses the login", "ca_file", "ca_file"].map(
+          expect.stringContaining,
+        ),
+      );
+      return true;
+    };
+    await until("each has its remedy", hasRemedies, WAIT_MILLIS);
+    await Bun.write(remotes[2]!.tls!["cert_file"] as string, "half a certificate");
+    expect((await untilProblem(box, "file unusable")).reason).toContain("TLS of leafnodes.remotes[2]");
+    await box.stop();
+  });
+
+  test("a round trip of seconds, and a sidecar's certificate that the other region will refuse", async () => {
+    const [east, west] = servers.sidecar;
+    foreign.renew(tlsBlocksOf(west).gateway);
+    const isRefused = async () =>
+      (await problemsAt(west)).some((each) => each.about === "east/1" && each.code !== undefined);
+    await until("east refuses the new certificate", isRefused, WAIT_MILLIS);
+    expect((await problemsAt(west)).find(({ about }) => about === "east/1")!.kind).toBe("next login fails");
+    delay([...world.cables("west/1").gateways, ...tunnels.taps("west")], 1_100);
+    for (const server of [east, servers.tunnel[0]]) {
+      const { reason } = await untilProblem(server, "slow round trip");
+      expect(reason).toMatch(/^a round trip to west(\/1)? takes \d+\.\d s/);
+    }
+  });
+});

@@ -1,0 +1,69 @@
+// What the rounds of the soak need from its servers. topology.ts has sidecars, and tunnels.ts has tunnels.
+
+import type { NatsConnection } from "@nats-io/transport-node";
+import type { JsonObject, Member } from "../../member.ts";
+import type { World } from "../../topology/world.ts";
+import type { FlowKind } from "../../traffic/flow.ts";
+import type { Path } from "./promises.ts";
+
+export type SetupName = "sidecars" | "tunnels";
+
+/** The places that have clients, each with the parts through which its messages reach the gateways. */
+export const PLACES = {
+  EAST: ["east"],
+  WEST: ["west"],
+  SOUTH: ["SOUTH"],
+  north: ["north"],
+  edge: ["edge", "north"],
+  DEPOT: ["DEPOT", "north"],
+  // The nats-servers of the super-cluster with tunnels.
+  "east-1": ["east"],
+  "west-1": ["west"],
+  "west-2": ["west"],
+  "north-1": ["north"],
+} as const;
+
+export type Place = keyof typeof PLACES;
+export type Part = (typeof PLACES)[Place][number];
+export type Route = readonly [FlowKind, from: Place, ...to: Place[]];
+
+/** The second one has the messages that fill a link. */
+export const ACCOUNTS = ["APP", "BULK"] as const;
+/** The rate of a full link. */
+export const FULL_BYTES_PER_SECOND = 200_000;
+export const LANES = [{ name: "bulk", subjects: ["bulk.>"], priority: -10, max_age: "1s" }];
+export const START_MILLIS = 90_000;
+
+export interface Setup extends AsyncDisposable {
+  readonly world: World;
+  readonly isthmuses: readonly Member[];
+  /** The names of the Isthmus servers that are never restarted, so that a leak in them has time to show. */
+  readonly lasting: readonly string[];
+  /** How often the holdings of a server are read at each look. The lowest values count. */
+  readonly samples: number;
+  /** One for each flow. */
+  readonly routes: readonly Route[];
+  /** Where the stream and its mirror are. `api`: the prefix of the stream's JetStream, if that is another. */
+  readonly mirror: { readonly from: Place; readonly to: Place; readonly api?: string };
+  /** The Isthmus server to which short-lived clients connect. */
+  readonly visited?: Member;
+  /** What the verdict must know about a route besides its parts. */
+  detailsOf(route: Route): Pick<Path, "followsDistance" | "connections">;
+  /** All servers, by the names that faults use for them. */
+  roles(): Map<string, Member>;
+  serversOf(part: Part): Member[];
+  client(place: Place, account?: string): Promise<NatsConnection>;
+  /** Waits until no server misses a connection. `isCalm`: and until no fault has an after-effect. */
+  whole(withinMillis: number, isCalm?: boolean): Promise<void>;
+  /** Writes a new certificate into the files of a server. */
+  certify(server: Member): JsonObject | undefined;
+  /** The gateway connections that passed a tunnel or nats-server when all was last whole. */
+  connectionsAt?(server: Member): string[];
+}
+
+export function bothWays(one: Place, other: Place): Route[] {
+  return [
+    ["messages", one, other],
+    ["messages", other, one],
+  ];
+}
