@@ -41,6 +41,8 @@ export class Flow {
   #subscribedAt: number[] = [];
   #subscriptions: Subscription[] = [];
   #timer: Timer | undefined;
+  /** Whether the interest had propagated before the first message. */
+  #isEstablished = false;
 
   /** Subscribes. A queue group has a member at each of `to`; other kinds have one receiver. */
   constructor(
@@ -69,6 +71,7 @@ export class Flow {
   static async established(from: NatsConnection, to: NatsConnection, options?: FlowOptions): Promise<Flow> {
     const flow = new Flow(from, [to], options);
     await reaches(from, to);
+    flow.#isEstablished = true;
     return flow.start();
   }
 
@@ -122,13 +125,14 @@ export class Flow {
     clearInterval(this.#timer);
   }
 
-  /** Stops publishing, waits for late messages, and counts from the first delivered message on. */
+  /** Stops publishing, waits for late messages, and counts. A flow that is not `established` counts from its
+   *  first delivered message on. */
   async stop(withinMillis = LAST_MILLIS): Promise<Delivery> {
     this.stopPublishing();
     // A last message that never arrives counts as lost.
     await this.flows(-1, withinMillis).catch(() => {});
     await Bun.sleep(LATE_MILLIS);
-    const first = this.fates.findIndex(({ copies }) => copies > 0);
+    const first = this.#isEstablished ? 0 : this.fates.findIndex(({ copies }) => copies > 0);
     return deliveryOf(this.fates.slice(Math.max(0, first)));
   }
 
