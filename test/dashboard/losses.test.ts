@@ -38,10 +38,8 @@ describeWith("lost messages", ["isthmus", "2.15"], () => {
   const lossesAt = async (name: string) => (await statusOf(name)).losses ?? [];
   const active = async () => (await statusOf("east/1")).regions[0]!.report!.active;
   const standby = async () => ((await active()) === "east/1" ? "east/2" : "east/1");
-  const flow = async () => {
-    const [from, to] = await Promise.all(
-      ["EAST", "WEST"].map((name) => world.client(name, { account: "APP" })),
-    );
+  const flow = async (clusters = ["EAST", "WEST"]) => {
+    const [from, to] = await Promise.all(clusters.map((name) => world.client(name, { account: "APP" })));
     return Flow.established(from!, to!);
   };
   const monthAt = async (name: string) => {
@@ -88,7 +86,8 @@ describeWith("lost messages", ["isthmus", "2.15"], () => {
   });
 
   test("a cut that outlasts the link is one record, which the standby and the other region show too", async () => {
-    const messages = await flow();
+    // Without messages towards east, west would lose nothing when its link closes, and make no record.
+    const [messages, returning] = [await flow(), await flow(["WEST", "EAST"])];
     const [name, other] = [await active(), await standby()];
     const cables = gatewayCables(
       world,
@@ -102,7 +101,7 @@ describeWith("lost messages", ["isthmus", "2.15"], () => {
     expect((await isthmus("status", "--url", world.member(name).monitorUrl)).code).toBe(1);
     repair();
     await messages.flows(1, WAIT_MILLIS);
-    const { lost } = await messages.stop();
+    const [{ lost }] = await Promise.all([messages.stop(), returning.stop()]);
     await settled();
     const ofEast = async (at: string) =>
       (await lossesAt(at)).filter(({ region, about }) => region === "east" && about === "west");
@@ -112,6 +111,8 @@ describeWith("lost messages", ["isthmus", "2.15"], () => {
       return all.every((each) => each.length === 1 && each[0]!.end === loss.end);
     };
     await until("all servers have the record", agree, WAIT_MILLIS);
+    const ofWest = (await lossesAt("west/1")).find(({ region }) => region === "west");
+    expect(ofWest).toMatchObject({ about: "east", causes: expect.arrayContaining(["disconnect", "closed"]) });
     expect(loss).toMatchObject({ uncounted: true, reported: false });
     // The servers' own events in the system account are lost too, if one is sent during the cut.
     expect(loss.accounts.filter((account) => account !== "SYS")).toEqual(["APP"]);
