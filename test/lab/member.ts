@@ -174,5 +174,8 @@ export function commandFor(kind: Kind): string[] {
   }
   const found = findNatsServer(kind);
   if (found === undefined) throw new Error(whyMissing(kind));
-  return [found.path];
+  // nats-server 2.10.29 starts the goroutine that sends Raft's messages before it stores the system account
+  // (`setSystemAccount` in server.go). If that goroutine runs at once on another thread, it has no account,
+  // and the server never answers the meta leader.
+  return kind === "2.10" ? ["env", "GOMAXPROCS=1", found.path] : [found.path];
 }
