@@ -18,8 +18,8 @@ interface Round {
   readonly dials: Dial[];
   /** How the link's own URL has failed; null while it has not. */
   own: "refused" | "silent" | null;
-  /** In the previous round, the link's own URL was silent while another tunnel answered. */
-  readonly isSecondTry: boolean;
+  /** The tunnel that answered in the previous round, in which the link's own URL failed; otherwise null. */
+  readonly answeredBefore: string | null;
   /** The result of dialing the other URL: the tunnel's name if it answered; false if the dial failed or there
    *  is no other URL; null while the dial is pending. */
   other: string | false | null;
@@ -72,12 +72,12 @@ export class Resumption {
     this.deadline = NEVER;
   }
 
-  #beginRound(isSecondTry = false): void {
+  #beginRound(answeredBefore: string | null = null): void {
     this.cancel();
     const { destination, url } = this.session.dial;
     const others = destination.urls.filter((each) => urlKey(each) !== urlKey(url));
     const other = others[this.#rounds++ % Math.max(1, others.length)];
-    const round: Round = { dials: [], own: null, isSecondTry, other: other === undefined ? false : null };
+    const round: Round = { dials: [], own: null, answeredBefore, other: other === undefined ? false : null };
     this.#round = round;
     for (const each of other === undefined ? [url] : [url, other]) {
       const isOwn = each === url;
@@ -105,16 +105,23 @@ export class Resumption {
     this.#review(round, now);
   }
 
-  #review({ own, isSecondTry, other }: Round, now: Millis): void {
+  #review({ own, answeredBefore, other }: Round, now: Millis): void {
+    // This refusal came right after another tunnel had answered, so the network works.
+    if (own === "refused" && answeredBefore !== null) return this.#peerIsGone(answeredBefore, now);
     if (own === null || other === null) return;
-    const { destination, url } = this.session.dial;
     if (other === false) {
       this.deadline = now + PAUSE_MILLIS;
       return;
     }
-    // Try once more. A dial times out before TCP retransmits its SYN, so the silence may be a single lost
-    // packet, which must not end the link.
-    if (own === "silent" && !isSecondTry) return this.#beginRound(true);
+    // One failure must not end the link. The network may have returned between the two dials, or a single SYN
+    // may have been lost: a dial times out before TCP retransmits it.
+    if (answeredBefore === null) return this.#beginRound(other);
+    this.#peerIsGone(other, now);
+  }
+
+  /** `other`: the name of the tunnel that has answered. */
+  #peerIsGone(other: string, now: Millis): void {
+    const { destination, url } = this.session.dial;
     destination.avoid(url, now);
     this.#giveUp(`${urlKey(url)} does not answer, but "${other}" does`);
   }
