@@ -67,7 +67,10 @@ const CASES: readonly (readonly [string, () => Promise<string> | string, KeyPair
   [
     "with a key whose checksum is wrong",
     async () =>
-      changed(await jwtOf(), (claims) => ({ ...claims, sub: `${claims["sub"]}`.replace(/.$/, "A") })),
+      changed(await jwtOf(), (claims) => ({
+        ...claims,
+        sub: `${claims["sub"]}`.replace(/.$/, (last) => (last === "A" ? "B" : "A")),
+      })),
   ],
   ["of an account", () => account.jwt],
   ["of an operator", () => String(operator.config()["operator"])],
