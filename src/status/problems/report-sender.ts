@@ -73,6 +73,8 @@ export class ReportSender {
     const found = problems();
     const options = gatewayOptionsOf(core)!;
     const audienceOf = ({ gateway }: RegionConnection) => rulesOfReader(options, gateway) && gateway;
+    // A tunnel has several connections from one gateway, and all get the same incidents.
+    const lossesFor = new Map<string, Pick<Report, "incidents">>();
     for (const audience of Map.groupBy(readers, audienceOf).values()) {
       const own = ownReport(core, found, audience[0]!.gateway);
       const report = certificateChanges === 0 ? own : { ...own, certificateChanges };
@@ -80,7 +82,9 @@ export class ReportSender {
         const isPeer = arePeers(options.identity.gateway, gateway);
         const forPeer = isPeer ? { rulesDigest: core.rulesDigest.of(options) } : {};
         const removed = session instanceof GatewayInbound ? this.#removed(session) : [];
-        const losses = lossFields(core, this.incidents, gateway);
+        const losses = lossesFor.getOrInsertComputed(gateway, () =>
+          lossFields(core, this.incidents, gateway),
+        );
         this.#sendTo(session, rulesOfReader(options, gateway), { ...report, ...forPeer, removed, ...losses });
       }
     }
