@@ -7,7 +7,7 @@
 # delete them and run the same command. Only the user who runs the command can read the files.
 #
 # The first run also creates the certificate authority, FOLDER/ca.crt and FOLDER/ca.key, and the gateways' password,
-# FOLDER/password. All regions must use the same authority. Do not copy ca.key to servers: whoever has this key can create
+# FOLDER/password. All regions must use the same authority. Do not copy ca.key to servers: anyone with this key can create
 # a certificate and join as a region.
 #
 # With --region, an intermediate authority of that region signs the certificates, and FOLDER/NAME also gets its region.crt.

@@ -6,7 +6,7 @@ import type { Millis } from "../../lib/clock.ts";
 import { Shares } from "../../lib/shares.ts";
 import type { Refusals } from "./refusals.ts";
 
-/** A payer is whoever is charged for the match cost of some interest. It is the id of a connection to a
+/** The match cost of interest is charged to a payer. A payer is the id of a connection to a
  *  region, or one of these two constants. */
 export const Payer = {
   /** The cluster, and all clients, leaf nodes and routes of this server. */

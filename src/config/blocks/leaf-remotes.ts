@@ -227,8 +227,7 @@ function checkInspect(remotes: readonly LeafRemoteSettings[], locations: Locatio
 /**
  * Warns about `request_isolation`. Two sidecars of one cluster detect each other by their presence
  * subscriptions in that cluster, and isolation hides these subscriptions. Both sidecars would then be active.
- * A message that one sidecar delivers from another region would be forwarded back to that region by the other
- * sidecar.
+ * Each sidecar would send the other sidecar's incoming messages back to their region.
  */
 export function checkIsolation(remotes: readonly LeafRemoteSettings[], locations: Locations): void {
   const message =
