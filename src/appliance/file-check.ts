@@ -6,7 +6,7 @@ import { type Change, planOf } from "../config/plan.ts";
 import type { Loaded } from "../config/read/read.ts";
 import type { Millis } from "../lib/clock.ts";
 import { attempt, type Load, publicError } from "./control.ts";
-import { WatchedFiles } from "./secrets/watched-files.ts";
+import { isSpecial, WatchedFiles } from "./secrets/watched-files.ts";
 
 /** Interval at which an unusable configuration is read again, even if it has not changed. It may name a file
  *  that has been created in the meantime. */
@@ -74,15 +74,5 @@ export class FileCheck {
     const others = loaded.files.keys().filter((file) => !loaded.secretFiles.includes(file));
     this.#watched = new WatchedFiles(isUnreadable ? [] : [this.#file!, ...others]);
     if (isReload) this.#watched.readAgain();
-  }
-}
-
-/** Whether the path exists and is not a regular file. */
-function isSpecial(file: string): boolean {
-  try {
-    return !statSync(file).isFile();
-  } catch {
-    // The load that follows reports the reason.
-    return false;
   }
 }

@@ -46,10 +46,6 @@ export function sumOfTraffic(all: readonly Trafficz[]): Trafficz {
     const sum = { ...group[0]!, ...sumOfVolumes(group), ...sumOfField(group, "cost") };
     return { ...sum, share: sum.bytes / Math.max(1, bytesOfLink(links.get(linkText(sum))!)) };
   });
-  const totals = byVerdict((verdict) => {
-    const own = rows.filter((row) => row.verdict === verdict);
-    return { ...sumOfVolumes(own), rows: own.length };
-  });
   const names = all.map(({ server_name }) => server_name);
   const { now, period, active } = all[0]!;
   const others = new Set(all.flatMap(({ other_tunnels = [] }) => other_tunnels)).difference(new Set(names));
@@ -63,7 +59,7 @@ export function sumOfTraffic(all: readonly Trafficz[]): Trafficz {
     period,
     seconds: Math.max(...all.map(({ seconds }) => seconds)),
     links: [...links.values()],
-    totals,
+    totals: totalsOf(rows),
     rows,
   };
 }
@@ -80,7 +76,15 @@ function sumOfLinks(links: readonly LinkTraffic[]): LinkTraffic {
   };
 }
 
-function byVerdict<T>(of: (verdict: Verdict) => T): Record<Verdict, T> {
+/** The volume and the number of the rows of each verdict. */
+export function totalsOf(rows: readonly TrafficRow[]): Trafficz["totals"] {
+  return byVerdict((verdict) => {
+    const own = rows.filter((row) => row.verdict === verdict);
+    return { ...sumOfVolumes(own), rows: own.length };
+  });
+}
+
+export function byVerdict<T>(of: (verdict: Verdict) => T): Record<Verdict, T> {
   return { sent: of("sent"), denied: of("denied"), dropped: of("dropped") };
 }
 

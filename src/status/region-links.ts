@@ -1,6 +1,7 @@
 // Gives monitoring the connections to other regions and their state. Each function works both for a tunnel
 // and for a server with gateways of its own.
 
+import { regionOf } from "../lib/region-name.ts";
 import type { Core } from "../server/core.ts";
 import { type RegionState, regionStates } from "../server/gateways/region-states.ts";
 import {
@@ -22,6 +23,11 @@ export type RegionRemote = GatewayRemote | Destination;
 /** null: the server has no `gateway` block. */
 export function gatewayOptionsOf({ options }: Core): GatewayOptions | null {
   return options.gateway ?? options.tunnel ?? null;
+}
+
+/** The region of this server; "" if it has no `gateway` block. */
+export function ownRegion(core: Core): string {
+  return regionOf(gatewayOptionsOf(core)?.identity.gateway ?? "");
 }
 
 /** The lanes and the price of the connections to a gateway. */

@@ -1,8 +1,7 @@
 // What /statusz shows only of a tunnel: the tunnels of its region, the nats-servers that use each, and the
 // messages that its rules have denied.
 
-import { KEPT_TEXT_MAX } from "../lib/limits.ts";
-import { printable } from "../lib/printable.ts";
+import { printable, printableName } from "../lib/printable.ts";
 import type { DeniedMessages, RegionTunnel } from "../monitoring-api/shapes/statusz.ts";
 import type { Core } from "../server/core.ts";
 import { partsOfAccountKey } from "../server/statistics/totals.ts";
@@ -15,7 +14,7 @@ const ACCOUNTS_MAX = 5;
 
 /** The name of the nats-server that a socket leads to. It is peer input, so it is truncated and escaped. */
 export function serverNameOf({ serverName, serverId }: TunnelSession): string {
-  return printable((serverName || serverId).slice(0, KEPT_TEXT_MAX));
+  return printableName(serverName || serverId);
 }
 
 /** Returns the region's other tunnels by name, each with its reply to the last census. The census is the

@@ -7,7 +7,7 @@ import { loginFor } from "../accounts/passwords.ts";
 import type { Millis } from "../lib/clock.ts";
 import { Lasting } from "../lib/lasting.ts";
 import { KEPT_TEXT_MAX, REGION_URL_MAX } from "../lib/limits.ts";
-import { printable } from "../lib/printable.ts";
+import { printableName } from "../lib/printable.ts";
 import type { DialFailure } from "../sessions/common/close.ts";
 import type { ServerUrl } from "../sessions/dialing/server-url.ts";
 import { lineOf } from "./addresses.ts";
@@ -66,7 +66,7 @@ export class Census {
   /** Records the id and name of the server of our cluster to which this socket leads. */
   seen({ serverId, serverName }: TunnelSession, servers = this.#servers): void {
     if (servers.size >= REGION_URL_MAX || serverId.length > KEPT_TEXT_MAX) return;
-    servers.set(serverId, printable(serverName.slice(0, KEPT_TEXT_MAX)) || serverId);
+    servers.set(serverId, printableName(serverName) || serverId);
   }
 
   /** Returns the name of one of our nats-servers, or its id if the name is unknown. */

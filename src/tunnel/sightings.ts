@@ -2,8 +2,7 @@
 // problems.
 
 import type { Millis } from "../lib/clock.ts";
-import { KEPT_TEXT_MAX } from "../lib/limits.ts";
-import { printable } from "../lib/printable.ts";
+import { printableName } from "../lib/printable.ts";
 
 /** Peers choose the names. Beyond this number, the oldest is forgotten. */
 const NAMES_MAX = 32;
@@ -23,7 +22,7 @@ export class Sightings {
   constructor(private readonly isNew: (name: string) => void) {}
 
   note(text: string, detail: string, now: Millis): void {
-    const name = printable(text.slice(0, KEPT_TEXT_MAX));
+    const name = printableName(text);
     const since = this.#all.get(name)?.since;
     this.#all.delete(name);
     this.#all.set(name, { name, detail, since: since ?? now, lastAt: now });

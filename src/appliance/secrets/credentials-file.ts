@@ -1,11 +1,10 @@
 // Reads one .creds file, with which a leaf node connection logs in at its hub.
 
-import { statSync } from "node:fs";
 import { parseCredentials } from "../../accounts/credentials.ts";
 import { readClaims } from "../../accounts/jwt/claims.ts";
 import { readFile } from "../../config/load.ts";
 import type { LeafCredentials } from "../../sessions/leaf/options.ts";
-import { stateOf } from "./watched-files.ts";
+import { isSpecial, stateOf } from "./watched-files.ts";
 
 export interface FileContent {
   /**
@@ -26,18 +25,6 @@ export function readCredentialsFile(file: string, before: FileContent | undefine
   const parsed = parseCredentials(read.text);
   if (parsed === null) return { state, content: `${file}: not a .creds file with a user JWT and its seed` };
   return { state, content: { ...parsed, ...claimsOf(parsed.jwt) } };
-}
-
-/**
- * Whether the path is not a regular file. Such a path is not read, because opening a pipe would block the
- * process.
- */
-function isSpecial(file: string): boolean {
-  try {
-    return !statSync(file).isFile();
-  } catch {
-    return false;
-  }
 }
 
 /** Reads the claims of a user JWT. Its signature is not verified here, because the hub does that. */

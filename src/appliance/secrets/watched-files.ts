@@ -56,3 +56,14 @@ export function stateOf(file: string): string {
     return "absent";
   }
 }
+
+/** Whether the path exists and is not a regular file. Such a path must not be read, because opening a pipe
+ *  would block the process. */
+export function isSpecial(file: string): boolean {
+  try {
+    return !statSync(file).isFile();
+  } catch {
+    // The read that follows reports the reason.
+    return false;
+  }
+}

@@ -12,13 +12,7 @@ import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { problemsOfRegions, reportsByRegion, type ServerReport } from "../../status/problems/all-regions.ts";
 import { type ProblemSource, problemsOfServer } from "../../status/problems/problems.ts";
 import { lossesOfRegions } from "../../status/problems/region-losses.ts";
-import {
-  connectionsOf,
-  gatewayOptionsOf,
-  statesOf,
-  updateCounts,
-  usageOf,
-} from "../../status/region-links.ts";
+import { connectionsOf, ownRegion, statesOf, updateCounts, usageOf } from "../../status/region-links.ts";
 import { socketsTo } from "../../status/tunnel-outages.ts";
 import { deniedMessagesOf, tunnelsOfRegion } from "../../status/tunnel-status.ts";
 import { omitEmpty } from "../common/response.ts";
@@ -63,7 +57,7 @@ export function statusOf(
       ...(first === undefined ? { unknown: whyUnknown(sessions) } : { report: figuresOf(first) }),
     };
   });
-  const name = regionOf(gatewayOptionsOf(core)?.identity.gateway ?? "");
+  const name = ownRegion(core);
   return {
     now: dateText(dateOf(core.world.clock)),
     server_name: core.options.client.serverName,

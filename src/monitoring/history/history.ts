@@ -3,7 +3,6 @@
 
 import { dateOf, type Millis } from "../../lib/clock.ts";
 import { Lasting } from "../../lib/lasting.ts";
-import { regionOf } from "../../lib/region-name.ts";
 import { PRODUCT_VERSION } from "../../lib/version.ts";
 import type { EventKind, Historyz, ServerEvent } from "../../monitoring-api/shapes/history.ts";
 import type { Problem } from "../../monitoring-api/shapes/servers.ts";
@@ -11,7 +10,7 @@ import { findingsOf } from "../../monitoring-api/status.ts";
 import type { Core } from "../../server/core.ts";
 import { CHANGE_REASONS, type ChangeCause } from "../../sidecar/failover/status.ts";
 import { keyOfEntry } from "../../status/problems/all-regions.ts";
-import { gatewayOptionsOf } from "../../status/region-links.ts";
+import { ownRegion } from "../../status/region-links.ts";
 import { TrafficPeriods } from "../../status/traffic/periods.ts";
 import type { Sliced } from "../common/slices.ts";
 import type { HistorySource } from "../common/source.ts";
@@ -46,7 +45,7 @@ export class History implements HistorySource {
   constructor(private readonly core: Core) {
     this.subjects = TrafficPeriods.start(core);
     this.#traffic = new TrafficHistory(core);
-    this.#region = regionOf(gatewayOptionsOf(core)?.identity.gateway ?? "");
+    this.#region = ownRegion(core);
     this.#add(core.now(), "start", `${core.options.client.serverName}, version ${PRODUCT_VERSION}`);
   }
 

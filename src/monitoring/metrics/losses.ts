@@ -1,6 +1,7 @@
 // The metrics of the last hour's losses.
 
-import { lossesOfRegions, ownRegion } from "../../status/problems/region-losses.ts";
+import { lossesOfRegions } from "../../status/problems/region-losses.ts";
+import { ownRegion } from "../../status/region-links.ts";
 import type { MonitorSource } from "../common/source.ts";
 import type { MetricsWriter } from "./catalogue.ts";
 import { labelsOf } from "./text.ts";

@@ -2,8 +2,8 @@
 // Every server is asked, because a leaf node of one server sees nothing of the gateways of another server.
 
 import type { Millis } from "../../lib/clock.ts";
-import { KEPT_TEXT_MAX, REGION_URL_MAX } from "../../lib/limits.ts";
-import { printable } from "../../lib/printable.ts";
+import { REGION_URL_MAX } from "../../lib/limits.ts";
+import { printableName } from "../../lib/printable.ts";
 import { membersOf, readObject, text } from "../../protocol/documents.ts";
 
 export const GATEWAYS_REQUEST = "$SYS.REQ.SERVER.PING.GATEWAYZ";
@@ -43,10 +43,6 @@ export class ClusterGateways {
     if (server === null || text(server, "cluster") !== cluster) return;
     const outbound = membersOf(response!.get("data"))?.get("outbound_gateways");
     const names = typeof outbound === "object" ? Object.keys(outbound ?? {}) : [];
-    this.#current.set(shown(text(server, "name")), names.slice(0, GATEWAYS_MAX).map(shown));
+    this.#current.set(printableName(text(server, "name")), names.slice(0, GATEWAYS_MAX).map(printableName));
   }
-}
-
-function shown(name: string): string {
-  return printable(name.slice(0, KEPT_TEXT_MAX));
 }

@@ -10,7 +10,7 @@ import type { Incident } from "../../protocol/incident.ts";
 import { REPORT_INCIDENTS_MAX } from "../../protocol/report.ts";
 import type { Core } from "../../server/core.ts";
 import { About, type IncidentLog, type JoinedIncident, joined, recentOf } from "../incidents/incident-log.ts";
-import { gatewayOptionsOf } from "../region-links.ts";
+import { gatewayOptionsOf, ownRegion } from "../region-links.ts";
 import { receivedReports } from "./all-regions.ts";
 import { rulesOfReader } from "./own-report.ts";
 
@@ -60,10 +60,6 @@ export function lossesOfRegions(core: Core, own: readonly Incident[]): RegionLos
   });
   reported.sort((one, other) => Date.parse(other.end) - Date.parse(one.end));
   return [...joined(own).map((incident) => lossOf(name, incident, false)), ...reported];
-}
-
-export function ownRegion(core: Core): string {
-  return regionOf(gatewayOptionsOf(core)?.identity.gateway ?? "");
 }
 
 function lossOf(region: string, incident: JoinedIncident, reported: boolean): RegionLoss {

@@ -5,7 +5,7 @@ import type { Millis } from "../../lib/clock.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import { PERIODS, type TrafficPeriod } from "../../monitoring-api/shapes/trafficz.ts";
 import type { Core } from "../../server/core.ts";
-import { gatewayOptionsOf, linkOptionsOf, updateCounts, usageOf } from "../region-links.ts";
+import { gatewayOptionsOf, linkOptionsOf, ownRegion, updateCounts, usageOf } from "../region-links.ts";
 import { folded, trimmed } from "./folding.ts";
 import { Interval } from "./interval.ts";
 import type { Row } from "./row.ts";
@@ -134,9 +134,9 @@ export class TrafficPeriods {
       unwantedBytes: bytes,
     }));
     // Leave out our own region: the heartbeats between the servers of a pair are not cross-region traffic.
-    const ownRegion = regionOf(gatewayOptionsOf(core)!.identity.gateway);
+    const own = ownRegion(core);
     const regions = [
-      ...sent.filter(({ region, plainBytes }) => region !== ownRegion && plainBytes > 0),
+      ...sent.filter(({ region, plainBytes }) => region !== own && plainBytes > 0),
       ...unwanted,
     ];
     return { from: interval.from, rows: { values: () => interval.rows() }, regions };

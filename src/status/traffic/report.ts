@@ -14,7 +14,7 @@ import {
   VERDICTS,
   type Verdict,
 } from "../../monitoring-api/shapes/trafficz.ts";
-import { sortedRows, sumOfVolumes } from "../../monitoring-api/traffic.ts";
+import { byVerdict, sortedRows, sumOfVolumes, totalsOf } from "../../monitoring-api/traffic.ts";
 import type { Core } from "../../server/core.ts";
 import { countingServerOf } from "./counting-server.ts";
 import type { Bucket, RegionSums, TrafficPeriods } from "./periods.ts";
@@ -58,17 +58,13 @@ export function* trafficOf(
       rows.push(...shownRows(row, link).filter((shown) => !verdict || shown.verdict === verdict));
     }
   }
-  const totalOf = (name: Verdict) => {
-    const all = rows.filter((row) => row.verdict === name);
-    return { ...sumOfVolumes(all), rows: all.length };
-  };
   return {
     ...countingServerOf(core),
     enabled: core.options.countsTraffic !== false,
     period,
     seconds: Math.max(1, Math.round((now - bucket.from) / 1_000)),
     links: links.sort((a, b) => byText(a.region, b.region) || byText(b.direction, a.direction)),
-    totals: { sent: totalOf("sent"), denied: totalOf("denied"), dropped: totalOf("dropped") },
+    totals: totalsOf(rows),
     rows: sortedRows(rows, sort).slice(0, limit),
   };
 }
@@ -85,7 +81,7 @@ function linksOf({ rows, regions }: Bucket, seesUnwanted: boolean): { link: Link
   const sums = new Map(regions.map((each) => [each.region, each]));
   const linkOf = (region: string, direction: TrafficDirection, counted: Row[]) => {
     const volumeOf = (verdict: Verdict) => rounded(sumOfVolumes(counted.map((row) => VOLUMES[verdict](row))));
-    const volumes = { sent: volumeOf("sent"), denied: volumeOf("denied"), dropped: volumeOf("dropped") };
+    const volumes = byVerdict(volumeOf);
     const sent = direction === "outbound" ? sums.get(region) : undefined;
     const savings = sent === undefined ? {} : savingsOf(sent, seesUnwanted);
     return { link: { region: printable(region), direction, ...volumes, ...savings }, counted };
