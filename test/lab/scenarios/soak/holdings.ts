@@ -97,7 +97,9 @@ async function lowestHoldingOf(server: Member, topology: Setup): Promise<Holding
 
 async function holdingOf(server: Member, topology: Setup): Promise<Holding> {
   const probed = await probe(server);
-  const descriptors = descriptorsOf(server).length - 2 * (topology.connectionsAt?.(server).length ?? 0);
+  // The runtime reads its own files in /proc now and then, and closes them at once.
+  const open = descriptorsOf(server).filter((name) => !name.startsWith("/proc/"));
+  const descriptors = open.length - 2 * (topology.connectionsAt?.(server).length ?? 0);
   const answer = await fetch("http://isthmus/-/state", {
     unix: server.config["admin"] as string,
     keepalive: false,
