@@ -340,7 +340,10 @@ const OPERATIONS: readonly Fault[] = [
   ...at([...GATEWAY_ROLES, "edge"], "full disk: the log cannot be written", "nothing", diskFull, {
     seconds: LONG,
   }),
-  ...at(["north"], `crowd: ${WAVES * WAVE} clients come and go`, "nothing", crowded),
+  // A backlog of bulk messages that grows during all waves would look like a leak.
+  ...at(["north"], `crowd: ${WAVES * WAVE} clients come and go`, "nothing", crowded, {
+    holds: ["north", "bulk"],
+  }),
 ];
 
 export const FAULTS: readonly Fault[] = [...KILLS, ...FREEZES, ...CUTS, ...SLOW, ...OPERATIONS];
