@@ -15,12 +15,13 @@ guardProcesses();
 
 // The printed commands must quote this name.
 const dir = mkdtempSync(join(tmpdir(), "isthmus demo's-"));
-/** Its working, home and temporary folder. */
+/** Its working, home, temporary and state folder. */
 const empty = join(dir, "empty");
 let demo: ServerProcess;
 
 function start(ready: RegExp): Promise<ServerProcess> {
-  const command = ["env", "-i", `HOME=${empty}`, `TMPDIR=${empty}`, join(dir, "isthmus"), "demo"];
+  const folders = ["HOME", "TMPDIR", "STATE_DIRECTORY"].map((name) => `${name}=${empty}`);
+  const command = ["env", "-i", ...folders, join(dir, "isthmus"), "demo"];
   return ServerProcess.start({ name: "demo", command, cwd: empty, ready, readyWithinMillis: 90_000 });
 }
 
