@@ -90,6 +90,7 @@ describeUnless(whyNoFleet, "sidecars:", () => {
     const said = await losesNothing(() => run(INSTALL_EAST));
     expect(said.match(/^gw-\d(?=.*deny)/gm)).toEqual(["gw-1", "gw-2", "gw-2", "gw-1"]);
     await expectDenied("nats", "west.secret");
+    await answers("nats", "west.open");
   });
 
   test("a rebuilt host equals the other one, and applies the rule when it takes over", async () => {
