@@ -3,6 +3,7 @@
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
+import { HEALTHY } from "../lab/monitoring/commands.ts";
 import { guardProcesses } from "../lab/process.ts";
 import { describeUnless } from "../lab/skip.ts";
 import { NATS_CHART } from "../lab/tools/helm.ts";
@@ -132,8 +133,8 @@ describeUnless(whyNoCluster(), "tunnels beside NATS's chart", () => {
     await allUseTunnels();
     for (const pod of REGIONS.flatMap((region) => podsOf(region, TUNNEL_PODS))) {
       const status = () => pod.exec("isthmus", "status");
-      await until("it finds no problem", async () => (await status()).code === 0, 60_000).catch(() => {});
-      expect(await status()).toEqual(SUCCESS);
+      await until("it finds nothing", async () => HEALTHY.test((await status()).out), 60_000).catch(() => {});
+      expect(await status()).toEqual({ code: 0, out: expect.stringMatching(HEALTHY) });
     }
   });
 

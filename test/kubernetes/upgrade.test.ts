@@ -6,6 +6,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { startWithFile } from "../lab/member.ts";
+import { HEALTHY } from "../lab/monitoring/commands.ts";
 import { guardProcesses, type ServerProcess } from "../lab/process.ts";
 import { describeUnless } from "../lab/skip.ts";
 import { findNatsServer } from "../lab/tools/nats-server.ts";
@@ -99,9 +100,9 @@ describeUnless(whyNoCluster(), "the chart", () => {
     for (const region of REGIONS) expect(await deploy(region)).toMatchObject(DEPLOYED);
     await expect(api.request("POST", "/api/v1/namespaces/east/pods", asRoot)).rejects.toThrow("PodSecurity");
     const status = () => eastPods()[0]!.exec("isthmus", "status");
-    await until("isthmus status finds no problem", async () => (await status()).code === 0, 60_000).catch(
-      () => {},
-    );
+    const isHealthy = async () => HEALTHY.test((await status()).out);
+    await until("isthmus status finds nothing", isHealthy, 60_000).catch(() => {});
+    expect((await status()).out).toMatch(HEALTHY);
     expect(await status()).toMatchObject({ code: 0, out: expect.stringContaining("west") });
   });
 

@@ -3,6 +3,7 @@
 import { afterEach, beforeEach, expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { HEALTHY } from "../lab/monitoring/commands.ts";
 import { blocksOf, readPage, Stage, whyNoPages } from "../lab/page.ts";
 import { guardProcesses } from "../lab/process.ts";
 import { describeUnless, testUnless, whyNo } from "../lab/skip.ts";
@@ -32,8 +33,11 @@ const SIDECARS = "gw-1.east,gw-2.east,gw-1.west,gw-2.west";
 /** A page with one block. */
 const block = (marks: string, text: string): string => `\`\`\`${marks}\n${text}\n\`\`\`\n`;
 
+/** Fails unless `isthmus status` has neither problems nor notices, and shows its output. */
+const STATUS = `isthmus status >status.txt; cat status.txt; grep -qP '${HEALTHY.source}' status.txt`;
+
 /** Each sidecar names the active servers of both regions, so it has the other region's report. */
-const NO_PROBLEMS = `${block(`sh run at=${SIDECARS}`, "isthmus status")}\nIt prints \`east/\` and \`west/\`.\n`;
+const NO_PROBLEMS = `${block(`sh run at=${SIDECARS}`, STATUS)}\nIt prints \`east/\` and \`west/\`.\n`;
 
 const INSTALL = block(
   "sh run",
@@ -108,7 +112,7 @@ describeUnless(why, "every command does what the page says:", () => {
     const [keys, commands] = section.split("Restart the box");
     await stage.stop("gw-1.east");
     await stage.follow(keys + block("sh start at=gw-1.east", "systemctl start isthmus") + commands);
-    await stage.follow(block("sh run at=gw-1.east", "isthmus status"));
+    await stage.follow(block("sh run at=gw-1.east", STATUS));
   });
 
   test.each([

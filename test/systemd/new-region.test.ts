@@ -2,6 +2,7 @@
 // says, under traffic: `bun run test systemd`. The tests build on each other.
 
 import { beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { HEALTHY } from "../lab/monitoring/commands.ts";
 import { describeUnless } from "../lab/skip.ts";
 import {
   answers,
@@ -124,7 +125,7 @@ describeUnless(whyNoFleet, "a new region behind tunnels:", () => {
       /created/,
     );
     await prints("west-1", `${NATS} request stored ''`, /"stream":"NORTH"/);
-    for (const host of [...OLD_HOSTS, ...HOSTS.north]) await prints(host, "isthmus status", /no problems/);
+    for (const host of [...OLD_HOSTS, ...HOSTS.north]) await prints(host, "isthmus status", HEALTHY);
   });
 
   test("revert leaves a server alone whose gateways were edited", async () => {

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { isthmus } from "../../lab/admin.ts";
 import { freeze, kill, type Repair } from "../../lab/faults/faults.ts";
 import type { JsonObject } from "../../lab/member.ts";
+import { HEALTHY } from "../../lab/monitoring/commands.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { descriptionOf, SMALLEST, socketOf, withGateways, withLogin } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
@@ -17,7 +18,6 @@ guardProcesses();
 
 const WEST = ["west/1", "west/2"];
 const account = "APP";
-const HEALTHY = /^no problems(?!, \d+ notice)/;
 
 let world: World;
 

@@ -36,3 +36,7 @@ export async function untilNoProblem(members: readonly Member[], kind?: string):
     findingsOf(status).every((each) => kind !== undefined && each.kind !== kind);
   for (const member of members) await untilStatus(member, `no ${kind ?? "problem"}`, isOver);
 }
+
+/** The first line of `isthmus status` without problems and notices. The exit code does not tell: it is 0
+ *  while a missing standby or different rules are still notices. */
+export const HEALTHY = /^no problems(?!, \d+ notice)/;
