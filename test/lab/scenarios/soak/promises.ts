@@ -159,6 +159,15 @@ function heldUp(event: Event, events: readonly Event[]): number {
     : 0;
 }
 
+/** From when the sending region can notice a failover: if its server is frozen, from when it runs again.
+ *  Source: high-availability.md. */
+function noticeableAt(event: Event, path: Path, events: readonly Event[]): number {
+  const sender = path.parts[path.parts.indexOf(event.parts[0]!) - 1];
+  const freeze = events.find(({ effect, parts }) => effect === "wait" && parts.join() === sender);
+  const isMissed = freeze !== undefined && freeze.from <= event.from + SILENT_MILLIS;
+  return isMissed && event.connections === undefined ? Math.max(event.from, freeze.to) : event.from;
+}
+
 /** When messages of the path may be delayed, and lost. Delays are in the order in which they begin. */
 function exceptionsOf(
   path: Path,
@@ -170,7 +179,7 @@ function exceptionsOf(
     if (!isOnPath(event, path)) continue;
     const { effect, from, to } = combined(event, path, events);
     if (typeof effect === "number")
-      losses.push([from, from + effect + heldUp(event, events) + machineMillis]);
+      losses.push([from, noticeableAt(event, path, events) + effect + heldUp(event, events) + machineMillis]);
     if (effect === "delay") delays.push([from, recovered(to), SLOW_MILLIS]);
     if (effect === "wait") delays.push([from, recovered(to), Number.POSITIVE_INFINITY]);
     const isMisled = effect === SILENT_MILLIS && path.followsDistance === true;

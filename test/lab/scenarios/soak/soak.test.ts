@@ -86,6 +86,14 @@ test("a switchover may wait two seconds for a silent server of another region", 
   expect(broken(8, LOST, { events: [degraded, fault(3_000, "west")] })).not.toBe("");
 });
 
+test("a frozen sender misses a failover until it runs again, and a frozen receiver excuses nothing", () => {
+  const events = [fault(500), fault("wait", "SOUTH")];
+  const fromSouth = { parts: ["SOUTH", "east"] } as const;
+  expect(broken(7, LOST, { events }, fromSouth)).toBe("");
+  expect(broken(9, LOST, { events }, fromSouth)).toBe("were lost after the promised time");
+  expect(broken(7, LOST, { events })).toBe("were lost after the promised time");
+});
+
 test("a slow link may delay a message by a second, and a cut one until it is back", () => {
   expect(broken(3, { arrivedAt: 5_000 }, { events: [fault("delay")] })).not.toContain("arrived late");
   expect(broken(3, { arrivedAt: 7_000 }, { events: [fault("delay")] })).toContain("arrived late");
