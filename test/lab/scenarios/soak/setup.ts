@@ -33,6 +33,10 @@ export const ACCOUNTS = ["APP", "BULK"] as const;
 export const FULL_BYTES_PER_SECOND = 200_000;
 export const LANES = [{ name: "bulk", subjects: ["bulk.>"], priority: -10, max_age: "1s" }];
 export const START_MILLIS = 90_000;
+/** Problems that do not count against a recovery. A link is listed as too slow for ten seconds after its last
+ *  loss. The soak pauses its traffic between rounds, which after a new rule looks like that rule's effect;
+ *  messages that a rule really stops are found as lost. */
+export const IGNORED_PROBLEMS = ["link too slow", "rule stops traffic"];
 
 export interface Setup extends AsyncDisposable {
   readonly world: World;

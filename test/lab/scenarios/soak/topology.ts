@@ -23,6 +23,7 @@ import {
   ACCOUNTS,
   bothWays,
   FULL_BYTES_PER_SECOND,
+  IGNORED_PROBLEMS,
   LANES,
   type Part,
   type Place,
@@ -136,8 +137,7 @@ export class Topology implements Setup {
   /** Waits until each pair has an active server and a standby, and no Isthmus server misses a connection.
    *  `isCalm`: and no switchover would have to wait. */
   async whole(withinMillis: number, isCalm = false): Promise<void> {
-    // A link is listed as too slow for ten seconds after its last loss.
-    const ignored = isCalm ? ["link too slow"] : ["link too slow", "switchovers damped"];
+    const ignored = isCalm ? IGNORED_PROBLEMS : [...IGNORED_PROBLEMS, "switchovers damped"];
     const isRecovered = async (): Promise<boolean> => {
       for (const server of this.isthmuses) {
         const problems = await problemsAt(server);

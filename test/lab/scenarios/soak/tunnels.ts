@@ -17,6 +17,7 @@ import {
   ACCOUNTS,
   bothWays,
   FULL_BYTES_PER_SECOND,
+  IGNORED_PROBLEMS,
   LANES,
   type Part,
   PLACES,
@@ -44,8 +45,6 @@ const ROUTES: readonly Route[] = [
   ["new subscriptions", "north-1", "west-2"],
 ];
 
-/** A full link is listed for some seconds after it has recovered. */
-const IGNORED_PROBLEMS = ["link too slow", "account fills link"];
 /** The wait after a killed tunnel takes 30 seconds, and must not keep the tunnels busy with requests. */
 const POLL_MILLIS = 200;
 
@@ -119,8 +118,9 @@ export class Tunnels implements Setup {
     const isRecovered = async (): Promise<boolean> => {
       await Bun.sleep(POLL_MILLIS);
       await this.#traceConnections(isCalm);
+      const ignored = [...IGNORED_PROBLEMS, "account fills link"];
       for (const tunnel of isCalm ? this.isthmuses : []) {
-        const problems = (await problemsAt(tunnel)).filter(({ kind }) => !IGNORED_PROBLEMS.includes(kind));
+        const problems = (await problemsAt(tunnel)).filter(({ kind }) => !ignored.includes(kind));
         if (problems.length > 0) throw new Error(`${tunnel.name}: ${JSON.stringify(problems)}`);
       }
       return true;
