@@ -23,17 +23,14 @@ const INCIDENT_SAVE_MILLIS: Millis = 5_000;
 /** Maximum time that a stop waits for the last write, in case the disk hangs. */
 const STOP_MILLIS: Millis = 2_000;
 
-/**
- * Returns null without a state folder. Of several folders in systemd's STATE_DIRECTORY, the first is used.
- */
+/** Returns null without a state folder. */
 export function stateFileOf(
   { stateDir, serverName }: Pick<Configuration, "stateDir" | "serverName">,
   core: Core,
   incidents: Incidents,
 ): StateFile | null {
-  const folder = stateDir ?? process.env["STATE_DIRECTORY"]?.split(":")[0] ?? "";
   const owner = `${gatewayOptionsOf(core)?.identity.gateway ?? ""} ${serverName ?? ""}`;
-  return folder === "" ? null : new StateFile(join(folder, FILE_NAME), owner, core, incidents);
+  return stateDir === null ? null : new StateFile(join(stateDir, FILE_NAME), owner, core, incidents);
 }
 
 export class StateFile {

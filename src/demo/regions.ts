@@ -76,8 +76,6 @@ async function start(number: number, gateway: { name: string; [key: string]: unk
     no_auth_user: "demo",
     gateway,
   };
-  // The image sets this variable, and the folder may hold the state of a real server.
-  delete process.env["STATE_DIRECTORY"];
   const load = () => loadText(JSON.stringify(settings), gateway.name, { environment: {} });
   const server = new IsthmusServer(load(), async () => load());
   await server.start();

@@ -5,6 +5,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, symlinkSync, wri
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { stateFileOf } from "../../src/appliance/state-file.ts";
+import { loadText } from "../../src/config/load.ts";
 import { Incidents } from "../../src/status/incidents/incidents.ts";
 import { STATE_BYTES_MAX } from "../../src/status/incidents/saved-state.ts";
 import { usageOf } from "../../src/status/region-links.ts";
@@ -57,10 +58,11 @@ test("a server that forwarded and has not stopped has crashed", async () => {
 
 test("the folder is systemd's, unless one is configured", async () => {
   const folder = newFolder();
-  expect(started(null).file).toBeNull();
-  process.env["STATE_DIRECTORY"] = `${folder}:/other`;
-  const { file } = started(null);
-  delete process.env["STATE_DIRECTORY"];
+  const folderOf = (text: string, STATE_DIRECTORY?: string) =>
+    loadText(text, "test.yaml", { environment: { STATE_DIRECTORY } }).configuration.stateDir;
+  expect(started(folderOf("{}")).file).toBeNull();
+  expect(folderOf("state_dir: /own", folder)).toBe("/own");
+  const { file } = started(folderOf("{}", `${folder}:/other`));
   await file.check();
   expect(readdirSync(folder)).toEqual(["isthmus-state.json"]);
 });

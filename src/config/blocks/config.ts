@@ -4,6 +4,7 @@ import { namesServer } from "../../lib/region-name.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { name, text } from "../schema/kinds.ts";
 import { block, CHECKS_AGAIN, type Keys, key, type ValueOf } from "../schema/schema.ts";
+import type { EnvironmentVariables } from "../schema/written.ts";
 import { ACCOUNTS, AUTHORIZATION, buildAccounts, checkAccounts } from "./accounts.ts";
 import { buildClient, CLIENTS, checkClients, checkClientTls } from "./clients.ts";
 import { buildCluster, CLUSTER, checkCluster } from "./cluster.ts";
@@ -136,7 +137,11 @@ function checkBounds(settings: Settings, locations: Locations): void {
  * Builds the Configuration. The settings must have no errors, because required keys are assumed to be
  * present.
  */
-export function build(settings: Settings, operator: OperatorConfiguration | null = null) {
+export function build(
+  settings: Settings,
+  operator: OperatorConfiguration | null,
+  environment: EnvironmentVariables,
+) {
   const { cluster, gateway, leafnodes, websocket } = settings;
   const accounts = buildAccounts(settings, operator);
   return {
@@ -166,7 +171,7 @@ export function build(settings: Settings, operator: OperatorConfiguration | null
      */
     traffic: operator === null ? buildTraffic(settings) : [],
     log: buildLog(settings),
-    ...buildProcess(settings),
+    ...buildProcess(settings, environment),
   };
 }
 

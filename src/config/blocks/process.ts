@@ -4,6 +4,7 @@ import type { Parsed } from "../schema/address.ts";
 import type { Locations } from "../schema/diagnostic.ts";
 import { count, duration, flag, HOUR_MILLIS, text } from "../schema/kinds.ts";
 import { block, choice, key, OTHER_KIND, scalar, type ValuesOf } from "../schema/schema.ts";
+import type { EnvironmentVariables } from "../schema/written.ts";
 
 /** Maximum length of a socket path that all systems support. Unit: bytes. */
 const PATH_BYTES_MAX = 100;
@@ -101,7 +102,7 @@ export function checkProcess(settings: Settings, locations: Locations): void {
   locations.onValue(path, "must be shorter than lame_duck_duration");
 }
 
-export function buildProcess(settings: Settings) {
+export function buildProcess(settings: Settings, environment: EnvironmentVariables) {
   return {
     fastPath: settings.fast_path,
     countsTraffic: settings.count_traffic,
@@ -111,8 +112,8 @@ export function buildProcess(settings: Settings) {
     admin: buildAdmin(settings),
     /** Null: no ports file. */
     portsFileDir: settings.ports_file_dir ?? null,
-    /** Null: not configured. */
-    stateDir: settings.state_dir ?? null,
+    /** Null: no state file. Of several folders in systemd's STATE_DIRECTORY, the first is used. */
+    stateDir: settings.state_dir ?? (environment["STATE_DIRECTORY"]?.split(":")[0] || null),
     lameDuck: {
       durationMillis: settings.lame_duck_duration,
       gracePeriodMillis: settings.lame_duck_grace_period,

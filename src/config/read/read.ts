@@ -81,7 +81,7 @@ export function readWritten(
   if (locations.hasErrors) throw new ConfigurationError(diagnostics);
   return {
     settings,
-    configuration: build(settings, operator),
+    configuration: build(settings, operator, environment),
     warnings: diagnostics,
     digest: digestOf(effectiveOf(ofFile)),
     files: new Map(),
