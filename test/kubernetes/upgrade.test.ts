@@ -102,8 +102,9 @@ describeUnless(whyNoCluster(), "the chart", () => {
     const status = () => eastPods()[0]!.exec("isthmus", "status");
     const isHealthy = async () => HEALTHY.test((await status()).out);
     await until("isthmus status finds nothing", isHealthy, 60_000).catch(() => {});
-    expect((await status()).out).toMatch(HEALTHY);
-    expect(await status()).toMatchObject({ code: 0, out: expect.stringContaining("west") });
+    const said = await status();
+    expect(said.out).toMatch(HEALTHY);
+    expect(said).toMatchObject({ code: 0, out: expect.stringContaining("west") });
   });
 
   test("an upgrade loses no message", async () => {

@@ -34,7 +34,7 @@ const SIDECARS = "gw-1.east,gw-2.east,gw-1.west,gw-2.west";
 const block = (marks: string, text: string): string => `\`\`\`${marks}\n${text}\n\`\`\`\n`;
 
 /** Fails unless `isthmus status` has neither problems nor notices, and shows its output. */
-const STATUS = `isthmus status >status.txt; cat status.txt; grep -qP '${HEALTHY.source}' status.txt`;
+const STATUS = `isthmus status >said; code=$?; cat said; test $code = 0 && grep -qP '${HEALTHY.source}' said`;
 
 /** Each sidecar names the active servers of both regions, so it has the other region's report. */
 const NO_PROBLEMS = `${block(`sh run at=${SIDECARS}`, STATUS)}\nIt prints \`east/\` and \`west/\`.\n`;
