@@ -3,7 +3,7 @@
 
 import type { Millis } from "../lib/clock.ts";
 import { HELD_BYTES_MAX } from "../lib/limits.ts";
-import { SURPLUS } from "../wan/lanes/limits.ts";
+import { SURPLUS } from "../wan/flows/limits.ts";
 import type { Driver } from "./driver.ts";
 import { FIRST_CHUNK_BYTES } from "./link/deferred-input.ts";
 import { INPUT_MILLIS } from "./link/input-budget.ts";
@@ -107,6 +107,6 @@ export class DeferredLinks {
  *  because backpressure pauses their source. */
 function hasRoomInLanes({ session }: Link): boolean {
   if (session === null) return false;
-  const { lanes, pendingBytes, pendingMax } = session.egress;
-  return lanes !== null && pendingBytes - lanes.awaitedBytes < (pendingMax * SURPLUS) / 2;
+  const { queue, pendingBytes, pendingMax } = session.egress;
+  return queue !== null && pendingBytes - queue.awaitedBytes < (pendingMax * SURPLUS) / 2;
 }

@@ -33,12 +33,12 @@ export class ServerLinks {
     const now = this.clock.now();
     const isChecked = session.kind !== Kind.Route;
     if (isChecked) this.#dueTimes.set(link, now + CHECK_MILLIS);
-    if (session.egress.lanes?.rateMax) this.#limited.add(link);
+    if (session.egress.queue?.rateMax) this.#limited.add(link);
     const fd = fdOf(link.transport);
     if (fd < 0) return;
     if (this.#options === undefined) this.#options = this.sockets.openOptions();
     if (this.#options === null) return;
-    if (session.egress.lanes !== null) link.unsentLimit = new UnsentLimit(this.#options, fd, this.clock);
+    if (session.egress.queue !== null) link.unsentLimit = new UnsentLimit(this.#options, fd, this.clock);
     if (isChecked) link.tcp = new TcpConnection(this.#options, fd, session, now);
     if (session.prefersBbr) this.#logAlgorithm(session);
   }
@@ -68,7 +68,7 @@ export class ServerLinks {
       this.#dueTimes.delete(link);
       if (link.isClosed || link.session === null) continue;
       this.#dueTimes.set(link, now + CHECK_MILLIS);
-      if (link.session.egress.lanes?.rateMax) this.#limited.add(link);
+      if (link.session.egress.queue?.rateMax) this.#limited.add(link);
       if (link.session.disconnectedAt === NEVER) check(link, link.session, now);
     }
   }

@@ -31,8 +31,8 @@ import { Failover, type Pair } from "../sidecar/failover/failover.ts";
 import { Inspector } from "../sidecar/inspector/inspector.ts";
 import { Tunnel } from "../tunnel/tunnel.ts";
 import { Backpressure } from "../wan/backpressure.ts";
-import { LaneQueue } from "../wan/lanes/lane-queue.ts";
-import type { LinkOptions } from "../wan/lanes/options.ts";
+import { FlowQueue } from "../wan/flows/flow-queue.ts";
+import type { LinkOptions } from "../wan/flows/options.ts";
 import { ConfiguredUsers } from "./auth/configured-users.ts";
 import { Logins } from "./auth/logins.ts";
 import { Clients } from "./clients.ts";
@@ -374,8 +374,8 @@ export class Core extends CoreMemory implements PeerContext, RoutingHost {
     link: LinkOptions | null = null,
     namesAccounts = false,
   ): Connection {
-    const lanes = link && new LaneQueue(this, link, namesAccounts);
-    const egress = new Egress(this.arena, this.dirties, pendingMax, lanes);
+    const queue = link && new FlowQueue(this, link, namesAccounts);
+    const egress = new Egress(this.arena, this.dirties, pendingMax, queue);
     return { id: this.nextId(), egress, remote, transport, log: this.world.log, now };
   }
 

@@ -10,7 +10,7 @@ import { Frame } from "../protocol/frame.ts";
 import { FastPathMemory } from "../routing/fast-path/memory.ts";
 import { ReplyWindow } from "../routing/receivers/reply-window.ts";
 import { SubscriptionTable } from "../sessions/client/subscriptions.ts";
-import { Inboxes } from "../wan/lanes/inboxes.ts";
+import { Inboxes } from "../wan/flows/inboxes.ts";
 import type { CoreOptions } from "./options.ts";
 
 export class CoreMemory {

@@ -15,7 +15,7 @@ import { type GatewayOptions, optionsOf } from "../sessions/gateway/options.ts";
 import type { GatewayRemote } from "../sessions/gateway/remotes.ts";
 import type { Destination } from "../tunnel/destination.ts";
 import { withTunnelLanes } from "../tunnel/lanes.ts";
-import type { LinkOptions } from "../wan/lanes/options.ts";
+import type { LinkOptions } from "../wan/flows/options.ts";
 import { outageAt } from "./tunnel-outages.ts";
 
 export type RegionRemote = GatewayRemote | Destination;

@@ -82,7 +82,7 @@ export class AcceptedSession extends TunnelSession {
   get #isLinkOverfull(): boolean {
     const egress = this.opposite?.egress;
     return (
-      egress !== undefined && (egress.lanes?.awaitedBytes ?? 0) > egress.pendingMax * SHARED_LIMIT * OVERFULL
+      egress !== undefined && (egress.queue?.awaitedBytes ?? 0) > egress.pendingMax * SHARED_LIMIT * OVERFULL
     );
   }
 

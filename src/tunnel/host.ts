@@ -9,7 +9,7 @@ import type { Connection, Session } from "../sessions/common/session.ts";
 import type { SessionTransport } from "../sessions/common/transport.ts";
 import type { PasswordCheck } from "../sessions/gateway/admission.ts";
 import type { DialRequest } from "../sessions/gateway/remotes.ts";
-import type { LinkOptions } from "../wan/lanes/options.ts";
+import type { LinkOptions } from "../wan/flows/options.ts";
 
 export interface TunnelHost extends SessionCore {
   readonly refusals: Refusals;

@@ -1,7 +1,7 @@
 // The lanes that a tunnel has without configuration. They come before the configured lanes, so that no
 // setting can reorder or drop the messages that hold a super-cluster together.
 
-import { DEFAULT_LANE, type LaneOptions, type LinkOptions } from "../wan/lanes/options.ts";
+import { DEFAULT_LANE, type LaneOptions, type LinkOptions } from "../wan/flows/options.ts";
 
 /** Above every priority that a user can write. */
 const API_PRIORITY = 1_001;

@@ -32,7 +32,7 @@ export class RateShares {
     const waiting = outputs.filter(({ pendingBytes }) => pendingBytes > 0);
     const takers = waiting.length > 0 ? waiting : outputs;
     for (const [at, output] of outputs.entries())
-      output.lanes!.rateMax = Math.floor(needs[at]! + (takers.includes(output) ? spare / takers.length : 0));
+      output.queue!.rateMax = Math.floor(needs[at]! + (takers.includes(output) ? spare / takers.length : 0));
   }
 
   /** Returns the output's recent rate on the wire, in bytes per second. */

@@ -14,7 +14,7 @@ import { ownerOf } from "../sessions/gateway/admission.ts";
 import { optionsOf, pendingMaxOf } from "../sessions/gateway/options.ts";
 import { type BudgetUser, RegionBudgets } from "../sessions/gateway/region-budgets.ts";
 import type { DialRequest } from "../sessions/gateway/remotes.ts";
-import type { LinkOptions } from "../wan/lanes/options.ts";
+import type { LinkOptions } from "../wan/flows/options.ts";
 import { refusalAt } from "./admission.ts";
 import { Census } from "./census.ts";
 import { DIAL_DELAY_MILLIS, TunnelConnection } from "./connection.ts";
@@ -102,7 +102,7 @@ export class Tunnel {
     const { name, side } = dial.destination;
     const link = side === "wan" ? this.#linkTo(name) : undefined;
     const socket = this.host.connection({ remote, now }, pendingMaxOf(this.options, name), link, true);
-    if (socket.egress.lanes !== null) socket.egress.lanes.dropMeter.gateway = name;
+    if (socket.egress.queue !== null) socket.egress.queue.dropMeter.gateway = name;
     const session = new DialedSession(socket, dial, local);
     this.#dialed.add(session);
     if (this.#isStarted) dial.opened(session);
@@ -223,7 +223,7 @@ export class Tunnel {
     if (region !== "" && !this.regions.has(region)) return accepted.close("Configuration Changed");
     if (dialed?.side === "wan") {
       dialed.egress.pendingMax = pendingMaxOf(options, region);
-      dialed.egress.lanes!.configure(this.#linkTo(region));
+      dialed.egress.queue!.configure(this.#linkTo(region));
     }
     if (relay === null) return;
     const [old, next] = [before, options].map(({ rules }) => configuredRules(rules, region));

@@ -1,11 +1,11 @@
 // Decides what happens when an awaited message (a request, a response or JetStream traffic; see
-// lanes/inboxes.ts) goes to a link whose backlog is at its limit. Normally we stop reading from the message's
+// flows/inboxes.ts) goes to a link whose backlog is at its limit. Normally we stop reading from the message's
 // source until the backlog has shrunk. The message is dropped only if such a pause would delay other traffic,
 // or would not help. The reasons are in docs/develop/decisions/0052-backpressure.md.
 
-import type { Backlog } from "./lanes/backlog.ts";
-import type { LaneQueue } from "./lanes/lane-queue.ts";
-import { SURPLUS } from "./lanes/limits.ts";
+import type { Backlog } from "./flows/backlog.ts";
+import type { FlowQueue } from "./flows/flow-queue.ts";
+import { SURPLUS } from "./flows/limits.ts";
 import type { MessageSource, Receiver } from "./source.ts";
 
 /** The backlog may reach this multiple of `max_pending` if its source carries several accounts, because
@@ -30,28 +30,28 @@ export class Backpressure {
    *  nothing to a full output. */
   written(receiver: LinkReceiver): void {
     this.source?.deliveredTo(receiver);
-    const { full, lanes } = receiver.egress;
-    if (full && lanes !== null) this.#limit(receiver, lanes);
+    const { full, queue } = receiver.egress;
+    if (full && queue !== null) this.#limit(receiver, queue);
   }
 
-  #limit({ egress, isUntrusted, isLongDistance }: LinkReceiver, lanes: LaneQueue): void {
+  #limit({ egress, isUntrusted, isLongDistance }: LinkReceiver, queue: FlowQueue): void {
     const pendingMax = egress.pendingMax * (this.source?.hasAllAccounts === true ? SHARED_LIMIT : 1);
     const backlog = egress.sortAwaitedOver(pendingMax);
     if (backlog === null || backlog.awaited.count === 0) return;
-    if (!lanes.isOverLimit(backlog.account.id, pendingMax)) return;
+    if (!queue.isOverLimit(backlog.account.id, pendingMax)) return;
     // Drop instead of pausing: an untrusted region could otherwise keep the link over its limit, and so keep
     // other sources paused.
-    if (this.source?.isUntrustedRegion === true && isLongDistance) return lanes.dropNewest(backlog);
+    if (this.source?.isUntrustedRegion === true && isLongDistance) return queue.dropNewest(backlog);
     const pausable = this.source?.isPausable === true ? this.source : null;
-    const isTight = isUntrusted || (pausable !== null && lanes.isStalled);
+    const isTight = isUntrusted || (pausable !== null && queue.isStalled);
     const limit = isTight ? pendingMax : egress.pendingMax * SHARED_LIMIT;
     // Do not drop a tunnel's messages here. A tunnel is paused only when this limit is reached, so the input
     // that it has already read is expected to exceed the limit.
     const isBounded = pausable?.hasAllAccounts === true && !isTight;
     const mayDrop = !isBounded && backlog.lane.options.isLossless !== true;
-    if (mayDrop && isRefused(lanes, backlog, limit)) lanes.dropNewest(backlog);
-    else if (pausable === null) lanes.unpausedBytes += backlog.awaited.newestBytes;
-    else if (!isUntrusted && lanes.pauses(backlog.account.id, pendingMax))
+    if (mayDrop && isRefused(queue, backlog, limit)) queue.dropNewest(backlog);
+    else if (pausable === null) queue.unpausedBytes += backlog.awaited.newestBytes;
+    else if (!isUntrusted && queue.pauses(backlog.account.id, pendingMax))
       pausable.pauseFor(egress, backlog.account.id, pendingMax);
   }
 }
@@ -59,8 +59,8 @@ export class Backpressure {
 /** Whether to drop the newest message. Dropping begins when the link exceeds its limit by SURPLUS, and lasts
  *  until the link is within the limit again. So the receiver sees one gap instead of many, and a small
  *  message cannot slip through after larger ones before it were dropped. */
-function isRefused(lanes: LaneQueue, backlog: Backlog, limit: number): boolean {
-  if (lanes.awaitedBytes > limit * (1 + SURPLUS) && lanes.isOverLimit(backlog.account.id, limit))
+function isRefused(queue: FlowQueue, backlog: Backlog, limit: number): boolean {
+  if (queue.awaitedBytes > limit * (1 + SURPLUS) && queue.isOverLimit(backlog.account.id, limit))
     backlog.refusesAbove = Math.min(backlog.refusesAbove, limit);
-  return lanes.awaitedBytes > backlog.refusesAbove;
+  return queue.awaitedBytes > backlog.refusesAbove;
 }

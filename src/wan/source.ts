@@ -1,10 +1,10 @@
 // A connection in its role as a source of messages. Tracks the full links for which its input is paused.
 
 import type { ClusterBacklog, Output } from "../border/budgets/cluster-backlog.ts";
-import type { LaneQueue } from "./lanes/lane-queue.ts";
+import type { FlowQueue } from "./flows/flow-queue.ts";
 
 interface LinkOutput extends Output {
-  readonly lanes: LaneQueue | null;
+  readonly queue: FlowQueue | null;
 }
 
 /** A connection that gets messages. */
@@ -44,7 +44,7 @@ export class MessageSource {
     const pauses = this.#pauses;
     while (pauses.length > 0) {
       const { output, account, limit } = pauses.at(-1)!;
-      if (output.lanes!.pauses(account, limit)) return true;
+      if (output.queue!.pauses(account, limit)) return true;
       pauses.pop();
     }
     return this.clusterBacklog?.isFull === true;
@@ -58,7 +58,7 @@ export class MessageSource {
 
   /** @hot */
   deliveredTo(receiver: Receiver): void {
-    if (this.clusterBacklog === null || receiver.egress.lanes === null || receiver.isLongDistance) return;
+    if (this.clusterBacklog === null || receiver.egress.queue === null || receiver.isLongDistance) return;
     this.clusterBacklog.note(receiver.egress);
   }
 }

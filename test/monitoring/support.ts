@@ -25,7 +25,7 @@ import type { LeafSession } from "../../src/sessions/leaf/session.ts";
 import { Incidents } from "../../src/status/incidents/incidents.ts";
 import { PROBLEM_CHECK_MILLIS } from "../../src/status/problems/log.ts";
 import { problemsOf } from "../../src/status/problems/problems.ts";
-import { ONE_LANE } from "../../src/wan/lanes/options.ts";
+import { ONE_LANE } from "../../src/wan/flows/options.ts";
 import { PLAIN_LINK } from "../../src/wan/resumable/options.ts";
 import { configuration } from "../config/support.ts";
 

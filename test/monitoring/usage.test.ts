@@ -7,7 +7,7 @@ import { GATEWAYZ_OPTIONS, gatewayz } from "../../src/monitoring/endpoints/gatew
 import type { OutboundGateway } from "../../src/monitoring-api/shapes/gatewayz.ts";
 import { Period } from "../../src/server/statistics/wire-usage.ts";
 import type { Encoder } from "../../src/sessions/common/egress.ts";
-import { ONE_LANE } from "../../src/wan/lanes/options.ts";
+import { ONE_LANE } from "../../src/wan/flows/options.ts";
 import { MonitoredInstance, OPTIONS } from "./support.ts";
 
 interface Bytes {

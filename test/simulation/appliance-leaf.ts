@@ -2,7 +2,7 @@
 
 import type { CompressionMode } from "../../src/sessions/inter-server/compression.ts";
 import type { LeafOptions, LeafRemoteOptions } from "../../src/sessions/leaf/options.ts";
-import { DEFAULT_LANE, type LinkOptions } from "../../src/wan/lanes/options.ts";
+import { DEFAULT_LANE, type LinkOptions } from "../../src/wan/flows/options.ts";
 import { PLAIN_LINK } from "../../src/wan/resumable/options.ts";
 import type { LinkPlan } from "./plan.ts";
 import { LEAF_PORT } from "./server.ts";

@@ -29,7 +29,7 @@ test("messages of several lanes that wait for a link all arrive, in order on the
       });
       clock.after(at + STALL_MILLIS, () => {
         for (const { core } of world.appliances.values())
-          for (const { egress } of core.outbounds) waited += egress.lanes!.bytes;
+          for (const { egress } of core.outbounds) waited += egress.queue!.bytes;
       });
     }
     world.act();

@@ -13,7 +13,7 @@ import { TestServer } from "../support/test-server.ts";
 function blamed(isMoving: boolean): string[] {
   const server = new TestServer();
   const connection = ownConnection(server.outbound("B").session);
-  const lanes = connection.session.egress.lanes!;
+  const lanes = connection.session.egress.queue!;
   const line = bytesOf("RMSG $G x 1\r\na\r\n");
   lanes.add(line, 0, line.length);
   const links = new FullLinks();

@@ -87,10 +87,10 @@ test("what the lanes drop is not counted as sent", () => {
     server.wait(100);
   }
   const { dropped } = server.report().totals;
-  const lost = region.session.egress.lanes!.losses.messages;
+  const lost = region.session.egress.queue!.losses.messages;
   expect([lost > 5_000, dropped]).toEqual([true, { messages: lost, bytes: 5 * lost, rows: 1 }]);
   region.disconnect();
-  const all = region.session.egress.lanes!.losses.messages;
+  const all = region.session.egress.queue!.losses.messages;
   expect(all).toBeGreaterThan(lost);
   expect(rowsOf(server)["outbound dropped orders.*"]).toBe(all);
   expect(server.report().totals.sent.messages).toBe(10_000 - all);
@@ -105,7 +105,7 @@ test("what a new rule removes from the lanes is counted as denied, not as sent",
   const { options } = server.core;
   const rules = { ...RULES, others: { ...RULES.others, out: deny } };
   server.core.reconfigure({ ...options, gateway: { ...options.gateway!, rules } });
-  const { deniedMessages } = region.session.egress.lanes!;
+  const { deniedMessages } = region.session.egress.queue!;
   const { sent, denied } = server.report().totals;
   expect(deniedMessages).toBeGreaterThan(5_000);
   expect([sent.messages, denied.messages]).toEqual([10_000 - deniedMessages, deniedMessages]);

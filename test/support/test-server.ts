@@ -26,7 +26,7 @@ import type { LeafSession } from "../../src/sessions/leaf/session.ts";
 import type { RouteOptions } from "../../src/sessions/route/options.ts";
 import type { RouteRemote } from "../../src/sessions/route/remotes.ts";
 import type { RouteSession } from "../../src/sessions/route/session.ts";
-import { ONE_LANE } from "../../src/wan/lanes/options.ts";
+import { ONE_LANE } from "../../src/wan/flows/options.ts";
 import { PLAIN_LINK } from "../../src/wan/resumable/options.ts";
 import { Peer } from "./peer.ts";
 

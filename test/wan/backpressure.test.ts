@@ -9,7 +9,7 @@ import { statusz } from "../../src/monitoring/endpoints/statusz.ts";
 import type { Session } from "../../src/sessions/common/session.ts";
 import { Incidents } from "../../src/status/incidents/incidents.ts";
 import { problemsOf } from "../../src/status/problems/problems.ts";
-import { DEFAULT_LANE, type LaneOptions, ONE_LANE } from "../../src/wan/lanes/options.ts";
+import { DEFAULT_LANE, type LaneOptions, ONE_LANE } from "../../src/wan/flows/options.ts";
 import { RUNNING } from "../monitoring/support.ts";
 import type { Peer } from "../support/peer.ts";
 import { complete, start, TestServer, type TestServerOptions, url } from "../support/test-server.ts";
@@ -169,7 +169,7 @@ test("a reload keeps the pause, and the messages in their order", () => {
   const { us, client, drain } = fullLink();
   const sender = client();
   const sent = sendUntilPaused(sender, "PUB upload _INBOX.1", 1_000);
-  us.session.egress.lanes!.configure({ ...ONE_LANE, pricePerGb: 1 });
+  us.session.egress.queue!.configure({ ...ONE_LANE, pricePerGb: 1 });
   expect(sender.session.awaitsRoom).toBe(true);
   expect(drain(LIMIT)).toEqual(range(sent));
 });

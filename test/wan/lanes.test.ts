@@ -8,9 +8,9 @@ import type { Millis } from "../../src/lib/clock.ts";
 import { Count } from "../../src/lib/counters.ts";
 import { NameTable } from "../../src/lib/intern.ts";
 import { DirtyList, Egress, type Encoder, OFFERED_BYTES_MAX } from "../../src/sessions/common/egress.ts";
-import { Inboxes } from "../../src/wan/lanes/inboxes.ts";
-import { LaneQueue } from "../../src/wan/lanes/lane-queue.ts";
-import { DEFAULT_LANE, type LaneOptions, type LinkOptions, ONE_LANE } from "../../src/wan/lanes/options.ts";
+import { FlowQueue } from "../../src/wan/flows/flow-queue.ts";
+import { Inboxes } from "../../src/wan/flows/inboxes.ts";
+import { DEFAULT_LANE, type LaneOptions, type LinkOptions, ONE_LANE } from "../../src/wan/flows/options.ts";
 import { countBlocks } from "../support/blocks.ts";
 import { bytes, joined, latin } from "../support/bytes.ts";
 
@@ -46,7 +46,7 @@ function decoded(wire: Uint8Array): Uint8Array {
 class Link {
   now: Millis = 0;
   readonly arena = new Arena(POOL_BYTES);
-  readonly lanes: LaneQueue;
+  readonly lanes: FlowQueue;
   readonly egress: Egress;
   readonly #taken: Uint8Array[] = [];
   #offered: Uint8Array = new Uint8Array(0);
@@ -54,7 +54,7 @@ class Link {
   constructor(options: LinkOptions, pendingMax = 1e9) {
     const names = new NameTable(1, 1_000);
     for (const name of ACCOUNTS) names.intern(name);
-    this.lanes = new LaneQueue(
+    this.lanes = new FlowQueue(
       { accounts: names, meter: null, inboxes: new Inboxes(1), now: () => this.now },
       options,
       true,

@@ -13,7 +13,7 @@ const COUNTED_BYTES_MIN = 64 * 1024;
 /** The backlog is also full when one output holds this many times its `max_pending`, whatever the budget.
  *  The value lies between two other limits. Events are dropped earlier, so they alone never reach it.
  *  Awaited messages, such as requests, are dropped only later, so the region is paused before they are lost.
- *  src/wan/lanes/inboxes.ts defines both kinds of message. */
+ *  src/wan/flows/inboxes.ts defines both kinds of message. */
 const OUTPUT_LIMIT = 2;
 
 export class ClusterBacklog {

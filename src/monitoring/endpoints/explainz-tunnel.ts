@@ -11,7 +11,7 @@ import { shownMode } from "../../sessions/gateway/outbound-account.ts";
 import { linkOptionsOf } from "../../status/region-links.ts";
 import { outageAt, socketsTo } from "../../status/tunnel-outages.ts";
 import type { Destination } from "../../tunnel/destination.ts";
-import { Lane } from "../../wan/lanes/lane.ts";
+import { Lane } from "../../wan/flows/lane.ts";
 import { QueryError } from "../common/query.ts";
 import { omitEmpty } from "../common/response.ts";
 import { isDenied } from "./explainz-causes.ts";

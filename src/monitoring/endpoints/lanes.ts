@@ -4,7 +4,7 @@
 import type { LaneFields } from "../../monitoring-api/shapes/parts.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { sumOf } from "../../status/tunnel-status.ts";
-import type { Losses } from "../../wan/lanes/losses.ts";
+import type { Losses } from "../../wan/flows/losses.ts";
 
 /** Maximum number of entries in a link's list of dropped messages; the largest are shown. */
 const DROPPED_MAX = 100;
@@ -14,7 +14,7 @@ const DROPPED_MAX = 100;
  * lanes are configured.
  */
 export function laneFields(sessions: readonly Session[], losses: Losses): LaneFields {
-  const queues = sessions.flatMap(({ egress }) => egress.lanes ?? []);
+  const queues = sessions.flatMap(({ egress }) => egress.queue ?? []);
   if (losses.messages === 0 && queues.every(({ lanes, bytes }) => lanes.length === 1 && bytes === 0))
     return {};
   const lanes = queues.flatMap((queue) =>

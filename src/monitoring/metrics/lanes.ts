@@ -2,8 +2,8 @@
 // dropped.
 
 import type { Session } from "../../sessions/common/session.ts";
-import type { Losses } from "../../wan/lanes/losses.ts";
-import type { LinkOptions } from "../../wan/lanes/options.ts";
+import type { Losses } from "../../wan/flows/losses.ts";
+import type { LinkOptions } from "../../wan/flows/options.ts";
 import type { MetricsWriter } from "./catalogue.ts";
 import { type Labels, withLabels } from "./text.ts";
 
@@ -17,7 +17,7 @@ export function scrapeLanes(
   losses: Losses,
 ): void {
   const waiting = new Map(lanes.map(({ name }) => [name, { bytes: 0, millis: 0 }]));
-  for (const queue of open.flatMap(({ egress }) => egress.lanes ?? [])) {
+  for (const queue of open.flatMap(({ egress }) => egress.queue ?? [])) {
     for (const lane of queue.lanes) {
       const { bytes, millis } = waiting.get(lane.options.name) ?? { bytes: 0, millis: 0 };
       const longest = Math.max(millis, queue.ageMillis([lane]));

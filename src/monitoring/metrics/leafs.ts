@@ -8,7 +8,7 @@ import { LinkTotals, leafKey, type PastTraffic } from "../../server/statistics/t
 import type { LeafRemote } from "../../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import { remoteState } from "../../status/remote-state.ts";
-import { ONE_LANE } from "../../wan/lanes/options.ts";
+import { ONE_LANE } from "../../wan/flows/options.ts";
 import { forEachInSlices, type Sliced } from "../common/slices.ts";
 import type { MetricsWriter } from "./catalogue.ts";
 import { blockedSeconds, pendingAgeSeconds, pendingBytes, rttSeconds, stillOpen } from "./gateways.ts";

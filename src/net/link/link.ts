@@ -106,7 +106,7 @@ export class Link extends LinkInput {
     const { egress } = session;
     const { transport } = this;
     const isTls = this.tls !== null && transport.isReady === undefined;
-    const offered = transport.chunkBytes ?? (isTls && egress.lanes !== null ? OFFERED_BYTES_MAX : Infinity);
+    const offered = transport.chunkBytes ?? (isTls && egress.queue !== null ? OFFERED_BYTES_MAX : Infinity);
     egress.begunBytesMax = isTls ? OFFERED_BYTES_MAX : 0;
     const isDisconnected = session.disconnectedAt !== NEVER;
     if (session.abort || (isDisconnected && session.closing !== null)) return this.#end();
@@ -131,7 +131,7 @@ export class Link extends LinkInput {
     }
     const { wireBytes } = transport;
     if (wireBytes !== undefined) egress.wireBytes = wireBytes;
-    if (progress && egress.isTakenUpToLanes) transport.tookMessages?.(session.sentMessages);
+    if (progress && egress.isTakenUpToQueue) transport.tookMessages?.(session.sentMessages);
     const now = this.clock.now();
     const waits = egress.pendingBytes > 0;
     if (!waits || isDisconnected) session.blockedSince = NEVER;

@@ -47,14 +47,14 @@ export class TcpConnection {
     const info = isIdle && !session.isLongDistance ? before : this.options.tcpInfo(this.fd);
     this.#last = info;
     this.#sentBytes = sentBytes;
-    session.progress.bottleneck = this.#finder.sample(info, (session.egress.lanes?.bytes ?? 0) > 0, now);
+    session.progress.bottleneck = this.#finder.sample(info, (session.egress.queue?.bytes ?? 0) > 0, now);
     return before.unacknowledgedSegments > 0 && info.acknowledgedBytes === before.acknowledgedBytes;
   }
 
   /** Applies the rate limit of the session's lanes, except between a sidecar and its cluster, where the
    *  probes of the election would wait behind paced messages. */
   limitRate({ isLongDistance, egress, log, name, fields }: Session): void {
-    const rateMax = isLongDistance ? (egress.lanes?.rateMax ?? 0) : 0;
+    const rateMax = isLongDistance ? (egress.queue?.rateMax ?? 0) : 0;
     if (rateMax === this.#rateMax) return;
     this.#rateMax = rateMax;
     if (!this.options.limitRate(this.fd, rateMax))

@@ -10,7 +10,7 @@ import type { SessionTransport } from "../../sessions/common/transport.ts";
 import type { DialRequest } from "../../sessions/gateway/remotes.ts";
 import type { LeafDialRequest } from "../../sessions/leaf/remotes.ts";
 import type { RouteRemote } from "../../sessions/route/remotes.ts";
-import type { LinkOptions } from "../../wan/lanes/options.ts";
+import type { LinkOptions } from "../../wan/flows/options.ts";
 import type { Logins } from "../auth/logins.ts";
 import type { InterestCleanup } from "./interest-cleanup.ts";
 import type { System } from "./system.ts";

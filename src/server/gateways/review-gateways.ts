@@ -48,7 +48,7 @@ export function reviewGateways(
     if (session instanceof GatewayInbound) reviewLogin(logins.passwords, gateways, session, before);
     else if (!(session instanceof GatewayOutbound)) continue;
     session.setLimits(pendingMaxOf(after, session.gateway), after.pingMillis, after.pingMax, now);
-    session.egress.lanes?.configure(optionsOf(after.links, session.gateway));
+    session.egress.queue?.configure(optionsOf(after.links, session.gateway));
     const isForgotten = session instanceof GatewayOutbound && remotes.remoteOf(session) === undefined;
     const isGone = isForgotten || isRemoved(before, after, session.gateway);
     const closes = isGone || reconnects(session, change);

@@ -151,7 +151,7 @@ export class Leafs implements LeafHost {
       const limits = session instanceof LeafSolicited ? this.#limitsOf(session.options) : options.limits;
       const { pendingMax, pingMillis, pingMax, link } = limits;
       session.setLimits(pendingMax, pingMillis, pingMax, now);
-      session.egress.lanes?.configure(link);
+      session.egress.queue?.configure(link);
       this.limitPayload(session);
       if (session instanceof LeafAccepted) this.#sendUrls(session, listen, this.#listen);
       else if (session.account !== 0 && !this.core.hasAccount(session.account))

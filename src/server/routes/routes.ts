@@ -15,7 +15,7 @@ import type { RouteOptions } from "../../sessions/route/options.ts";
 import type { InterestSource } from "../../sessions/route/remote-interest.ts";
 import { type RouteRemote, RouteRemotes } from "../../sessions/route/remotes.ts";
 import { RouteSession } from "../../sessions/route/session.ts";
-import { ONE_LANE } from "../../wan/lanes/options.ts";
+import { ONE_LANE } from "../../wan/flows/options.ts";
 import type { AskPassword } from "../auth/password-checks.ts";
 import { ClusterGossip } from "./cluster-gossip.ts";
 import type { RoutesContext } from "./context.ts";

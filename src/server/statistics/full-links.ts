@@ -3,7 +3,7 @@
 // a while.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
-import type { LaneQueue } from "../../wan/lanes/lane-queue.ts";
+import type { FlowQueue } from "../../wan/flows/flow-queue.ts";
 import type { RegionConnection } from "./region-connection.ts";
 
 /** A message is late after this time in the backlog. An ordinary burst is sent sooner. */
@@ -40,10 +40,10 @@ export class FullLinks {
     this.#checksAt = now + CHECK_MILLIS;
     const waiting = connections().filter(
       ({ session: { egress, disconnectedAt, progress } }) =>
-        egress.lanes?.bytes && !egress.lanes.isStalled && disconnectedAt === NEVER && !progress.isStalled,
+        egress.queue?.bytes && !egress.queue.isStalled && disconnectedAt === NEVER && !progress.isStalled,
     );
     for (const [gateway, all] of Map.groupBy(waiting, (each) => each.gateway)) {
-      const queues = all.map(({ session }) => session.egress.lanes!);
+      const queues = all.map(({ session }) => session.egress.queue!);
       this.#check(gateway, queues.flatMap(backlogsOf), now);
     }
     for (const { gateway, lastAt } of this.all.values())
@@ -65,7 +65,7 @@ export class FullLinks {
 
 /** Returns the backlog of each account in each lane. Time during which the peer read nothing does not count
  *  towards LATE_MILLIS, because no account has caused that delay. */
-function backlogsOf(queue: LaneQueue): Waiting[] {
+function backlogsOf(queue: FlowQueue): Waiting[] {
   return queue.lanes.flatMap(({ backlogs }) =>
     Array.from(backlogs, ({ account, bytes, since, isOverloaded }) => {
       return {

@@ -15,7 +15,7 @@ import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { CompressibleSession } from "../../sessions/inter-server/compressible-session.ts";
 import { LeafSession } from "../../sessions/leaf/session.ts";
 import { RouteSession } from "../../sessions/route/session.ts";
-import { Losses } from "../../wan/lanes/losses.ts";
+import { Losses } from "../../wan/flows/losses.ts";
 import { AccountVolumes, type CountedKind } from "./account-volumes.ts";
 import { type Closed, EndedSession } from "./ended.ts";
 import {
@@ -112,7 +112,7 @@ export class LinkTotals {
     addCounters(this.counters, counters);
     this.wireBytes += egress.wireBytes;
     this.plainBytes += egress.sentBytes;
-    if (egress.lanes !== null) this.losses.addAll(egress.lanes.losses);
+    if (egress.queue !== null) this.losses.addAll(egress.queue.losses);
     if (!(session instanceof CompressibleSession)) return;
     const { encoder, decoder } = session;
     this.s2.plainOut += encoder?.inBytes ?? 0;

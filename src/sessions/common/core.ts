@@ -16,7 +16,7 @@ import type { Frame } from "../../protocol/frame.ts";
 import type { LineReader } from "../../protocol/line-reader.ts";
 import type { S2Buffers } from "../../protocol/s2/s2-buffers.ts";
 import type { Backpressure } from "../../wan/backpressure.ts";
-import type { Inboxes } from "../../wan/lanes/inboxes.ts";
+import type { Inboxes } from "../../wan/flows/inboxes.ts";
 import type { InterestKind } from "./kind.ts";
 import type { Session } from "./session.ts";
 import type { SwitchoverGroup } from "./switchover-group.ts";

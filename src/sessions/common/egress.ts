@@ -6,9 +6,9 @@
 import type { Arena, ArenaBlock } from "../../lib/arena.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
-import type { Backlog } from "../../wan/lanes/backlog.ts";
-import type { LaneQueue } from "../../wan/lanes/lane-queue.ts";
-import { SURPLUS } from "../../wan/lanes/limits.ts";
+import type { Backlog } from "../../wan/flows/backlog.ts";
+import type { FlowQueue } from "../../wan/flows/flow-queue.ts";
+import { SURPLUS } from "../../wan/flows/limits.ts";
 
 const NOTHING = new Uint8Array(0);
 /** The size of a new block is this multiple of the bytes written since the buffer was last empty. */
@@ -91,25 +91,25 @@ export class Egress implements ArenaBlock {
     /** Where messages wait for a slow link; null: they are sent in the order in which they were written. Only
      *  for connections between servers: clients use PING and PONG to learn that they have received all
      *  earlier messages. */
-    readonly lanes: LaneQueue | null = null,
+    readonly queue: FlowQueue | null = null,
   ) {}
 
   /** Whether new messages are dropped instead of written. Never with lanes: they choose what to drop. */
   get refuses(): boolean {
-    return this.full && this.lanes === null;
+    return this.full && this.queue === null;
   }
 
   get pendingBytes(): number {
-    return this.#unsortedBytes + (this.lanes?.bytes ?? 0);
+    return this.#unsortedBytes + (this.queue?.bytes ?? 0);
   }
 
   /** The number of pending bytes that a protocol line would have to wait for if it were written now. */
   get bytesBeforeLines(): number {
-    return this.#unsortedBytes + (this.lanes?.lineBytes ?? 0);
+    return this.#unsortedBytes + (this.queue?.lineBytes ?? 0);
   }
 
   /** Whether the transport has taken all output, except what waits in the lanes. */
-  get isTakenUpToLanes(): boolean {
+  get isTakenUpToQueue(): boolean {
     return this.#unsortedBytes === 0;
   }
 
@@ -191,7 +191,7 @@ export class Egress implements ArenaBlock {
   /** Returns the next bytes for the transport; null if there are none. If the transport is not ready for more
    *  (`isReady`), nothing is taken from the lanes, because a more urgent message may still arrive. */
   head(isReady = true): ArenaBlock | null {
-    if (this.lanes !== null) this.#useLanes(this.lanes, isReady);
+    if (this.queue !== null) this.#useQueue(this.queue, isReady);
     if (this.#encoder !== null) return this.#encodedHead(this.#encoder);
     const sealed = this.#sealed[0];
     if (sealed !== undefined) return sealed;
@@ -201,7 +201,7 @@ export class Egress implements ArenaBlock {
   /** The transport took `count` bytes of the head. */
   consumed(count: number): void {
     this.wireBytes += count;
-    if (this.lanes !== null && this.lanes.bytes > 0) this.lanes.moves();
+    if (this.queue !== null && this.queue.bytes > 0) this.queue.moves();
     if (this.#encoder !== null) return this.#encodedConsumed(count);
     this.sentBytes += count;
     const sealed = this.#sealed[0];
@@ -227,12 +227,12 @@ export class Egress implements ArenaBlock {
 
   /** Drops all pending bytes, because the connection is closed. */
   clear(): void {
-    if (this.lanes !== null && this.pendingBytes > 0) {
-      this.sort(this.lanes);
+    if (this.queue !== null && this.pendingBytes > 0) {
+      this.sort(this.queue);
       const [first] = this.#sealed;
       if (first !== undefined && this.#encoder === null)
-        this.lanes.add(first.buf, this.lanes.lineFrom(first.buf, startOf(first), first.from), first.to);
-      this.lanes.close();
+        this.queue.add(first.buf, this.queue.lineFrom(first.buf, startOf(first), first.from), first.to);
+      this.queue.close();
     }
     for (const block of this.#sealed) this.arena.release(block);
     for (const block of this.#encoded) this.arena.release(block);
@@ -250,20 +250,20 @@ export class Egress implements ArenaBlock {
 
   /** Takes the next bytes from the lanes. Once any output has waited for UNSORTED_MILLIS, all messages go
    *  through the lanes until the lanes are empty again. */
-  #useLanes(lanes: LaneQueue, isReady: boolean): void {
-    if (lanes.bytes === 0) {
+  #useQueue(queue: FlowQueue, isReady: boolean): void {
+    if (queue.bytes === 0) {
       if (this.#unsortedBytes === 0) return;
       this.#updateFull();
-      const now = lanes.host.now();
+      const now = queue.host.now();
       if (this.sentBytes >= this.#seenPosition) {
         this.#seenPosition = this.position;
         this.#seenAt = now;
       }
       if (now - this.#seenAt < UNSORTED_MILLIS) return;
     }
-    this.sort(lanes);
+    this.sort(queue);
     if (this.#sealed.length + this.#encoded.length > 0 || !isReady) return;
-    const buf = lanes.next();
+    const buf = queue.next();
     if (buf === null) return;
     this.#sealed.push({ buf, base: -1, from: 0, to: buf.length, limit: buf.length });
     this.#sealedBytes = buf.length;
@@ -273,55 +273,55 @@ export class Egress implements ArenaBlock {
   /** Expires old messages even while nothing is written or flushed. Call it at each tick with the bytes that
    *  the peer has not acknowledged: if they decrease, the link makes progress although the socket is full. */
   age(now: Millis, unconfirmedBytes: number): void {
-    if (this.lanes === null || this.pendingBytes === 0) return;
-    if (unconfirmedBytes < this.#unconfirmedBytes) this.lanes.moves();
+    if (this.queue === null || this.pendingBytes === 0) return;
+    if (unconfirmedBytes < this.#unconfirmedBytes) this.queue.moves();
     this.#unconfirmedBytes = unconfirmedBytes;
-    this.#useLanes(this.lanes, false);
-    this.lanes.expireInStall(now);
+    this.#useQueue(this.queue, false);
+    this.queue.expireInStall(now);
   }
 
-  /** Moves the output to the lanes if awaited messages, such as requests (wan/lanes/inboxes.ts), may exceed
+  /** Moves the output to the lanes if awaited messages, such as requests (wan/flows/inboxes.ts), may exceed
    *  `limit` bytes. If the last message moved is awaited, returns its backlog; otherwise returns null. */
   sortAwaitedOver(limit: number): Backlog | null {
-    const { lanes } = this;
-    if (lanes === null || lanes.awaitedBytes + this.#unsortedBytes <= limit) return null;
-    lanes.lastAwaited = null;
-    this.sort(lanes);
-    return lanes.lastAwaited;
+    const { queue } = this;
+    if (queue === null || queue.awaitedBytes + this.#unsortedBytes <= limit) return null;
+    queue.lastAwaited = null;
+    this.sort(queue);
+    return queue.lastAwaited;
   }
 
   /** Moves all pending output to the lanes, except bytes that the transport may have begun to send. */
-  sort(lanes: LaneQueue): void {
+  sort(queue: FlowQueue): void {
     if (this.to > this.from) this.#seal();
     // While messages wait in the lanes, the transport is offered nothing else.
-    const isOffered = this.#sealed.length > 0 && this.#encoder === null && lanes.bytes === 0;
-    if (isOffered) this.#fixFirst(lanes, this.#sealed[0]!);
+    const isOffered = this.#sealed.length > 0 && this.#encoder === null && queue.bytes === 0;
+    if (isOffered) this.#fixFirst(queue, this.#sealed[0]!);
     const kept = this.#isFirstFixed ? 1 : 0;
     for (let i = kept; i < this.#sealed.length; i++) {
       const block = this.#sealed[i]!;
-      lanes.add(block.buf, block.from, block.to);
+      queue.add(block.buf, block.from, block.to);
       this.#sealedBytes -= block.to - block.from;
       this.arena.release(block);
     }
     this.#sealed.length = kept;
-    lanes.trim(this.pendingMax, this.#unsortedBytes);
+    queue.trim(this.pendingMax, this.#unsortedBytes);
     this.#updateFull();
-    const lineEnd = this.sentBytes + this.#unsortedBytes + lanes.lineBytes;
+    const lineEnd = this.sentBytes + this.#unsortedBytes + queue.lineBytes;
     this.#lineEnd = Math.min(this.#lineEnd, lineEnd);
   }
 
   /** Splits the first block: lines that the transport may have begun to send stay in it, and the later lines
    *  move to the lanes. */
-  #fixFirst(lanes: LaneQueue, first: ArenaBlock): void {
+  #fixFirst(queue: FlowQueue, first: ArenaBlock): void {
     if (this.#isFirstFixed) return;
-    const end = lanes.lineFrom(
+    const end = queue.lineFrom(
       first.buf,
       startOf(first),
       Math.min(first.to, first.from + this.begunBytesMax),
     );
     this.#isFirstFixed = end > first.from;
     if (end >= first.to || !this.#isFirstFixed) return;
-    lanes.add(first.buf, end, first.to);
+    queue.add(first.buf, end, first.to);
     this.#sealedBytes -= first.to - end;
     first.to = end;
   }
@@ -385,7 +385,7 @@ export class Egress implements ArenaBlock {
     if (this.to > this.from) {
       this.#seal();
       this.#updateFull();
-      if (this.lanes !== null && this.pendingBytes > this.pendingMax * (1 + SURPLUS)) this.sort(this.lanes);
+      if (this.queue !== null && this.pendingBytes > this.pendingMax * (1 + SURPLUS)) this.sort(this.queue);
     } else if (this.limit > 0) this.arena.release(this);
     this.arena.acquire(this, size, wanted);
     this.#observedTo = this.to;

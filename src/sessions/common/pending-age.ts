@@ -2,7 +2,7 @@
 // bytes are pending, so that bytes need no timestamps.
 
 import type { Millis } from "../../lib/clock.ts";
-import type { LaneQueue } from "../../wan/lanes/lane-queue.ts";
+import type { FlowQueue } from "../../wan/flows/flow-queue.ts";
 
 /** Maximum number of recorded positions. With this many, the error of an age is about a sixteenth of the
  *  oldest age. */
@@ -13,7 +13,7 @@ interface Stream {
   readonly sentBytes: number;
   readonly position: number;
   /** The lanes track the age of their messages themselves. */
-  readonly lanes?: Pick<LaneQueue, "bytes" | "ageMillis"> | null;
+  readonly queue?: Pick<FlowQueue, "bytes" | "ageMillis"> | null;
 }
 
 interface Mark {
@@ -41,8 +41,8 @@ export class PendingAge {
 
   /** Returns the age in milliseconds; 0 if nothing is pending, or if nothing was pending at the last call of
    *  record(). */
-  millis({ sentBytes, lanes = null }: Omit<Stream, "position">, now: Millis): Millis {
-    if (lanes !== null && lanes.bytes > 0) return lanes.ageMillis();
+  millis({ sentBytes, queue = null }: Omit<Stream, "position">, now: Millis): Millis {
+    if (queue !== null && queue.bytes > 0) return queue.ageMillis();
     const oldest = this.#marks.find(({ position }) => position > sentBytes);
     return oldest === undefined ? 0 : now - oldest.at;
   }

@@ -134,7 +134,7 @@ export abstract class Session {
     this.log = connection.log;
     this.startedAt = this.lastActivity = connection.now;
     this.keepalive = new Keepalive(pingMillis, pingMax);
-    if (egress.lanes !== null) egress.lanes.counters = this.counters;
+    if (egress.queue !== null) egress.queue.counters = this.counters;
   }
 
   /** Handles received bytes. The session copies what it keeps. */
@@ -229,7 +229,7 @@ export abstract class Session {
     this.pendingAge.record(this.egress, now);
     if (this.counters[Count.TooLarge]! > this.#tooLargeSeen) this.tooLargeAt = now;
     this.#tooLargeSeen = this.counters[Count.TooLarge]!;
-    const said = this.egress.lanes?.lossPeriod.update(now) ?? null;
+    const said = this.egress.queue?.lossPeriod.update(now) ?? null;
     if (said !== null) this.log.warn(`${this.name} - ${said}`, { ...this.fields, reason: "Link Too Slow" });
   }
 
@@ -255,12 +255,12 @@ export abstract class Session {
     if (resumable !== null) resumable.sent = null;
     this.lostBytes = egress.pendingBytes + unconfirmedBytes;
     egress.clear();
-    if (unconfirmedBytes > 0) egress.lanes?.addUnconfirmed(this.sentMessages - confirmedMessages);
+    if (unconfirmedBytes > 0) egress.queue?.addUnconfirmed(this.sentMessages - confirmedMessages);
   }
 
   /** The number of messages written, minus those that wait in the lanes or were dropped there. */
   get sentMessages(): number {
-    return this.counters[Count.OutMessages]! - (this.egress.lanes?.unsentMessages ?? 0);
+    return this.counters[Count.OutMessages]! - (this.egress.queue?.unsentMessages ?? 0);
   }
 
   /** Closes the connection, and first sends `answer` as -ERR if there is one. */
@@ -269,7 +269,7 @@ export abstract class Session {
     if (answer !== null) {
       this.lastError = answer;
       // Send the -ERR last: the peer closes when it reads it, and would lose any later messages.
-      if (this.egress.lanes !== null) this.egress.lanes.linesLast = true;
+      if (this.egress.queue !== null) this.egress.queue.linesLast = true;
       this.egress.text(errorLine(answer));
     }
     this.closing = reason;

@@ -4,7 +4,7 @@
 
 import type { SubjectRules } from "../../border/rules.ts";
 import { Frame } from "../../protocol/frame.ts";
-import { WrittenLine } from "../../wan/lanes/written-line.ts";
+import { WrittenLine } from "../../wan/flows/written-line.ts";
 import type { Egress } from "../common/egress.ts";
 
 /** A change of one account's rules. `before`: the rules under which the waiting messages were written.
@@ -21,23 +21,23 @@ export function denyWaiting(
   changeOf: (account: number) => RulesChange | undefined,
   countDenied: (frame: Frame, rule: number) => void,
 ): void {
-  const { lanes } = egress;
-  if (lanes === null || egress.pendingBytes === 0) return;
+  const { queue } = egress;
+  if (queue === null || egress.pendingBytes === 0) return;
   const line = new WrittenLine();
   const frame = new Frame(new Int32Array(0));
-  egress.sort(lanes);
-  lanes.configure(lanes.options, (buf, at) => {
+  egress.sort(queue);
+  queue.configure(queue.options, (buf, at) => {
     line.readInto(frame, buf, at);
-    frame.account = lanes.host.accounts.find(buf, frame.accountFrom, frame.accountTo);
+    frame.account = queue.host.accounts.find(buf, frame.accountFrom, frame.accountTo);
     const change = changeOf(frame.account);
     const rule = change === undefined ? -1 : denyingRule(frame, change);
     if (rule < 0) return false;
     countDenied(frame, rule);
-    lanes.dropMeter.denied(frame.account, frame);
+    queue.dropMeter.denied(frame.account, frame);
     return true;
   });
   // Sort again, so that the output buffer notices that the lanes have shrunk.
-  egress.sort(lanes);
+  egress.sort(queue);
 }
 
 function denyingRule(frame: Frame, { before, after }: RulesChange): number {

@@ -17,10 +17,10 @@ export class OutputBarrier {
 
   /** Whether each earlier message was sent or dropped. Later messages may still wait. */
   isPassed(now: Millis): boolean {
-    const { lanes, sentBytes, pendingBytes } = this.egress;
-    if (lanes === null || pendingBytes === 0) return true;
-    if (lanes.bytes === 0) return this.#sortedAt !== NEVER || sentBytes >= this.#position;
+    const { queue, sentBytes, pendingBytes } = this.egress;
+    if (queue === null || pendingBytes === 0) return true;
+    if (queue.bytes === 0) return this.#sortedAt !== NEVER || sentBytes >= this.#position;
     this.#sortedAt = Math.min(this.#sortedAt, now);
-    return lanes.ageMillis() < now - this.#sortedAt;
+    return queue.ageMillis() < now - this.#sortedAt;
   }
 }

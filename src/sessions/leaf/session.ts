@@ -294,7 +294,7 @@ export abstract class LeafSession extends CompressibleSession {
 
   protected bind(account: number): void {
     this.account = account;
-    if (this.egress.lanes !== null) this.egress.lanes.account = account;
+    if (this.egress.queue !== null) this.egress.queue.account = account;
     this.reader.bind(account);
   }
 

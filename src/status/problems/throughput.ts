@@ -80,7 +80,7 @@ function* tooSlow(core: Core): Iterable<Found> {
     ([, { account, about }]) => `${account} ${about}`,
   ).values()) {
     let [since, messages, waitedMillis] = [NEVER, 0, 0];
-    for (const lanes of links.flatMap(([{ egress }]) => egress.lanes ?? [])) {
+    for (const lanes of links.flatMap(([{ egress }]) => egress.queue ?? [])) {
       since = Math.min(since, lanes.lossPeriod.since ?? NEVER);
       messages += lanes.lossPeriod.messages;
       // A stalled link is reported as "no progress" instead.

@@ -3,7 +3,7 @@
 import { describe, expect, test } from "bun:test";
 import { createUser } from "@nats-io/nkeys";
 import type { LeafRemoteOptions, LeafUrl } from "../../../src/sessions/leaf/options.ts";
-import { ONE_LANE } from "../../../src/wan/lanes/options.ts";
+import { ONE_LANE } from "../../../src/wan/flows/options.ts";
 import { documentOf, interest } from "../../support/leaf-peer.ts";
 import {
   leafInfoOf,

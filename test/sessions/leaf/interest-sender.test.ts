@@ -6,7 +6,7 @@ import { bytesOf } from "../../../src/lib/bytes.ts";
 import { SNAPSHOT_SLICE_BYTES } from "../../../src/lib/limits.ts";
 import { below, SeededRandom } from "../../../src/lib/random.ts";
 import type { LeafSession } from "../../../src/sessions/leaf/session.ts";
-import { ONE_LANE } from "../../../src/wan/lanes/options.ts";
+import { ONE_LANE } from "../../../src/wan/flows/options.ts";
 import { BytePeer } from "../../support/leaf-peer.ts";
 import type { Peer } from "../../support/peer.ts";
 import { connectOf, TestServer } from "../../support/test-server.ts";

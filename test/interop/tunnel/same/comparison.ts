@@ -4,7 +4,7 @@
 import { expect } from "bun:test";
 import { intersection } from "../../../../src/protocol/subject/match.ts";
 import { withTunnelLanes } from "../../../../src/tunnel/lanes.ts";
-import { ONE_LANE } from "../../../../src/wan/lanes/options.ts";
+import { ONE_LANE } from "../../../../src/wan/flows/options.ts";
 import { until } from "../../../lab/wait.ts";
 import { WAIT_MILLIS } from "./deployment.ts";
 import type { BothEnds } from "./recorded-cluster.ts";

@@ -5,7 +5,7 @@ import type { Millis } from "../../lib/clock.ts";
 import type { NameTable } from "../../lib/intern.ts";
 import type { Inboxes } from "./inboxes.ts";
 
-export interface LaneHost {
+export interface FlowHost {
   readonly accounts: Pick<NameTable, "find" | "text" | "hold" | "release">;
   readonly inboxes: Inboxes;
   readonly meter: TrafficMeter | null;

@@ -12,7 +12,7 @@ import { routingPrefixBytes } from "../../protocol/subject/reserved.ts";
 import { Backlog, type WaitingAccount } from "./backlog.ts";
 import { Batch } from "./batch.ts";
 import { DropMeter } from "./drop-meter.ts";
-import type { LaneHost } from "./host.ts";
+import type { FlowHost } from "./host.ts";
 import { Lane } from "./lane.ts";
 import { eventBytesMax, isAccountOver, OVERLOADED, SURPLUS } from "./limits.ts";
 import { type LossCause, Losses, LossPeriod } from "./losses.ts";
@@ -22,7 +22,7 @@ import { LaneSender, Priorities } from "./turns.ts";
 import { WaitingMessages } from "./waiting-messages.ts";
 import { WrittenLine } from "./written-line.ts";
 
-export class LaneQueue {
+export class FlowQueue {
   /** Bytes of all lines and messages that wait here. */
   bytes = 0;
   /** The part of `bytes` that belongs to awaited messages. */
@@ -57,7 +57,7 @@ export class LaneQueue {
   readonly #stalls = new Stalls();
 
   constructor(
-    readonly host: LaneHost,
+    readonly host: FlowHost,
     public options: LinkOptions,
     /** Messages name their account, as between gateways. */
     private readonly namesAccounts: boolean,
