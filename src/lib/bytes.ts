@@ -41,6 +41,13 @@ export function rangeEquals(buf: Uint8Array, from: number, to: number, expected:
   return true;
 }
 
+/** @hot Reports whether the range begins with `prefix`. */
+export function startsWith(buf: Uint8Array, from: number, to: number, prefix: Uint8Array): boolean {
+  if (to - from < prefix.length) return false;
+  for (let i = 0; i < prefix.length; i++) if (buf[from + i] !== prefix[i]) return false;
+  return true;
+}
+
 /** Up to this many bytes a loop is faster than a call into the runtime. */
 const LOOP_BYTES = 24;
 

@@ -296,7 +296,8 @@ export class Core extends CoreMemory implements PeerContext, RoutingHost {
   }
 
   isSystem(account: number): boolean {
-    return account === this.users.system;
+    const { tunnel } = this.options;
+    return tunnel ? this.accounts.text(account) === tunnel.systemAccount : account === this.users.system;
   }
 
   /** Remembers a new subscription, so that replies to it are routed back to this cluster. */

@@ -54,7 +54,7 @@ export class Relay {
     const { accounts } = this.#host;
     const rules = rulesOf(tunnel.options, region, this.#host);
     const listed = configuredRules(tunnel.options.rules, region)?.accounts;
-    const isSystem = (id: number): boolean => accounts.text(id) === tunnel.options.systemAccount;
+    const isSystem = (id: number): boolean => this.#host.isSystem(id);
     return {
       of: (id) => (isSystem(id) ? OPEN_RULES : direction === "outbound" ? rules.out(id) : rules.in(id)),
       names: (id) => isSystem(id) || listed?.has(accounts.text(id)) === true,

@@ -55,7 +55,7 @@ class Link {
     const names = new NameTable(1, 1_000);
     for (const name of ACCOUNTS) names.intern(name);
     this.lanes = new FlowQueue(
-      { accounts: names, meter: null, inboxes: new Inboxes(1), now: () => this.now },
+      { accounts: names, meter: null, isSystem: () => false, inboxes: new Inboxes(1), now: () => this.now },
       options,
       true,
     );

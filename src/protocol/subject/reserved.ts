@@ -2,7 +2,7 @@
 // client-and-auth.md §1.3.
 
 import { UNDERSCORE } from "../../lib/ascii.ts";
-import { bytesOf, latin1TextOf } from "../../lib/bytes.ts";
+import { bytesOf, latin1TextOf, startsWith } from "../../lib/bytes.ts";
 import { isAtLeast } from "../../lib/version.ts";
 import { isLiteral } from "./subject.ts";
 
@@ -22,12 +22,6 @@ const OLD_ROUTING_PREFIX_BYTES = 9;
 /** Prefix of the presence subscriptions by which the active sidecar announces itself in its cluster:
  *  src/sidecar/failover/presence.ts. */
 export const PRESENCE_PREFIX = "$LDS.REGION.";
-
-function startsWith(buf: Uint8Array, from: number, to: number, prefix: Uint8Array): boolean {
-  if (to - from < prefix.length) return false;
-  for (let i = 0; i < prefix.length; i++) if (buf[from + i] !== prefix[i]) return false;
-  return true;
-}
 
 /** @hot Returns the length of the prefix of a routed reply, or 0 when the subject is not one. */
 export function routingPrefixBytes(buf: Uint8Array, from: number, to: number): number {

@@ -9,5 +9,6 @@ export interface FlowHost {
   readonly accounts: Pick<NameTable, "find" | "text" | "hold" | "release">;
   readonly inboxes: Inboxes;
   readonly meter: TrafficMeter | null;
+  isSystem(account: number): boolean;
   now(): Millis;
 }

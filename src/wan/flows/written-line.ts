@@ -31,6 +31,9 @@ export class WrittenLine {
   replyFrom = 0;
   /** Bytes of the headers and the payload. */
   size = 0;
+  /** The headers; empty without any. */
+  headersFrom = 0;
+  headersTo = 0;
   /** The message has a reply, or a status such as that of a consumer's heartbeat. */
   hasReplyOrStatus = false;
   /** Where the next line begins. */
@@ -57,7 +60,10 @@ export class WrittenLine {
     this.size = size;
     this.end += size + CRLF_BYTES;
     const hasHeaders = buf[at] === H;
+    const lastSpace = space;
     if (hasHeaders) space = buf.lastIndexOf(SP, space - 1);
+    this.headersFrom = newline + 1;
+    this.headersTo = this.headersFrom + (hasHeaders ? parseDecimal(buf, space + 1, lastSpace) : 0);
     // Between subject and sizes is a reply, `+ reply groups` or `| groups`.
     const mark = buf[this.subjectTo + 2] === SP ? buf[this.subjectTo + 1] : 0;
     const hasReply = space > this.subjectTo && mark !== PIPE;
