@@ -5,10 +5,19 @@ import type { Millis } from "../lib/clock.ts";
 import { Kind } from "../sessions/common/kind.ts";
 import type { ResumableRequest } from "../sessions/common/resumable-state.ts";
 import type { Session } from "../sessions/common/session.ts";
-import { End, endFrame, Frame, OPEN_BYTES, type Opening, readOpening } from "../wan/resumable/frame.ts";
+import {
+  End,
+  endFrame,
+  Frame,
+  LEAST_LIMITS,
+  OPEN_BYTES,
+  type Opening,
+  readOpening,
+} from "../wan/resumable/frame.ts";
 import { ThreadLoad } from "../wan/resumable/thread-load.ts";
 import type { Driver } from "./driver.ts";
 import { Link } from "./link/link.ts";
+import type { ResumableEvents } from "./resumable-events.ts";
 import { ResumableTransport } from "./resumable-transport.ts";
 
 type Accepting = Extract<ResumableRequest, { side: "acceptor" }>;
@@ -149,7 +158,8 @@ export class ResumableLinks {
   #add(link: Link, session: Session, id: string, owner: string, request: ResumableRequest) {
     const { driver } = this;
     const { clock } = driver;
-    const transport = new ResumableTransport(id, owner, request.options, clock, {
+    const reserved = request.reserve?.();
+    const events: ResumableEvents = {
       data: (bytes) => {
         above.dataPart(bytes);
         driver.received(above);
@@ -174,6 +184,7 @@ export class ResumableLinks {
       rttMillis: () => session.keepalive.distanceMillis || clock.now() - session.startedAt,
       over: (reason, why) => {
         this.#entries.delete(id);
+        reserved?.release?.();
         if (why !== "") {
           const fields = { ...session.fields, reason };
           driver.core.world.log.warn(`${session.name} - Link given up: ${why}`, fields);
@@ -181,7 +192,15 @@ export class ResumableLinks {
         }
         driver.linkClosed(above, reason);
       },
-    });
+    };
+    const transport = new ResumableTransport(
+      id,
+      owner,
+      request.options,
+      clock,
+      events,
+      reserved ?? LEAST_LIMITS,
+    );
     session.resumable!.sent = transport;
     transport.wireBytes = session.egress.wireBytes;
     const above = new Link(clock, transport);

@@ -4,48 +4,30 @@
 import { textOf } from "../lib/bytes.ts";
 import { type Clock, type Millis, NEVER } from "../lib/clock.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
+import { ChunkReader } from "../wan/resumable/chunk-reader.ts";
 import { Compression } from "../wan/resumable/compression.ts";
 import { CompressionLevel } from "../wan/resumable/compression-level.ts";
-import { Decompression } from "../wan/resumable/decompression.ts";
-import { type ChunkFrame, End, endFrame } from "../wan/resumable/frame.ts";
+import {
+  type ChunkFrame,
+  End,
+  endFrame,
+  Frame,
+  type Limits,
+  limitsBody,
+  partBody,
+} from "../wan/resumable/frame.ts";
 import { MessageMarks } from "../wan/resumable/message-marks.ts";
 import type { ResumableOptions } from "../wan/resumable/options.ts";
+import type { MessagePart } from "../wan/resumable/part.ts";
 import { ENDINGS, type Ending, ResumableLink } from "../wan/resumable/resumable-link.ts";
+import { ACKNOWLEDGE_MILLIS, DOUBT_MILLIS, SILENCE_MILLIS } from "../wan/resumable/timeouts.ts";
 import { PLAIN_BYTES_MAX } from "../wan/resumable/zstd.ts";
 import type { Carried, Link } from "./link/link.ts";
 import type { Transport } from "./link/transport.ts";
-
-/** Received bytes are acknowledged at least this often, so that the peer can release memory. */
-const ACKNOWLEDGE_MILLIS: Millis = 1_000;
-
-/** A connection counts as broken if the peer owes an acknowledgement and nothing arrives for this long. A
- *  working peer acknowledges every second. */
-const SILENCE_MILLIS: Millis = 10_000;
-
-/** An acknowledgement is overdue after this much silence: the peer may have frozen. */
-const DOUBT_MILLIS: Millis = 2_000;
+import type { ResumableEvents } from "./resumable-events.ts";
 
 /** The first byte of -ERR. No frame begins with it. */
 const MINUS = 0x2d;
-
-/** The events that the transport reports to its session. */
-export interface ResumableEvents {
-  data(bytes: Uint8Array): void;
-  /** More bytes can be written again. */
-  writable(): void;
-  /** The connection is lost but another may continue the link, or an attempt to continue it has failed.
-   *  `why`: a close reason, or the text of the peer's error. */
-  paused(why: string): void;
-  /** The peer refused a new connection, and the link continues on its current one. */
-  refused(why: string): void;
-  resumed(): void;
-  /** An acknowledgement has become overdue, or no longer is. */
-  overdue(isOverdue: boolean): void;
-  /** The last round trip, for the choice of compression. */
-  rttMillis(): Millis;
-  /** The link is over. `why`: "" if either side closed it on purpose, else why it was given up. */
-  over(reason: CloseReason, why: string): void;
-}
 
 /** A new connection on which we have asked the peer to resume the link, and have no answer yet. */
 interface Asked {
@@ -58,7 +40,7 @@ export class ResumableTransport implements Transport, Carried {
   readonly #compression = new Compression();
   readonly #marks = new MessageMarks();
   readonly #level = new CompressionLevel();
-  readonly #decompression: Decompression;
+  readonly #reader: ChunkReader;
   #link: Link | null = null;
   #asked: Asked | null = null;
   /** Why the last connection was lost, while some of its input is still unread. */
@@ -91,9 +73,12 @@ export class ResumableTransport implements Transport, Carried {
     private readonly options: () => ResumableOptions,
     private readonly clock: Clock,
     private readonly events: ResumableEvents,
+    limits: Limits,
   ) {
     this.#resumable = new ResumableLink(id, options().keptBytesMax);
-    this.#decompression = new Decompression(clock);
+    this.#reader = new ChunkReader(limits, clock, events.data, () => this.#resumable.isPaused);
+    if (limits.unfinishedBytesMax > 0 || limits.contextsMax > 1)
+      this.#resumable.write(Frame.Limits, limitsBody(limits));
     this.#isUnanswered = owner === "";
     this.#chooseLevel(clock.now(), 0);
   }
@@ -108,7 +93,11 @@ export class ResumableTransport implements Transport, Carried {
   }
 
   get heldBytes(): number {
-    return this.#resumable.heldBytes + this.#compression.heldBytes + this.#decompression.heldBytes;
+    return this.#resumable.heldBytes + this.#compression.heldBytes + this.#reader.heldBytes;
+  }
+
+  get unfinishedBytesMax(): number {
+    return this.#reader.peerLimits.unfinishedBytesMax;
   }
 
   get confirmedMessages(): number {
@@ -214,7 +203,8 @@ export class ResumableTransport implements Transport, Carried {
     if (this.#isOver) return;
     this.#link = null;
     // Unless we are ending, delay reporting the loss until all input is read: it may hold the peer's End.
-    this.#lostFor = this.#resumable.hasUnread && !this.#isEnding ? reason : null;
+    const hasUnread = this.#resumable.hasUnread || this.#reader.hasUnread;
+    this.#lostFor = hasUnread && !this.#isEnding ? reason : null;
     if (this.#lostFor !== null) return;
     this.#resumable.disconnected();
     this.#silentSince = NEVER;
@@ -236,7 +226,7 @@ export class ResumableTransport implements Transport, Carried {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#compression.close();
-    this.#decompression.close();
+    this.#reader.close();
     this.#forgetAsked();
     if (reason === "Protocol Violation") this.#link?.write(endFrame(End.Violation), 0, 2);
     this.#link?.endOutput();
@@ -296,13 +286,9 @@ export class ResumableTransport implements Transport, Carried {
     this.#hasRoom();
   }
 
-  readonly #deliver = (frame: ChunkFrame, chunk: Uint8Array): boolean => {
-    // Ignore input after the end: it would open decoders that nothing closes.
-    if (this.#isOver) return false;
-    const plain = this.#decompression.decode(frame, chunk);
-    if (plain !== null) this.events.data(plain);
-    return plain !== null;
-  };
+  /** Ignores input after the end: it would open decoders that nothing closes. */
+  readonly #deliver = (frame: ChunkFrame, body: Uint8Array): Ending | null =>
+    this.#isOver ? "closed" : this.#reader.read(frame, body);
 
   // ---- output ----
 
@@ -317,6 +303,14 @@ export class ResumableTransport implements Transport, Carried {
     }
     this.#isFull = taken < length;
     return taken;
+  }
+
+  writePart(part: MessagePart): void {
+    this.#resumable.write(Frame.Part, partBody(part));
+    this.#resumable.write(
+      ...this.#compression.encode(part.message.subarray(part.from, part.to), this.#level.value),
+    );
+    this.#pump();
   }
 
   isReady(): boolean {
@@ -384,6 +378,8 @@ export class ResumableTransport implements Transport, Carried {
 
   resume(): void {
     this.#resumable.isPaused = false;
+    this.#reader.passOn();
+    if (this.#reader.hasUnread) return;
     // If called during the delivery of a chunk, nothing is unread, and the delivering loop continues.
     if (this.#resumable.hasUnread) this.#fed(this.#link, this.#resumable.readOn(this.#deliver));
     if (this.#resumable.isPaused) return;

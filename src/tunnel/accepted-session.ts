@@ -223,6 +223,7 @@ class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, Accepte
       login: `gateway ${gateway}`,
       options: () => optionsOf(connection.tunnel.options.resumable, gateway),
       admits: (links) => connection.relay?.budget.admitsLinks(links, core.now()) ?? false,
+      reserve: () => connection.relay!.budget.reserveLink(),
     });
   }
 

@@ -3,7 +3,7 @@
 import type { Clock } from "../../src/lib/clock.ts";
 import { Link } from "../../src/net/link/link.ts";
 import { ResumableTransport } from "../../src/net/resumable-transport.ts";
-import { OPEN_BYTES, readOpening } from "../../src/wan/resumable/frame.ts";
+import { LEAST_LIMITS, OPEN_BYTES, readOpening } from "../../src/wan/resumable/frame.ts";
 import type { ResumableOptions } from "../../src/wan/resumable/options.ts";
 
 /** How often bytes are moved. */
@@ -101,9 +101,10 @@ export class Connection {
 export class End {
   readonly events: string[] = [];
   received = Buffer.alloc(0);
+  onData = (): unknown => null;
   readonly transport: ResumableTransport;
 
-  constructor(time: Time, owner: string, options: Partial<ResumableOptions> = {}) {
+  constructor(time: Time, owner: string, options: Partial<ResumableOptions> = {}, limits = LEAST_LIMITS) {
     const all: ResumableOptions = {
       resumeMillisMax: 30_000,
       keptBytesMax: 2 ** 24,
@@ -120,6 +121,7 @@ export class End {
       {
         data: (bytes) => {
           this.received = Buffer.concat([this.received, bytes]);
+          this.onData();
         },
         writable: () => {},
         paused: (why) => void this.events.push(`paused: ${why}`),
@@ -129,6 +131,7 @@ export class End {
         rttMillis: () => 50,
         over: (reason, why) => void this.events.push(`over: ${reason}: ${why}`),
       },
+      limits,
     );
   }
 

@@ -3,7 +3,7 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import { REPLY_MAPPING_MILLIS, SERVER_LINE_BYTES } from "../../lib/limits.ts";
-import { Allowance } from "./allowance.ts";
+import { Allowance, Charge } from "./allowance.ts";
 import { ClusterBacklog } from "./cluster-backlog.ts";
 import { InterestCharge } from "./interest-charge.ts";
 import type { Refusals } from "./refusals.ts";
@@ -61,6 +61,11 @@ const LONG_PART = 1 / 128;
 
 /** What a resumable link may hold: its zstd contexts, its buffers, and the input of one read. */
 const LINK_BYTES = 4 * 1024 ** 2;
+/** The fraction that resumable links may promise their peers for messages that arrive in parts. It is half of
+ *  CONNECTIONS_PART, so a region that uses all of it stays within its budget. */
+const PROMISED_PART = 1 / 4;
+/** A new link gets at most this fraction of what is not promised yet, so that later links get some too. */
+const LINK_SHARE = 1 / 4;
 
 export class RegionBudget {
   /** The allowance for messages that have begun to arrive. Each is charged at its full size. */
@@ -76,6 +81,7 @@ export class RegionBudget {
   readonly waiting = new Set<UnfinishedMessage>();
   readonly clusterBacklog = new ClusterBacklog();
   isUntrusted = false;
+  readonly #promised = new Allowance();
   #memoryBytes = 0;
   /** The charges for reply subjects in the current period and in the previous one. */
   readonly #replies = [new InterestCharge(this), new InterestCharge(this)];
@@ -95,6 +101,7 @@ export class RegionBudget {
     this.clusterBacklog.max = memoryBytes * CLUSTER_BACKLOG_PART;
     this.#memoryBytes = memoryBytes;
     this.messages.max = memoryBytes * ARRIVING_PART + 2 * SERVER_LINE_BYTES;
+    this.#promised.max = memoryBytes * PROMISED_PART;
     this.tables.max = memoryBytes * TABLES_PART;
     this.withheld.max = memoryBytes * WITHHELD_PART;
     this.longInterest.max = interestBytes * LONG_PART;
@@ -121,6 +128,15 @@ export class RegionBudget {
     if (count * LINK_BYTES <= this.connectionBytesMax) return true;
     this.refuse("connections", MEMORY_KEY, now);
     return false;
+  }
+
+  /** Reserves what a new resumable link holds for the region's messages, until `release` is called. */
+  reserveLink(): { unfinishedBytesMax: number; contextsMax: number; release(): void } {
+    const share = Math.max(0, this.#promised.max - this.#promised.used) * LINK_SHARE;
+    const unfinishedBytesMax = Math.floor(Math.min(this.messageBytesMax, share));
+    const charge = new Charge(this.#promised);
+    charge.take(unfinishedBytesMax);
+    return { unfinishedBytesMax, contextsMax: 1, release: () => charge.clear() };
   }
 
   /** Gives free room to the messages that wait for it. */

@@ -2,6 +2,7 @@
 // knows of that link.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
+import type { Limits } from "../../wan/resumable/frame.ts";
 import type { ResumableOptions } from "../../wan/resumable/options.ts";
 import type { Session } from "./session.ts";
 
@@ -18,8 +19,14 @@ export class ResumableState {
   constructor(public request: ResumableRequest | null = null) {}
 }
 
-/** How the resumable link begins. `options` returns the current options, which a reload may change. */
-export type ResumableRequest = { readonly options: () => ResumableOptions } & (
+/** How the resumable link begins. */
+export type ResumableRequest = {
+  /** Returns the current options, which a reload may change. */
+  readonly options: () => ResumableOptions;
+  /** Returns what this end holds for a new link; `release` is called when the link is over. Absent for an end
+   *  that receives no messages. */
+  readonly reserve?: () => Limits & { release?(): void };
+} & (
   | {
       readonly side: "dialer";
       /** The id of a new resumable link, 32 hexadecimal digits. */

@@ -76,7 +76,15 @@ export class InboundHandshake extends Handshake<GatewayInbound, InboundStep, "Ad
     const options = (): ResumableOptions => session.host.resumableOptions(gateway);
     const entry = `gateway ${limitsKeyOf(session.options, gateway)}`;
     const admits = (links: number): boolean => session.memory.budget.admitsLinks(links, session.core.now());
-    session.requestResumable({ side: "acceptor", owner: ownerOf(login), login: entry, options, admits });
+    const reserve = () => session.memory.budget.reserveLink();
+    session.requestResumable({
+      side: "acceptor",
+      owner: ownerOf(login),
+      login: entry,
+      options,
+      admits,
+      reserve,
+    });
   }
 
   readInfo(now: Millis): void {

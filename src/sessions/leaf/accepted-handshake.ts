@@ -6,6 +6,7 @@ import type { Millis } from "../../lib/clock.ts";
 import { readConnect } from "../../protocol/connect.ts";
 import { type LeafConnect, leafConnect, leafInfo } from "../../protocol/leaf-documents.ts";
 import { leafInfoLine } from "../../protocol/leaf-writer.ts";
+import { leafLimits } from "../../wan/resumable/part.ts";
 import { type ActionOf, BEFORE_LOGIN, Handshake, type HandshakeTable } from "../inter-server/handshake.ts";
 import type { LeafAccepted } from "./accepted.ts";
 import { closeForEarlyFault, connectRefusal, ownerOf } from "./admission.ts";
@@ -106,6 +107,7 @@ export class AcceptedHandshake extends Handshake<LeafAccepted, AcceptedStep, Acc
       owner: ownerOf(asked, login, session.certificate),
       login: `${login.account} ${login.user}`,
       options: () => session.host.resumableOptions,
+      reserve: () => leafLimits(session.reader.payloadMax),
     });
   }
 

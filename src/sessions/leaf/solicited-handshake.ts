@@ -9,6 +9,7 @@ import { makeLinkId } from "../../lib/random.ts";
 import { type LeafInfo, leafInfo } from "../../protocol/leaf-documents.ts";
 import { leafCompressionInfoLine, leafConnectLine, NO_JETSTREAM } from "../../protocol/leaf-writer.ts";
 import { isPlain, type ResumableOptions } from "../../wan/resumable/options.ts";
+import { leafLimits } from "../../wan/resumable/part.ts";
 import { type ActionOf, BEFORE_LOGIN, Handshake, type HandshakeTable } from "../inter-server/handshake.ts";
 import { closeForEarlyFault, clusterNameRefusal } from "./admission.ts";
 import type { LeafSession } from "./session.ts";
@@ -192,7 +193,8 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
     const { session } = this;
     const options = (): ResumableOptions => session.host.resumableOptions;
     const id = makeLinkId(session.core.random);
-    session.requestResumable({ side: "dialer", id, earlier, options });
+    const reserve = () => leafLimits(session.reader.payloadMax);
+    session.requestResumable({ side: "dialer", id, earlier, options, reserve });
   }
 
   /** Each INFO after CONNECT may bring permissions and URLs. */

@@ -1,5 +1,7 @@
 // The frames of a resumable link. Specification: docs/develop/protocol/resumable-link.md.
 
+import type { MessagePart } from "./part.ts";
+
 export const Frame = {
   /** A chunk of the link: a length of two bytes, then as many bytes. */
   Plain: 1,
@@ -14,10 +16,15 @@ export const Frame = {
   Open: 5,
   /** The link is over: one byte with the reason. */
   End: 6,
+  /** With a length like Plain: the channel of the next chunk, which is a part of a message. Before the first
+   *  part also the size of the message. */
+  Part: 7,
+  /** With a length like Plain: the sender's Limits. */
+  Limits: 8,
 } as const;
 
 /** The frames that are kept and sent again. */
-export type ChunkFrame = typeof Frame.Plain | typeof Frame.Compressed | typeof Frame.CompressedAnew;
+export type ChunkFrame = typeof Frame.Plain | typeof Frame.Compressed | typeof Frame.CompressedAnew | 7 | 8;
 
 /** Why a link is over, as sent. */
 export const End = {
@@ -45,7 +52,43 @@ export const HEAD_BYTES: readonly (number | undefined)[] = [
   ACKNOWLEDGE_BYTES,
   OPEN_BYTES,
   2,
+  CHUNK_HEAD_BYTES,
+  CHUNK_HEAD_BYTES,
 ];
+
+/** What an end holds for its peer. */
+export interface Limits {
+  /** The sizes of all messages of which some parts have arrived. */
+  readonly unfinishedBytesMax: number;
+  /** Compression contexts; at least 1. */
+  readonly contextsMax: number;
+}
+
+/** What every end holds. These limits apply until others are announced. */
+export const LEAST_LIMITS: Limits = { unfinishedBytesMax: 0, contextsMax: 1 };
+
+/** The body of Limits, and of Part before a first part: one byte and a count. */
+const BODY_BYTES = 9;
+
+export function limitsBody({ contextsMax, unfinishedBytesMax }: Limits): Uint8Array {
+  return byteAndCount(contextsMax, unfinishedBytesMax);
+}
+
+/** Returns null if the body is invalid. */
+export function readLimits(body: Uint8Array): Limits | null {
+  if (body.length !== BODY_BYTES || body[0] === 0) return null;
+  return { contextsMax: body[0]!, unfinishedBytesMax: readCount(body, 1) };
+}
+
+export function partBody({ channel, message, from }: MessagePart): Uint8Array {
+  return from === 0 ? byteAndCount(channel, message.length) : Uint8Array.of(channel);
+}
+
+/** `size` is 0 except before a first part. Returns null if the body is invalid. */
+export function readPart(body: Uint8Array): { readonly channel: number; readonly size: number } | null {
+  if (body.length !== 1 && body.length !== BODY_BYTES) return null;
+  return { channel: body[0]!, size: body.length === 1 ? 0 : readCount(body, 1) };
+}
 
 /** The content of an Open frame. */
 export interface Opening {
@@ -72,14 +115,18 @@ export function readOpening(frame: Uint8Array): Opening | null {
 }
 
 export function acknowledgeFrame(received: number): Uint8Array {
-  const frame = new Uint8Array(ACKNOWLEDGE_BYTES);
-  frame[0] = Frame.Acknowledge;
-  writeCount(frame, 1, received);
-  return frame;
+  return byteAndCount(Frame.Acknowledge, received);
 }
 
 export function endFrame(reason: number): Uint8Array {
   return Uint8Array.of(Frame.End, reason);
+}
+
+function byteAndCount(byte: number, count: number): Uint8Array {
+  const bytes = new Uint8Array(BODY_BYTES);
+  bytes[0] = byte;
+  writeCount(bytes, 1, count);
+  return bytes;
 }
 
 /** Writes a count of eight bytes, big-endian. */

@@ -36,6 +36,9 @@ export const ENDINGS = {
   count: "the peer acknowledged bytes that were not sent, or fewer than before",
   flood: "the peer repeats an acknowledgement without end",
   chunk: "the peer sent a damaged chunk",
+  channel: "the peer continued a message that it had not begun, or began two on one channel",
+  part: "the peer sent an empty part of a message, or more bytes than it had declared",
+  unfinished: "the peer began more messages than this server holds",
 } as const;
 
 export type Ending = keyof typeof ENDINGS;
@@ -46,8 +49,8 @@ const ENDING_OF_CODE: Readonly<Record<number, Ending>> = { [End.Closed]: "closed
  *  to resume. open: chunks may be sent. */
 type State = "closed" | "awaitingPosition" | "open";
 
-/** Takes a whole chunk and copies what it keeps. Returns false if the chunk is damaged. */
-export type Deliver = (frame: ChunkFrame, chunk: Uint8Array) => boolean;
+/** Takes a whole chunk and copies what it keeps. Returns what is wrong with it; null if nothing is. */
+export type Deliver = (frame: ChunkFrame, chunk: Uint8Array) => Ending | null;
 
 /** Positions are byte offsets from the start of the link. Only chunk frames count towards them, heads
  *  included. */
@@ -325,7 +328,7 @@ export class ResumableLink {
       return this.#repeated < 0 ? "frame" : null;
     }
     this.#received += frame.length;
-    return deliver(kind as ChunkFrame, frame.subarray(CHUNK_HEAD_BYTES)) ? null : "chunk";
+    return deliver(kind as ChunkFrame, frame.subarray(CHUNK_HEAD_BYTES));
   }
 
   #acknowledged(count: number): Ending | null {

@@ -46,12 +46,12 @@ class End {
   }
 
   #isSlow = false;
-  readonly #deliver = (_: unknown, bytes: Uint8Array): boolean => {
+  readonly #deliver = (_: unknown, bytes: Uint8Array): null => {
     if (!bytesAt(this.delivered, bytes.length).equals(bytes))
       throw new Error(`wrong bytes at ${this.delivered}`);
     this.delivered += bytes.length;
     this.resumable.isPaused = this.#isSlow;
-    return true;
+    return null;
   };
 }
 

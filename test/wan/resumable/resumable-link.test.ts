@@ -27,7 +27,7 @@ test("nothing is lost or duplicated by any order of writes, cuts and resumptions
   for (let seed = 1; seed <= 300; seed++) runSeed(seed);
 });
 
-const ignore = (): boolean => true;
+const ignore = (): null => null;
 
 /** A dialing end that has sent two chunks of 100 bytes, of which the peer has one. */
 function sender(): ResumableLink {
@@ -76,7 +76,7 @@ test("an unknown frame, a second Open and a chunk before the answer end the conn
   const opening = openFrame({ id: ID, exists: true, received: 0 });
   for (const frame of [opening, Uint8Array.of(0), Uint8Array.of(9), Buffer.from("-ERR")])
     expect(sender().feed(frame, ignore)).toBe("frame");
-  expect(sender().feed(chunk, () => false)).toBe("chunk");
+  expect(sender().feed(chunk, () => "chunk")).toBe("chunk");
 });
 
 test("a link is full while the peer has not acknowledged as much as it may keep", () => {

@@ -1,0 +1,19 @@
+// A large message crosses a resumable link in parts, so that the messages of other flows can pass between.
+
+/** Maximum number of messages that are unfinished at one time. */
+export const CHANNELS_MAX = 256;
+
+export interface MessagePart {
+  /** Below CHANNELS_MAX. The message occupies it from its first part to its last. */
+  readonly channel: number;
+  /** The whole line, with payload and CRLF. */
+  readonly message: Uint8Array;
+  readonly from: number;
+  readonly to: number;
+}
+
+/** What a leaf node connection holds, if its reader takes payloads of `payloadMax` bytes. Its lines belong to
+ *  one account, so one context is enough. */
+export function leafLimits(payloadMax: number): { unfinishedBytesMax: number; contextsMax: number } {
+  return { unfinishedBytesMax: 2 * payloadMax, contextsMax: 1 };
+}
