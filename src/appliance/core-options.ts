@@ -63,6 +63,7 @@ export function coreOptions(
     tunnel,
     leaf: leafOptions(configuration, self, credentials),
     route: routeOptions(configuration, self),
+    backlogBytesMax: configuration.backlogBytesMax,
     matchCostMax: configuration.matchCostMax,
     cacheSlots: CACHE_SLOTS,
     fastPath: configuration.fastPath,

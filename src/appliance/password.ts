@@ -1,7 +1,7 @@
 // Password check: in constant time for plain text, on another thread for bcrypt hashes.
 
-import { createHash, timingSafeEqual } from "node:crypto";
 import { allOf, isHash } from "../accounts/passwords.ts";
+import { isSameSecret } from "../lib/digest.ts";
 
 /** Maximum number of concurrent hash computations: leaves one core for messages. */
 export const PASSWORD_THREADS = Math.max(1, navigator.hardwareConcurrency - 1);
@@ -25,6 +25,5 @@ function matches(given: string, wanted: string): boolean | (() => Promise<boolea
     // An invalid hash matches nothing.
     return () => Bun.password.verify(given, hash, "bcrypt").catch(() => false);
   }
-  const digest = (text: string): Buffer => createHash("sha256").update(text).digest();
-  return timingSafeEqual(digest(given), digest(wanted));
+  return isSameSecret(given, wanted);
 }

@@ -1,6 +1,6 @@
 // Short SHA-256 digests of names and secrets.
 
-import { createHash } from "node:crypto";
+import { createHash, timingSafeEqual } from "node:crypto";
 import { BASE62 } from "./random.ts";
 
 /** Returns the SHA-256 digest of a list of texts, as 43 characters that are valid in a subject. With a secret
@@ -22,4 +22,10 @@ export function hash6(name: string): string {
 /** Returns the four hex digits of the reply format used before 2.1.2. Source: gateway.md §4.6. */
 export function hash4(name: string): string {
   return createHash("sha256").update(name).digest("hex").slice(0, 4);
+}
+
+/** Compares two secrets in a time that does not depend on where they differ. */
+export function isSameSecret(one: string, other: string): boolean {
+  const digest = (text: string): Buffer => createHash("sha256").update(text).digest();
+  return timingSafeEqual(digest(one), digest(other));
 }

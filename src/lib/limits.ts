@@ -15,6 +15,10 @@ export const LARGE_BLOCK_BYTES = BLOCK_BYTES[2];
  *  use. */
 export const BLOCK_POOL_BYTES = 32 * MIB;
 
+/** The default of `max_backlog`, in bytes. A mirror or an ordered consumer sends 32 MiB before it waits for
+ *  flow control, and a replica that catches up gets 64 MiB. This has room for a dozen of them on one link. */
+export const BACKLOG_BYTES_MAX = 512 * MIB;
+
 /** Maximum length in bytes of a control line from a server: 16 × nats-server's max_control_line. Source:
  *  gateway.md §2.6. */
 export const SERVER_LINE_BYTES = 16 * 4096;

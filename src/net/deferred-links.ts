@@ -3,7 +3,6 @@
 
 import type { Millis } from "../lib/clock.ts";
 import { HELD_BYTES_MAX } from "../lib/limits.ts";
-import { SURPLUS } from "../wan/flows/limits.ts";
 import type { Driver } from "./driver.ts";
 import { FIRST_CHUNK_BYTES } from "./link/deferred-input.ts";
 import { INPUT_MILLIS } from "./link/input-budget.ts";
@@ -50,10 +49,10 @@ export class DeferredLinks {
 
   /** Pauses a sender while the output that it caused waits for this thread to compress or write it. Otherwise
    *  the sender would outrun the compression, and even a receiver that reads promptly would become a slow
-   *  consumer. A tunnel's socket is not paused while the receiver's lanes have room, because urgent messages
-   *  can overtake others only once they are in the lanes. */
+   *  consumer. A tunnel's socket is not paused for a receiver with a queue, because a flow gets its turn
+   *  only once its messages are in that queue. */
   stall(sender: Link, receiver: Link): void {
-    if (sender.session?.source.hasAllAccounts === true && hasRoomInLanes(receiver)) return;
+    if (sender.session?.source.isTunneled === true && receiver.session?.egress.queue != null) return;
     const until = this.#stalls.get(sender)?.until ?? this.driver.clock.now() + STALL_MILLIS;
     this.#stalls.set(sender, { receiver, until });
     sender.pauseInput();
@@ -101,12 +100,4 @@ export class DeferredLinks {
     this.#stalls.delete(link);
     if (link.isClosed) driver.linkClosed(link, "Client Closed");
   }
-}
-
-/** Whether the receiver's lanes can queue more events without dropping any. Awaited messages are not counted,
- *  because backpressure pauses their source. */
-function hasRoomInLanes({ session }: Link): boolean {
-  if (session === null) return false;
-  const { queue, pendingBytes, pendingMax } = session.egress;
-  return queue !== null && pendingBytes - queue.awaitedBytes < (pendingMax * SURPLUS) / 2;
 }

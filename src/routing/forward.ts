@@ -359,10 +359,6 @@ export class Forwarder {
    *  happen before the delivery, because a delivery may change the interest. */
   #targets(from: Sender, source: Source, frame: Frame): TargetSet {
     const { account, hash, buf, subjectFrom, subjectTo } = frame;
-    // Do not learn inboxes from an untrusted region: it could name event subjects as replies, and the lanes
-    // would then treat those events as responses.
-    if (frame.replyTo > frame.replyFrom && !from.source.isUntrustedRegion)
-      this.host.inboxes.remember(account, buf, frame.replyFrom, frame.replyTo, from.lastActivity);
     // An empty subject means that a mapping has dropped the message.
     if (subjectTo === subjectFrom) return this.#noReceivers;
     const known = this.cache.find(account, source, hash, buf, subjectFrom, subjectTo);

@@ -31,6 +31,7 @@ import { Failover, type Pair } from "../sidecar/failover/failover.ts";
 import { Inspector } from "../sidecar/inspector/inspector.ts";
 import { Tunnel } from "../tunnel/tunnel.ts";
 import { Backpressure } from "../wan/backpressure.ts";
+import { BacklogBound } from "../wan/flows/backlog-bound.ts";
 import { FlowQueue } from "../wan/flows/flow-queue.ts";
 import type { LinkOptions } from "../wan/flows/options.ts";
 import { ConfiguredUsers } from "./auth/configured-users.ts";
@@ -66,6 +67,7 @@ export class Core extends CoreMemory implements PeerContext, RoutingHost {
   readonly s2Buffers = new S2Buffers();
   readonly refusals = new Refusals();
   readonly backpressure = new Backpressure();
+  readonly backlogBound: BacklogBound = new BacklogBound(this);
   meter: TrafficMeter | null = null;
   users: ConfiguredUsers;
   /** null: accounts and users come from the configuration. */

@@ -5,7 +5,7 @@ import type { Session } from "../sessions/common/session.ts";
 
 export function logLostBytes({ name, lostBytes, fields, egress, log }: Session, reason: CloseReason): void {
   if (lostBytes === 0) return;
-  const { closed = 0, unconfirmed = 0 } = egress.queue?.losses.byCause() ?? {};
+  const { closed = 0, unconfirmed = 0 } = egress.queue?.drops.losses.byCause() ?? {};
   const messages =
     closed + unconfirmed > 0 ? `: ${closed} messages not sent, ${unconfirmed} not acknowledged` : "";
   log.warn(`${name} - dropped ${lostBytes} pending bytes on close${messages}`, { ...fields, reason });

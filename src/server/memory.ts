@@ -10,7 +10,6 @@ import { Frame } from "../protocol/frame.ts";
 import { FastPathMemory } from "../routing/fast-path/memory.ts";
 import { ReplyWindow } from "../routing/receivers/reply-window.ts";
 import { SubscriptionTable } from "../sessions/client/subscriptions.ts";
-import { Inboxes } from "../wan/flows/inboxes.ts";
 import type { CoreOptions } from "./options.ts";
 
 export class CoreMemory {
@@ -24,7 +23,6 @@ export class CoreMemory {
   /** null: without the fast path. */
   readonly fastPathMemory: FastPathMemory | null;
   readonly subscriptions: SubscriptionTable;
-  readonly inboxes: Inboxes;
   readonly replyWindow: ReplyWindow;
 
   constructor(options: CoreOptions, random: Random) {
@@ -39,7 +37,6 @@ export class CoreMemory {
       this.fastPathMemory?.subjectGenerations,
     );
     this.accounts = new NameTable(this.seed, ACCOUNT_COUNT_MAX, (id) => this.generations.bump(id));
-    this.inboxes = new Inboxes(this.seed);
     this.replyWindow = new ReplyWindow(this.seed);
     this.queues = new NameTable(this.seed, QUEUE_COUNT_MAX);
     this.subscriptions = new SubscriptionTable(this.store);

@@ -32,6 +32,8 @@ export interface CoreOptions {
   readonly route?: RouteOptions | null;
   /** Maximum match cost of each account; see src/border/budgets/match-budget.ts. */
   readonly matchCostMax: number;
+  /** Maximum memory of the messages that wait for all links; absent: BACKLOG_BYTES_MAX. */
+  readonly backlogBytesMax?: number;
   /** Number of cache entries; a power of two. */
   readonly cacheSlots: number;
   /** Uses the fast path for simple messages if the machine can run it. */

@@ -14,7 +14,6 @@ import type { WireUsage } from "../server/statistics/wire-usage.ts";
 import { type GatewayOptions, optionsOf } from "../sessions/gateway/options.ts";
 import type { GatewayRemote } from "../sessions/gateway/remotes.ts";
 import type { Destination } from "../tunnel/destination.ts";
-import { withTunnelLanes } from "../tunnel/lanes.ts";
 import type { LinkOptions } from "../wan/flows/options.ts";
 import { outageAt } from "./tunnel-outages.ts";
 
@@ -32,8 +31,7 @@ export function ownRegion(core: Core): string {
 
 /** The lanes and the price of the connections to a gateway. */
 export function linkOptionsOf(core: Core, gateway: string): LinkOptions {
-  const link = optionsOf(gatewayOptionsOf(core)!.links, gateway);
-  return core.tunnel === null ? link : withTunnelLanes(link, core.tunnel.options.systemAccount);
+  return optionsOf(gatewayOptionsOf(core)!.links, gateway);
 }
 
 /** The remotes that this server dials, by gateway name. */

@@ -20,17 +20,13 @@ import {
   Handshake,
   type HandshakeTable,
 } from "../sessions/inter-server/handshake.ts";
-import { SHARED_LIMIT } from "../wan/backpressure.ts";
 import { lineOf } from "./addresses.ts";
 import { refusalAt } from "./admission.ts";
 import type { TunnelConnection } from "./connection.ts";
 import type { DialedSession } from "./dialed-session.ts";
 import { greetingField, type Purpose, readPurpose } from "./greeting.ts";
+import { redialAnnounced } from "./redial.ts";
 import { TunnelSession } from "./session.ts";
-
-/** Once the link's backlog exceeds the limit for backpressure by this factor, the accepted socket is paused,
- *  whichever accounts and lanes the waiting messages belong to. */
-const OVERFULL = 1.75;
 
 export class AcceptedSession extends TunnelSession {
   readonly kind = Kind.GatewayInbound;
@@ -48,7 +44,7 @@ export class AcceptedSession extends TunnelSession {
     super(socket, tunnel.options, tunnel.host, direction === "outbound" ? "cluster" : "wan");
     this.reader.lineMax = UNKNOWN_LINE_BYTES;
     this.reader.keepsMessage = (bytes) => this.#keeps(bytes);
-    this.source.hasAllAccounts = true;
+    this.source.isTunneled = true;
   }
 
   get opposite(): DialedSession | null {
@@ -71,19 +67,12 @@ export class AcceptedSession extends TunnelSession {
     else if (now >= this.silentAt) this.close("Stale Connection", "Stale Connection");
   }
 
-  /** Also pauses while a login is being decided: a nats-server sends messages right after its INFO. */
+  /** Also pauses while the link holds its part of `max_backlog`, and while a login is being decided: a
+   *  nats-server sends messages right after its INFO. */
   override get awaitsRoom(): boolean {
-    const isWaiting = this.held?.decide != null || this.arriving?.awaitsRoom === true || this.#isLinkOverfull;
+    const isFull = this.opposite?.egress.queue?.isOverBound === true;
+    const isWaiting = this.held?.decide != null || this.arriving?.awaitsRoom === true || isFull;
     return (this.closing === null && isWaiting) || super.awaitsRoom;
-  }
-
-  /** Whether the link's backlog is so large that reading must pause. This bounds what backpressure does not
-   *  limit: lossless lanes on a stalled link, and many accounts that each have a small backlog. */
-  get #isLinkOverfull(): boolean {
-    const egress = this.opposite?.egress;
-    return (
-      egress !== undefined && (egress.queue?.awaitedBytes ?? 0) > egress.pendingMax * SHARED_LIMIT * OVERFULL
-    );
   }
 
   /** Stops reading until resume(). A socket read that is already under way may still deliver input, which is
@@ -202,6 +191,7 @@ class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, Accepte
     const { session } = this;
     const { tunnel } = session.connection;
     const isCensus = session.login!.purpose === "census";
+    if (isCensus) redialAnnounced(tunnel, session.login!.fields, session.login!.asked, now);
     const field = greetingField(tunnel.options, isCensus ? tunnel.census.ownDialers() : undefined);
     const fields = { ...field, ...(isCensus ? tunnel.censusFields() : {}) };
     const info = lineOf("INFO", new Map([["gateway", tunnel.options.identity.gateway]]), fields);

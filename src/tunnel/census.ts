@@ -8,6 +8,7 @@ import type { Millis } from "../lib/clock.ts";
 import { Lasting } from "../lib/lasting.ts";
 import { KEPT_TEXT_MAX, REGION_URL_MAX } from "../lib/limits.ts";
 import { printableName } from "../lib/printable.ts";
+import type { Connect } from "../protocol/connect.ts";
 import type { DialFailure } from "../sessions/common/close.ts";
 import type { ServerUrl } from "../sessions/dialing/server-url.ts";
 import { lineOf } from "./addresses.ts";
@@ -103,22 +104,38 @@ export class Census {
     });
   }
 
-  #askTunnels(now: Millis): void {
+  /** Sends these fields to the region's tunnels, in the CONNECT of a census whose answers are not needed.
+   *  `asked`: the login of the connection that they concern. It is used unless only its region has it. */
+  notify(fields: object, { gateway, user, pass }: Connect): void {
     const { options } = this.tunnel;
-    const mine = this.#login();
+    const lineFor = this.#linesWith(
+      options.logins.has(gateway) ? this.#login() : { user, password: pass },
+      fields,
+    );
+    if (lineFor !== null) this.#askAll(options.ownUrls, lineFor, () => {});
+  }
+
+  /** Returns the CONNECT for each tunnel of the region; null if there is no other one, or no password. */
+  #linesWith(mine: Pick<ServerUrl, "user" | "password">, more = {}): ((url: ServerUrl) => string) | null {
+    const { options } = this.tunnel;
     const logins = new Map(options.ownUrls.map((url) => [url, loginFor(url, mine)]));
     const lacksPassword = logins.values().some(([user, pass]) => user !== null && pass === null);
-    const isAlone = options.ownUrls.length === 1;
-    if (isAlone || (lacksPassword && !options.verifyAndMap)) {
-      this.tunnels = { answers: [], failures: [] };
-      return this.#counted(isAlone ? [this.ownDialers()] : null, now);
-    }
-    const lineFor = (url: ServerUrl): string => {
+    if (options.ownUrls.length === 1 || (lacksPassword && !options.verifyAndMap)) return null;
+    return (url) => {
       const [user, pass] = logins.get(url)!;
       const login = user === null ? {} : { user, pass };
-      const fields = { gateway: options.identity.gateway, ...login, [TUNNEL_FIELD]: "census" };
+      const fields = { gateway: options.identity.gateway, ...login, [TUNNEL_FIELD]: "census", ...more };
       return lineOf("CONNECT", new Map(), fields);
     };
+  }
+
+  #askTunnels(now: Millis): void {
+    const { options } = this.tunnel;
+    const lineFor = this.#linesWith(this.#login());
+    if (lineFor === null) {
+      this.tunnels = { answers: [], failures: [] };
+      return this.#counted(options.ownUrls.length === 1 ? [this.ownDialers()] : null, now);
+    }
     this.#askAll(options.ownUrls, lineFor, (tunnels, at) => {
       this.tunnels = tunnels;
       const lists = tunnels.answers.flatMap(({ peerTunnel }) => peerTunnel?.dialers ?? []);

@@ -10,7 +10,6 @@ import { Count } from "../lib/counters.ts";
 import { commandAccount, type Fields, gatewayInfo } from "../protocol/documents.ts";
 import type { Frame } from "../protocol/frame.ts";
 import { Op } from "../protocol/op.ts";
-import { behindPrefixes } from "../protocol/subject/reserved.ts";
 import { denyWaiting } from "../sessions/gateway/waiting-denied.ts";
 import type { AcceptedSession } from "./accepted-session.ts";
 import { type AccountRules, type TunnelAccount, TunnelAccounts } from "./accounts.ts";
@@ -42,6 +41,11 @@ export class Relay {
     readonly budget: RegionBudget,
   ) {
     this.#host = connection.tunnel.host;
+    // The messages come from the accepted socket's server, so a warning about them names that server.
+    const { queue } = dialed.egress;
+    if (queue !== null)
+      queue.warn = (text) =>
+        accepted.log.warn(`${accepted.name} - "${accepted.serverName}": ${text}`, accepted.fields);
     this.#tables = new Charge(budget.tables);
     this.#interest = new InterestFilter(new Charge(budget.withheld));
     this.accounts = new TunnelAccounts(this.#host.accounts, budget.id, this.#tables, this.#rules());
@@ -81,7 +85,7 @@ export class Relay {
   /** @hot */
   passMessage(frame: Frame, now: Millis): void {
     const { dialed } = this;
-    const { buf, subjectFrom, subjectTo, replyFrom, replyTo, size } = frame;
+    const { buf, subjectFrom, subjectTo, size } = frame;
     const account = this.accounts.of(frame.account, buf, frame.accountFrom, frame.accountTo);
     const { rules } = account;
     const own = rules.isOpen ? -1 : rules.denyingRule(buf, subjectFrom, subjectTo);
@@ -95,13 +99,6 @@ export class Relay {
     account.wireBytes += copyMessage(frame, dialed.egress);
     dialed.counters[Count.OutMessages]!++;
     dialed.counters[Count.OutBytes]! += size;
-    const { backpressure, inboxes } = this.#host;
-    if (dialed.side === "wan") {
-      backpressure.source = this.accepted.source;
-      backpressure.written(dialed);
-      backpressure.source = null;
-    } else if (replyTo > replyFrom)
-      inboxes.remember(account.account, buf, behindPrefixes(buf, replyFrom, replyTo), replyTo, now);
   }
 
   /** Passes the line in the frame as it is. */

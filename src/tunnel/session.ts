@@ -30,8 +30,8 @@ export abstract class TunnelSession extends ProtocolSession {
   peerError: string | null = null;
   /** The other socket of the connection; null while there is none. */
   abstract readonly opposite: TunnelSession | null;
-  /** The opposite socket is paused while more bytes than this are pending for this socket outside the
-   *  lanes. */
+  /** The opposite socket is paused while more bytes than this are pending for this socket outside its
+   *  queue. */
   abstract readonly unsortedBytesMax: number;
 
   constructor(
@@ -61,7 +61,7 @@ export abstract class TunnelSession extends ProtocolSession {
   }
 
   protected override readLines(now: Millis): void {
-    const { reader, source } = this;
+    const { reader } = this;
     for (let copied = 0; copied > 0 ? this.reads : this.readsNext(); ) {
       const op = reader.next();
       if (op === Op.Starved) return;
@@ -70,9 +70,8 @@ export abstract class TunnelSession extends ProtocolSession {
       else if (op === Op.Ambiguous) this.dropInvalid(this.core.frame.size >= 0);
       else this.onLine(op, now);
       const isCopied = op === Op.Message || op === Op.Subscribe || op === Op.Unsubscribe;
-      copied = isCopied && !source.wasPaused ? (copied + 1) % COPIED_LINES : 0;
-      if (source.wasPaused && this.linesLeft !== Infinity) this.linesLeft = 0;
-      else if (copied === 0) this.stopIfOutOfTime();
+      copied = isCopied ? (copied + 1) % COPIED_LINES : 0;
+      if (copied === 0) this.stopIfOutOfTime();
     }
   }
 

@@ -10,11 +10,9 @@ import { type Millis, NEVER } from "../lib/clock.ts";
 import { REGION_CONNECTIONS_MAX } from "../lib/limits.ts";
 import type { Address, Session } from "../sessions/common/session.ts";
 import { type CertificateNames, CLEAR } from "../sessions/common/transport.ts";
-import { ownerOf } from "../sessions/gateway/admission.ts";
 import { optionsOf, pendingMaxOf } from "../sessions/gateway/options.ts";
 import { type BudgetUser, RegionBudgets } from "../sessions/gateway/region-budgets.ts";
 import type { DialRequest } from "../sessions/gateway/remotes.ts";
-import type { LinkOptions } from "../wan/flows/options.ts";
 import { refusalAt } from "./admission.ts";
 import { Census } from "./census.ts";
 import { DIAL_DELAY_MILLIS, TunnelConnection } from "./connection.ts";
@@ -22,9 +20,9 @@ import { Destination } from "./destination.ts";
 import type { Dial } from "./dial.ts";
 import { DialedSession } from "./dialed-session.ts";
 import type { TunnelHost } from "./host.ts";
-import { withTunnelLanes } from "./lanes.ts";
 import type { TunnelOptions } from "./options.ts";
 import { RateShares } from "./rate-shares.ts";
+import { endEarlierConnections } from "./redial.ts";
 import { Sightings } from "./sightings.ts";
 
 /** How long an unlisted region is remembered. A refused region dials again each second, but gossip names a
@@ -100,9 +98,9 @@ export class Tunnel {
   dialed(request: DialRequest, remote: Address, now: Millis, local: Address): Session {
     const dial = request as Dial;
     const { name, side } = dial.destination;
-    const link = side === "wan" ? this.#linkTo(name) : undefined;
+    const link = side === "wan" ? optionsOf(this.options.links, name) : undefined;
     const socket = this.host.connection({ remote, now }, pendingMaxOf(this.options, name), link, true);
-    if (socket.egress.queue !== null) socket.egress.queue.dropMeter.gateway = name;
+    if (socket.egress.queue !== null) socket.egress.queue.drops.gateway = name;
     const session = new DialedSession(socket, dial, local);
     this.#dialed.add(session);
     if (this.#isStarted) dial.opened(session);
@@ -112,10 +110,6 @@ export class Tunnel {
 
   dialFailed(request: DialRequest, why: string, now: Millis): void {
     if (this.#isStarted) (request as Dial).notOpened(why, now);
-  }
-
-  #linkTo(region: string): LinkOptions {
-    return withTunnelLanes(optionsOf(this.options.links, region), this.options.systemAccount);
   }
 
   // ---- called by the core ----
@@ -173,8 +167,8 @@ export class Tunnel {
   }
 
   /** Yields the memory that each connection charges to its region's budget, such as input from the region,
-   *  and interest that the region has not read yet. Our own messages that wait in lanes are not charged,
-   *  because the lanes have their own limits. */
+   *  and interest that the region has not read yet. Our own messages that wait in a queue are not charged,
+   *  because `max_backlog` limits them. */
   *#budgetUsers(): Iterable<BudgetUser> {
     for (const { relay, region, wan, accepted, dialed } of this.connections) {
       if (relay === null || wan!.ended) continue;
@@ -223,7 +217,7 @@ export class Tunnel {
     if (region !== "" && !this.regions.has(region)) return accepted.close("Configuration Changed");
     if (dialed?.side === "wan") {
       dialed.egress.pendingMax = pendingMaxOf(options, region);
-      dialed.egress.queue!.configure(this.#linkTo(region));
+      dialed.egress.queue!.configure(optionsOf(options.links, region));
     }
     if (relay === null) return;
     const [old, next] = [before, options].map(({ rules }) => configuredRules(rules, region));
@@ -256,17 +250,12 @@ export class Tunnel {
     return own?.dial.firstLine === null;
   }
 
-  /** Aborts an earlier, broken connection of the same nats-server, whose backlog would arrive after newer
-   *  messages. Also enforces the limit on a region's connections. */
+  /** Ends the earlier connections of the same nats-server, and enforces the limit on a region's
+   *  connections. */
   identified(connection: TunnelConnection): void {
     const { accepted, region, direction } = connection;
-    const others = this.connectionsOf(region, direction).filter((other) => other !== connection);
-    const owner = ownerOf(accepted.login!);
-    for (const other of others) {
-      const isOver = other.accepted.closing !== null || other.accepted.disconnectedAt !== NEVER;
-      if (isOver && ownerOf(other.accepted.login!) === owner) other.abort("Duplicate Remote Gateway");
-    }
-    if (others.length < REGION_CONNECTIONS_MAX) return;
+    endEarlierConnections(connection);
+    if (this.connectionsOf(region, direction).length <= REGION_CONNECTIONS_MAX) return;
     accepted.refuse("Maximum Connections Exceeded", `maximum connections exceeded for "${region}"`);
   }
 

@@ -1,21 +1,17 @@
-// Decides what happens when an awaited message (a request, a response or JetStream traffic; see
-// flows/inboxes.ts) goes to a link whose backlog is at its limit. Normally we stop reading from the message's
-// source until the backlog has shrunk. The message is dropped only if such a pause would delay other traffic,
-// or would not help. The reasons are in docs/develop/decisions/0052-backpressure.md.
+// Decides what happens when a message goes to a link whose backlog is at its limit. Normally we stop reading
+// from the message's source until the backlog has shrunk. The message is dropped only if such a pause would
+// delay other traffic, or would not help. The reasons are in docs/develop/decisions/0052-backpressure.md.
+// A tunnel needs none of this: each of its sockets feeds one link, and is paused by that link's queue.
 
-import type { Backlog } from "./flows/backlog.ts";
+import type { Flow } from "./flows/flow.ts";
 import type { FlowQueue } from "./flows/flow-queue.ts";
-import { SURPLUS } from "./flows/limits.ts";
+import { isOverLimit, pauses, SURPLUS } from "./link-limit.ts";
 import type { MessageSource, Receiver } from "./source.ts";
-
-/** The backlog may reach this multiple of `max_pending` if its source carries several accounts, because
- *  pausing that source would delay all of them. */
-export const SHARED_LIMIT = 3;
 
 export interface LinkReceiver extends Receiver {
   readonly egress: Receiver["egress"] & {
     readonly full: boolean;
-    sortAwaitedOver(limit: number): Backlog | null;
+    sort(queue: FlowQueue): void;
   };
   /** True if the peer is under an allow list. Such a peer is not trusted, so its backlog never pauses a
    *  source. */
@@ -30,37 +26,45 @@ export class Backpressure {
    *  nothing to a full output. */
   written(receiver: LinkReceiver): void {
     this.source?.deliveredTo(receiver);
-    const { full, queue } = receiver.egress;
-    if (full && queue !== null) this.#limit(receiver, queue);
+    const { egress } = receiver;
+    if (!egress.full || egress.queue === null) return;
+    egress.queue.lastFlow = null;
+    egress.sort(egress.queue);
+    this.#limit(receiver, egress.queue);
   }
 
   #limit({ egress, isUntrusted, isLongDistance }: LinkReceiver, queue: FlowQueue): void {
-    const pendingMax = egress.pendingMax * (this.source?.hasAllAccounts === true ? SHARED_LIMIT : 1);
-    const backlog = egress.sortAwaitedOver(pendingMax);
-    if (backlog === null || backlog.awaited.count === 0) return;
-    if (!queue.isOverLimit(backlog.account.id, pendingMax)) return;
-    // Drop instead of pausing: an untrusted region could otherwise keep the link over its limit, and so keep
-    // other sources paused.
-    if (this.source?.isUntrustedRegion === true && isLongDistance) return queue.dropNewest(backlog);
-    const pausable = this.source?.isPausable === true ? this.source : null;
-    const isTight = isUntrusted || (pausable !== null && queue.isStalled);
-    const limit = isTight ? pendingMax : egress.pendingMax * SHARED_LIMIT;
-    // Do not drop a tunnel's messages here. A tunnel is paused only when this limit is reached, so the input
-    // that it has already read is expected to exceed the limit.
-    const isBounded = pausable?.hasAllAccounts === true && !isTight;
-    const mayDrop = !isBounded && backlog.lane.options.isLossless !== true;
-    if (mayDrop && isRefused(queue, backlog, limit)) queue.dropNewest(backlog);
-    else if (pausable === null) queue.unpausedBytes += backlog.awaited.newestBytes;
-    else if (!isUntrusted && queue.pauses(backlog.account.id, pendingMax))
-      pausable.pauseFor(egress, backlog.account.id, pendingMax);
+    const { source } = this;
+    const flow = queue.lastFlow;
+    if (flow === null || flow.count === 0) return;
+    const { account } = flow.backlog;
+    const bound = queue.host.backlogBound;
+    if (!isOverLimit(queue, account.name, egress.pendingMax)) return;
+    // An untrusted region is not paused: it could keep the link over its limit, and so other sources paused.
+    if (queue.heldBytes > account.refusesAbove || (source?.isUntrustedRegion === true && isLongDistance))
+      return queue.drop(flow, "newest", "max_pending");
+    const isPausable = source?.isPausable === true;
+    if (isUntrusted || (isPausable && queue.isStalled))
+      return refuseOver(queue, flow, Math.min(egress.pendingMax, bound.linkBytesMax()));
+    // The source of a call is the connection of the exporting account, which has not caused the backlog.
+    const pendingMax = queue.isLastImported ? Number.POSITIVE_INFINITY : egress.pendingMax;
+    const isPaused = isPausable && pauses(queue, account.name, pendingMax);
+    if (isPaused) source.pauseFor(queue, account.name, pendingMax);
+    if (!isPausable) queue.unpausedBytes += flow.newestBytes;
+    // ClusterBacklog pauses a region whose messages wait for our own cluster.
+    const isHeldBack = isPaused || (!isLongDistance && source?.clusterBacklog != null);
+    // Each source adds one message before it is paused, and there may be thousands.
+    if (!isHeldBack || bound.usedBytes > bound.bytesMax * (1 + SURPLUS))
+      refuseOver(queue, flow, bound.linkBytesMax());
   }
 }
 
-/** Whether to drop the newest message. Dropping begins when the link exceeds its limit by SURPLUS, and lasts
- *  until the link is within the limit again. So the receiver sees one gap instead of many, and a small
- *  message cannot slip through after larger ones before it were dropped. */
-function isRefused(queue: FlowQueue, backlog: Backlog, limit: number): boolean {
-  if (queue.awaitedBytes > limit * (1 + SURPLUS) && queue.isOverLimit(backlog.account.id, limit))
-    backlog.refusesAbove = Math.min(backlog.refusesAbove, limit);
-  return queue.awaitedBytes > backlog.refusesAbove;
+/** Drops the newest message of the flow from the moment at which the link exceeds `limit` by SURPLUS, until
+ *  it is within the limit again. So the receiver sees one gap instead of many, and a small message cannot
+ *  slip through after larger ones before it were dropped. */
+function refuseOver(queue: FlowQueue, flow: Flow, limit: number): void {
+  const { account } = flow.backlog;
+  if (queue.heldBytes <= limit * (1 + SURPLUS) || !isOverLimit(queue, account.name, limit)) return;
+  account.refusesAbove = limit;
+  queue.drop(flow, "newest", "max_pending");
 }

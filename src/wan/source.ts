@@ -2,6 +2,7 @@
 
 import type { ClusterBacklog, Output } from "../border/budgets/cluster-backlog.ts";
 import type { FlowQueue } from "./flows/flow-queue.ts";
+import { pauses } from "./link-limit.ts";
 
 interface LinkOutput extends Output {
   readonly queue: FlowQueue | null;
@@ -19,16 +20,16 @@ export class MessageSource {
   canPause = (): boolean => false;
   /** True for a gateway or route, where a pause for one account would hold up all others. */
   isShared = false;
-  /** True for a tunnel's socket. As with a gateway, a pause holds up all accounts. But a tunnel has no other
-   *  way to slow down the account that has the backlog. So its socket is paused anyway, at a higher limit. */
-  hasAllAccounts = false;
+  /** True for a tunnel's socket, which only `max_backlog` pauses. */
+  isTunneled = false;
   /** True for a gateway of a region under an allow list. */
   isUntrustedRegion = false;
   /** For a gateway: the messages from its region that our cluster has not read yet. */
   clusterBacklog: ClusterBacklog | null = null;
-  /** The reasons for the pause: each is an output, and an account of this source whose backlog there exceeded
-   *  `limit`. */
-  readonly #pauses: { readonly output: LinkOutput; readonly account: number; readonly limit: number }[] = [];
+  /** The reasons for the pause: each is the queue of a link, and an account of this source that has made it
+   *  exceed its limit. */
+  readonly #pauses: { readonly queue: FlowQueue; readonly account: string; readonly pendingMax: number }[] =
+    [];
 
   get isPausable(): boolean {
     return !this.isShared && this.canPause();
@@ -41,19 +42,18 @@ export class MessageSource {
 
   /** Whether no more input should be read for now. */
   get isPaused(): boolean {
-    const pauses = this.#pauses;
-    while (pauses.length > 0) {
-      const { output, account, limit } = pauses.at(-1)!;
-      if (output.queue!.pauses(account, limit)) return true;
-      pauses.pop();
+    while (this.#pauses.length > 0) {
+      const { queue, account, pendingMax } = this.#pauses.at(-1)!;
+      if (pauses(queue, account, pendingMax)) return true;
+      this.#pauses.pop();
     }
     return this.clusterBacklog?.isFull === true;
   }
 
-  /** Pauses this source for as long as the account is over `limit` bytes in the lanes of `output`. */
-  pauseFor(output: LinkOutput, account: number, limit: number): void {
-    if (!this.#pauses.some((pause) => pause.output === output && pause.account === account))
-      this.#pauses.push({ output, account, limit });
+  /** Pauses this source for as long as the account keeps the queue over its limit. */
+  pauseFor(queue: FlowQueue, account: string, pendingMax: number): void {
+    if (!this.#pauses.some((pause) => pause.queue === queue && pause.account === account))
+      this.#pauses.push({ queue, account, pendingMax });
   }
 
   /** @hot */

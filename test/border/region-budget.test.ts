@@ -234,8 +234,8 @@ test("our messages that wait for a region count under each of its names", () => 
   expect(closed.map(({ session }) => [session.region, session.closing])).toEqual([["us", "Over Budget"]]);
 });
 
-test("a flood of our events for a region that does not read stays within its budget, and closes nothing", () => {
-  const server = serverOf({ memoryBytes: 4 * MIB });
+test("our messages for an untrusted region that does not read stay within its budget, and close nothing", () => {
+  const server = serverOf({ memoryBytes: 4 * MIB, isUntrusted: true });
   const us = wanting(server, "us");
   us.send("RS+ ACC a");
   us.readableBytes = 0;

@@ -65,6 +65,7 @@ test("an empty file opens only a client listener on loopback", () => {
     },
     fastPath: true,
     countsTraffic: true,
+    backlogBytesMax: 512 * 1024 ** 2,
     matchCostMax: 32_768,
     pidFile: null,
     admin: null,

@@ -30,8 +30,8 @@ function linksWith(algorithm: string, isLongDistance = true) {
   const clock = { now: () => now } as Clock;
   const links = new ServerLinks({ ...SYSTEM_SOCKETS, openOptions: () => options }, clock);
   const logged: string[] = [];
-  const lanes = { bytes: 0, rateMax: 0 };
-  const egress = { lanes, sentBytes: 0, pendingBytes: 0 };
+  const queue = { bytes: 0, rateMax: 0 };
+  const egress = { queue, sentBytes: 0, pendingBytes: 0 };
   const keepalive = { pongs: 1 };
   const [progress] = [new LinkProgress(), new LinkProgress()].map((progress) => {
     const socket = { fd: 9, write: () => 0, end() {}, terminate() {} };
@@ -45,14 +45,14 @@ function linksWith(algorithm: string, isLongDistance = true) {
   });
   /** Lets seconds pass in which the counts grow by this much, and messages wait or not. */
   const pass = (seconds: number, growth: Partial<TcpInfo>, hasBacklog = true): void => {
-    lanes.bytes = hasBacklog ? 1 : 0;
+    queue.bytes = hasBacklog ? 1 : 0;
     for (let i = 0; i < seconds; i++) {
       for (const count of COUNTS) counts[count] += growth[count] ?? 0;
       now += 1_000;
       links.tick(now);
     }
   };
-  return { progress: progress!, state, keepalive, logged, lanes, egress, rates, pass, options, links };
+  return { progress: progress!, state, keepalive, logged, queue, egress, rates, pass, options, links };
 }
 
 const SOUND = { acknowledgedBytes: 200_000, sentBytes: 200_000 };
@@ -127,8 +127,8 @@ test("an inherited stall lasts while nothing is sent, until the peer answers a P
 
 test("max_rate limits links between regions, and not those of a sidecar to its cluster", () => {
   const limited = [true, false].map((isLongDistance) => {
-    const { lanes, rates, pass } = linksWith("bbr", isLongDistance);
-    lanes.rateMax = 65_536;
+    const { queue, rates, pass } = linksWith("bbr", isLongDistance);
+    queue.rateMax = 65_536;
     pass(1, SOUND);
     return rates;
   });
@@ -136,8 +136,8 @@ test("max_rate limits links between regions, and not those of a sidecar to its c
 });
 
 test("the max_rate of a reload holds before the next check of the link", () => {
-  const { lanes, rates, links } = linksWith("bbr");
-  lanes.rateMax = 65_536;
+  const { queue, rates, links } = linksWith("bbr");
+  queue.rateMax = 65_536;
   links.limitRates();
   expect(rates).toEqual([65_536, 65_536]);
 });

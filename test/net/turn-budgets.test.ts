@@ -122,16 +122,16 @@ test("a publisher waits for the compression that it causes, and other clients do
   expect(publisher.isPaused).toBe(false);
 });
 
-test("a source with the messages of all accounts waits only when events are about to fill the lanes", () => {
+test("a tunnel's socket does not wait for the compression of a link, whose queue must get its messages", () => {
   const hub = new SlowServer();
   const [source, leaf] = [hub.client(), hub.slowWrites(hub.resumable("LS+ big\r\n"))];
-  source.session.source.hasAllAccounts = true;
+  source.session.source.isTunneled = true;
   leaf.session.egress.pendingMax = 20 * PAYLOAD.length;
   const pauses = [PUBLISH, PUBLISH, PUBLISH, PUBLISH].map((message) => {
     source.send(message);
     return source.isPaused;
   });
-  expect(pauses).toEqual([false, false, true, true]);
+  expect(pauses).toEqual([false, false, false, false]);
 });
 
 test("receivers cannot stop a publisher for long", () => {

@@ -289,7 +289,7 @@ describe("limits", () => {
       link: ONE_LANE,
       maxControlLine: 65_536,
     };
-    const server = new TestServer({ leaf: { limits } });
+    const server = new TestServer({ leaf: { limits }, backlogBytesMax: 800_000 });
     const [slow, quick] = [server.spoke("slow"), server.spoke("quick")];
     for (const leaf of [slow, quick]) leaf.send("LS+ foo");
     quick.received();

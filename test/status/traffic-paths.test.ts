@@ -9,9 +9,14 @@ const DENY = [{ name: "rule", permission: { allow: null, deny: ["secret.>"] } }]
 const RULES = { others: { in: DENY, out: DENY, accounts: null, accountsName: "" }, remotes: new Map() };
 
 /** A client, and a region B that wants `orders.>`. */
-function box(fastPath: boolean, pendingMax = 64 << 20) {
+function box(fastPath: boolean, backlogBytesMax = 64 << 20) {
   const mappings = [traffic("$G", { mappings: [maps("old.*", ["orders.$1", 100])] })];
-  const server = new CountingServer({ fastPath, gateway: { rules: RULES, pendingMax }, traffic: mappings });
+  const server = new CountingServer({
+    fastPath,
+    backlogBytesMax,
+    gateway: { rules: RULES },
+    traffic: mappings,
+  });
   const region = server.outbound("B", { gateway_iom: true });
   region.send(start("B", "$G"), "RS+ $G orders.>", complete("B", "$G"));
   return { server, region, client: server.client() };
@@ -79,18 +84,18 @@ test("a message that an allow list denies for its reply is counted under its sub
   expect(rowsOf(server)).toEqual({ "inbound denied orders.new": 1 });
 });
 
-test("what the lanes drop is not counted as sent", () => {
-  const { server, region, client } = box(true, 64 * 1024);
+test("what a full link drops is not counted as sent", () => {
+  const { server, region, client } = box(true, 256 * 1024);
   region.readableBytes = 0;
   for (let round = 0; round < 10; round++) {
     client.sendRaw(lines(1_000, (at) => `PUB orders.${at}`));
     server.wait(100);
   }
   const { dropped } = server.report().totals;
-  const lost = region.session.egress.queue!.losses.messages;
+  const lost = region.session.egress.queue!.drops.losses.messages;
   expect([lost > 5_000, dropped]).toEqual([true, { messages: lost, bytes: 5 * lost, rows: 1 }]);
   region.disconnect();
-  const all = region.session.egress.queue!.losses.messages;
+  const all = region.session.egress.queue!.drops.losses.messages;
   expect(all).toBeGreaterThan(lost);
   expect(rowsOf(server)["outbound dropped orders.*"]).toBe(all);
   expect(server.report().totals.sent.messages).toBe(10_000 - all);
@@ -105,7 +110,7 @@ test("what a new rule removes from the lanes is counted as denied, not as sent",
   const { options } = server.core;
   const rules = { ...RULES, others: { ...RULES.others, out: deny } };
   server.core.reconfigure({ ...options, gateway: { ...options.gateway!, rules } });
-  const { deniedMessages } = region.session.egress.queue!;
+  const { deniedMessages } = region.session.egress.queue!.drops;
   const { sent, denied } = server.report().totals;
   expect(deniedMessages).toBeGreaterThan(5_000);
   expect([sent.messages, denied.messages]).toEqual([10_000 - deniedMessages, deniedMessages]);

@@ -3,6 +3,7 @@
 import { DEFAULT_BUDGET } from "../../src/border/budgets/region-budget.ts";
 import type { Millis } from "../../src/lib/clock.ts";
 import { Count } from "../../src/lib/counters.ts";
+import { BACKLOG_BYTES_MAX } from "../../src/lib/limits.ts";
 import { Log } from "../../src/lib/log.ts";
 import { SeededRandom } from "../../src/lib/random.ts";
 import { NoErrors } from "../../src/lib/unexpected.ts";
@@ -51,6 +52,7 @@ export interface TestServerOptions {
   readonly fastPath?: boolean;
   readonly maxConnections?: number;
   readonly matchCostMax?: number;
+  readonly backlogBytesMax?: number;
   readonly clientWriteDeadlineMillis?: Millis;
   readonly gatewayWriteDeadlineMillis?: Millis;
 }
@@ -279,6 +281,7 @@ export class TestServer {
           : { ...GATEWAY, ...options.gateway, writeDeadlineMillis: gatewayWriteDeadlineMillis },
       leaf: leaf && { ...leaf, writeDeadlineMillis: 10_000 },
       route: options.route === undefined ? null : { ...ROUTE, ...options.route },
+      backlogBytesMax: options.backlogBytesMax ?? BACKLOG_BYTES_MAX,
       matchCostMax: options.matchCostMax ?? 32_768,
       cacheSlots: 1_024,
       fastPath: options.fastPath ?? false,

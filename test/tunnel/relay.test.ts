@@ -157,6 +157,6 @@ test.each(["slow", "cut"])(
     // At most what the window of the path and one block hold.
     expect(count("APP secret", before)).toBeLessThan(fault === "slow" ? 100 : 50);
     expect([count("APP public"), count("SYS secret")]).toEqual([500, 500]);
-    expect([connection!.dialed!.egress.queue!.losses.messages, dialer.isClosed]).toEqual([0, false]);
+    expect([connection!.dialed!.egress.queue!.drops.losses.messages, dialer.isClosed]).toEqual([0, false]);
   },
 );

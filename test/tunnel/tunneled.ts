@@ -24,6 +24,8 @@ export interface TunnelKeys {
   /** Added to the gateway block, and to the entry of the other region. */
   readonly gateway?: Keys;
   readonly entry?: Keys;
+  /** Added to the top level. */
+  readonly top?: Keys;
 }
 
 /** One end of a connection, as a nats-server or an attacker has it. */
@@ -94,7 +96,7 @@ class SimulatedTunnel extends SimulatedServer {
       gateways: [{ name: other, urls, tunnel_port: TUNNEL_PORT, ...this.keys.entry }],
       ...this.keys.gateway,
     };
-    const text = JSON.stringify({ server_name: this.host, gateway });
+    const text = JSON.stringify({ server_name: this.host, gateway, ...this.keys.top });
     const { configuration } = readConfiguration(text, { file: this.host, environment: {} });
     return { ...coreOptions(configuration, serverId), cacheSlots: 64, fastPath: false };
   }

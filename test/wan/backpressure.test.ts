@@ -1,4 +1,4 @@
-// On a full link, requests, responses and JetStream's messages pause their source and are not dropped.
+// On a full link, messages pause their source and are not dropped.
 
 import { describe, expect, test } from "bun:test";
 import { DEFAULT_BUDGET } from "../../src/border/budgets/region-budget.ts";
@@ -16,7 +16,6 @@ import { complete, start, TestServer, type TestServerOptions, url } from "../sup
 
 const LIMIT = 2 * 1024 * 1024;
 const BODY_BYTES = 10_000;
-const MAX_AGE = 10_000;
 const LOGINS = { ACC: { user: "a", pass: "a" }, ACC2: { user: "b", pass: "b" } };
 
 const bodyOf = (id: number): string => `#${id}#`.padEnd(BODY_BYTES, ".");
@@ -32,10 +31,15 @@ function pausable<P extends Peer<Session>>(peer: P): P {
 
 /** A server whose link to the region us takes nothing until the test lets it. */
 function fullLink(lanes: readonly LaneOptions[] = [], more: TestServerOptions = {}) {
-  const link = { ...ONE_LANE, lanes: [...lanes, { ...DEFAULT_LANE, maxAgeMillis: MAX_AGE }] };
+  const link = { ...ONE_LANE, lanes: [...lanes, DEFAULT_LANE] };
   const links = { others: link, remotes: new Map() };
   const gateway = { remotes: [{ name: "us", urls: [url("us")] }], pendingMax: LIMIT, links, ...more.gateway };
-  const server = new TestServer({ ...more, gateway, gatewayWriteDeadlineMillis: 600_000 });
+  const server = new TestServer({
+    backlogBytesMax: 4 * LIMIT,
+    ...more,
+    gateway,
+    gatewayWriteDeadlineMillis: 600_000,
+  });
   server.core.start(server.now);
   const inbound = pausable(server.inbound("us"));
   const us = server.outbound("us");
@@ -60,33 +64,21 @@ function sendUntilPaused(peer: Peer<Session>, line: string, count: number, first
 }
 
 describe.each([false, true])("with the fast path %p", (fastPath) => {
-  test("a sender of requests is read as fast as the link takes them, and none is lost", () => {
-    const { server, us, client, drain } = fullLink([], { fastPath });
-    const sender = client();
-    let most = 0;
-    for (let sent = 0; sent < 1_500; server.wait(1_000)) {
-      sent += sendUntilPaused(sender, "PUB orders _INBOX.1", 1_500 - sent, sent);
-      most = Math.max(most, us.session.egress.pendingBytes);
-      us.resumeReading(100_000);
-    }
-    expect(most).toBeWithin(LIMIT, LIMIT * 1.25);
-    expect(drain(100_000)).toEqual(range(1_500));
-  });
-
-  test("a response to an inbox with a custom prefix is not dropped, but an event beside it is", () => {
-    const { inbound, client, drain } = fullLink([], { fastPath });
-    const service = client();
-    service.send("SUB ask 1");
-    // Only the first ones take the slow path.
-    for (const reply of ["_INBOX.1", "_INBOX.2", "_INBOX.3", "shop.replies.abc.1"])
-      inbound.send(`RMSG ACC ask ${reply} 0`, "");
-    sendUntilPaused(service, "PUB orders _INBOX.1", 100, 1_000);
-    sendUntilPaused(service, "PUB shop.replies.abc.1", 1, 1);
-    sendUntilPaused(service, "PUB shop.replies.other.1", 1, 2);
-    sendUntilPaused(client("ACC2"), "PUB orders _INBOX.1", 100, 2_000);
-    sendUntilPaused(client("ACC2"), "PUB shop.replies.abc.1", 1, 3);
-    expect(drain(50_000).filter((id) => id < 1_000)).toEqual([1]);
-  });
+  test.each(["PUB orders _INBOX.1", "PUB orders"])(
+    "a sender of %p is read as fast as the link takes it",
+    (line) => {
+      const { server, us, client, drain } = fullLink([], { fastPath });
+      const sender = client();
+      let most = 0;
+      for (let sent = 0; sent < 1_500; server.wait(1_000)) {
+        sent += sendUntilPaused(sender, line, 1_500 - sent, sent);
+        most = Math.max(most, us.session.egress.pendingBytes);
+        us.resumeReading(100_000);
+      }
+      expect(most).toBeWithin(LIMIT * 0.99, LIMIT * 1.25);
+      expect(drain(100_000)).toEqual(range(1_500));
+    },
+  );
 
   test("a region is not read while its messages wait for our own cluster", () => {
     const budgets = { others: { ...DEFAULT_BUDGET, memoryBytes: 8 * LIMIT }, remotes: new Map() };
@@ -101,34 +93,6 @@ describe.each([false, true])("with the fast path %p", (fastPath) => {
   });
 });
 
-test.each([
-  ["a request", "PUB orders _INBOX.1 5", true],
-  ["a request with headers", "HPUB orders _INBOX.1 18 23", true],
-  ["a response", "PUB _INBOX.abc.1 5", true],
-  ["a response to the inbox of one user", "PUB _INBOX_shop.abc.1 5", true],
-  ["an acknowledgement", "PUB $JS.ACK.ORDERS.worker.1.2.3.4.5 5", true],
-  ["a response to flow control", "PUB $JS.FC.ORDERS.worker.abc 5", true],
-  ["a consumer's heartbeat", "HPUB deliver 16 21", true],
-  ["an event", "PUB orders 5", false],
-  ["an event with headers", "HPUB orders 18 23", false],
-])("after twice max_age, %s", (_, line, arrives) => {
-  const { client, drain } = fullLink();
-  const sender = client();
-  sendUntilPaused(sender, "PUB bulk _INBOX.1", 100, 1_000);
-  const headers = line.endsWith("16 21") ? "NATS/1.0 100\r\n\r\n" : "NATS/1.0\r\nA: b\r\n\r\n";
-  sender.send(line, `${line.startsWith("H") ? headers : ""}#001#`);
-  expect(drain(50_000).includes(1)).toBe(arrives);
-});
-
-test("an event for a queue group is dropped, and a request for it is not", () => {
-  const { us, client, drain } = fullLink();
-  us.send("RS+ ACC jobs workers 1");
-  const sender = client();
-  sendUntilPaused(sender, "PUB bulk _INBOX.1", 100, 1_000);
-  sender.send("PUB jobs 3", "#1#", "PUB jobs _INBOX.1 3", "#2#");
-  expect(drain(50_000).filter((id) => id < 1_000)).toEqual([2]);
-});
-
 test("events and requests of one sender arrive in their order", () => {
   const { client, drain } = fullLink();
   const sender = client();
@@ -136,25 +100,40 @@ test("events and requests of one sender arrive in their order", () => {
   expect(drain(500_000)).toEqual(range(100));
 });
 
-test("a flood of events pauses nobody, and displaces no request", () => {
-  const { us, client, drain } = fullLink();
-  const sender = client();
-  sendUntilPaused(sender, "PUB orders _INBOX.1", 100);
-  expect(sendUntilPaused(sender, "PUB events", 1_000, 1_000)).toBe(1_000);
-  expect(dropped(us)).toBeGreaterThan(700);
-  expect(drain(LIMIT).slice(0, 100)).toEqual(range(100));
+test("max_backlog bounds all links together, and a full link leaves room to the others", () => {
+  const limits = {
+    pingMillis: 120_000,
+    pingMax: 2,
+    pendingMax: LIMIT,
+    link: ONE_LANE,
+    maxControlLine: 65_536,
+  };
+  const { server, us, client, drain } = fullLink([], { backlogBytesMax: LIMIT, leaf: { limits } });
+  us.send("RS- ACC2 >");
+  const leaf = server.spoke("edge", LOGINS.ACC2);
+  leaf.send("LS+ edge");
+  leaf.readableBytes = 0;
+  const sent = sendUntilPaused(client(), "PUB upload", 1_000);
+  server.wait(100);
+  const toLeaf = sendUntilPaused(client("ACC2"), "PUB edge", 1_000);
+  expect((sent * BODY_BYTES) / LIMIT).toBeWithin(0.75, 1);
+  expect(toLeaf * BODY_BYTES).toBeWithin(LIMIT / 16, LIMIT / 2);
+  expect(server.core.backlogBound.usedBytes).toBeLessThan(LIMIT * 1.1);
+  expect(drain(LIMIT)).toEqual(range(sent));
+  leaf.resumeReading();
+  expect([idsOf(leaf.receivedRaw()), server.core.backlogBound.usedBytes]).toEqual([range(toLeaf), 0]);
 });
 
-test("another account is not paused and loses no event, and neither is a client that stays local", () => {
+test("another account with a small backlog is not paused, and neither is a client that stays local", () => {
   const { us, client, drain } = fullLink();
   const [uploader, other, local] = [client(), client("ACC2"), client()];
   const sent = sendUntilPaused(uploader, "PUB upload _INBOX.1", 1_000, 1_000);
-  expect(sendUntilPaused(other, "PUB pay _INBOX.1", 10)).toBe(10);
-  expect(sendUntilPaused(other, "PUB paid", 40, 10)).toBe(40);
+  expect(sendUntilPaused(other, "PUB pay _INBOX.1", 5)).toBe(5);
+  expect(sendUntilPaused(other, "PUB paid", 5, 5)).toBe(5);
   expect([uploader, other, local].map(({ session }) => session.awaitsRoom)).toEqual([true, false, false]);
   const ids = drain(LIMIT);
-  expect([ids.length, dropped(us)]).toEqual([sent + 50, 0]);
-  expect(ids.indexOf(49)).toBeLessThan(120);
+  expect([ids.length, dropped(us)]).toEqual([sent + 10, 0]);
+  expect(ids.indexOf(9)).toBeLessThan(30);
 });
 
 test("the pause ends when the link closes", () => {
@@ -200,7 +179,7 @@ test("a link whose peer acknowledges is not stalled, although its socket takes n
 test("senders that each add one request and then wait do not grow the backlog without a bound", () => {
   const { us, client } = fullLink();
   for (let i = 0; i < 60; i++) client().send("PUB upload _INBOX.1 500000", ".".repeat(500_000));
-  expect(us.session.egress.pendingBytes).toBeWithin(LIMIT * 3, LIMIT * 4.25);
+  expect(us.session.egress.pendingBytes).toBeWithin(LIMIT * 4, LIMIT * 5.25);
   expect(dropped(us)).toBeGreaterThan(0);
 });
 
@@ -263,13 +242,13 @@ describe("a full link to a leaf node", () => {
   });
 });
 
-describe("the keys of a lane apply to requests", () => {
+describe("the keys of a lane apply to requests too", () => {
   const lane = (keys: Partial<LaneOptions>) => [
     { ...DEFAULT_LANE, name: "calls", subjects: ["call"], ...keys },
   ];
 
   test("max_age, also while the link takes nothing", () => {
-    const { server, us, client, drain } = fullLink(lane({ maxAgeMillis: 5_000, hasOwnMaxAge: true }));
+    const { server, us, client, drain } = fullLink(lane({ maxAgeMillis: 5_000 }));
     const sender = client();
     sender.send("PUB other 100000", ".".repeat(100_000));
     // No further message or flush follows the first one for a while.
@@ -294,12 +273,15 @@ describe("status", () => {
     sendUntilPaused(client(), "PUB upload _INBOX.1", 1_000);
     for (let seconds = 0; seconds < 12; seconds++, server.wait(1_000)) us.resumeReading(10_000);
     expect(problemsOf(server.core).filter(({ kind }) => kind === "link too slow")).toMatchObject([
-      { reason: "the link to us is slower than messages come: they wait for 12 s" },
+      {
+        reason:
+          "the link to us is slower than messages come: they wait for 12 s; account ACC has 100 % of the 2.0 MB that wait, mostly its clients' messages",
+      },
     ]);
   });
 
   test("still shows a loss when the link keeps up again, and after a reconnection", () => {
-    const { server, us, client, drain } = fullLink();
+    const { server, us, client, drain } = fullLink([{ ...DEFAULT_LANE, name: "all", pendingMax: LIMIT / 2 }]);
     const incidents = new Incidents(server.core);
     sendUntilPaused(client(), "PUB events", 1_000);
     drain(LIMIT * 2);

@@ -3,22 +3,15 @@
 
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { Arena } from "../../src/lib/arena.ts";
-import type { Millis } from "../../src/lib/clock.ts";
 import { Count } from "../../src/lib/counters.ts";
-import { NameTable } from "../../src/lib/intern.ts";
-import { DirtyList, Egress, type Encoder, OFFERED_BYTES_MAX } from "../../src/sessions/common/egress.ts";
-import { FlowQueue } from "../../src/wan/flows/flow-queue.ts";
-import { Inboxes } from "../../src/wan/flows/inboxes.ts";
+import type { Encoder } from "../../src/lib/encoder.ts";
+import { OFFERED_BYTES_MAX } from "../../src/sessions/common/egress.ts";
 import { DEFAULT_LANE, type LaneOptions, type LinkOptions, ONE_LANE } from "../../src/wan/flows/options.ts";
 import { countBlocks } from "../support/blocks.ts";
-import { bytes, joined, latin } from "../support/bytes.ts";
+import { joined, latin } from "../support/bytes.ts";
+import { ACCOUNTS, blocked, cameOf, LATE, Link } from "./slow-link.ts";
 
-const POOL_BYTES = 4 * 1024 * 1024;
 const HEAD_BYTES = 4;
-const ACCOUNTS = ["ONE", "TWO", "SIX"] as const;
-/** Longer than messages wait before they are sorted. */
-const LATE = 1_000;
 
 /** Puts the length before each chunk, so that a chunk that was cut or changed later cannot be decoded. */
 const FRAMES: Encoder = {
@@ -39,90 +32,6 @@ function decoded(wire: Uint8Array): Uint8Array {
     chunks.push(wire.subarray(from, at));
   }
   return joined(chunks);
-}
-
-/** An output buffer with lanes, and a transport that takes as much as it is told. As TLS requires, the
- *  transport checks that bytes which it was offered and did not take are offered again. */
-class Link {
-  now: Millis = 0;
-  readonly arena = new Arena(POOL_BYTES);
-  readonly lanes: FlowQueue;
-  readonly egress: Egress;
-  readonly #taken: Uint8Array[] = [];
-  #offered: Uint8Array = new Uint8Array(0);
-
-  constructor(options: LinkOptions, pendingMax = 1e9) {
-    const names = new NameTable(1, 1_000);
-    for (const name of ACCOUNTS) names.intern(name);
-    this.lanes = new FlowQueue(
-      { accounts: names, meter: null, isSystem: () => false, inboxes: new Inboxes(1), now: () => this.now },
-      options,
-      true,
-    );
-    this.egress = new Egress(this.arena, new DirtyList(), pendingMax, this.lanes);
-  }
-
-  /** Writes a message as for a gateway, with the number `id` before the payload. Returns its length. */
-  send(account: string, subject: string, id: number, size = 0): number {
-    const payload = `${id} ${"\n".repeat(size)}`;
-    const whole = bytes(`RMSG ${account} ${subject} ${payload.length}\r\n${payload}\r\n`);
-    const { egress } = this;
-    const at = egress.reserve(whole.length);
-    egress.buf.set(whole, at);
-    egress.to = at + whole.length;
-    egress.mark();
-    return whole.length;
-  }
-
-  /** Returns false if there is nothing to write. */
-  take(most: number): boolean {
-    const head = this.egress.head();
-    if (head === null) return false;
-    const offer = head.buf.slice(head.from, Math.min(head.to, head.from + OFFERED_BYTES_MAX));
-    const again = this.#offered.subarray(0, this.egress.begunBytesMax);
-    expect(Buffer.compare(offer.subarray(0, again.length), again)).toBe(0);
-    const count = Math.min(most, offer.length);
-    this.#taken.push(offer.subarray(0, count));
-    this.#offered = offer.subarray(count);
-    this.egress.consumed(count);
-    return true;
-  }
-
-  takeAll(): void {
-    while (this.take(100_000));
-  }
-
-  /** What the transport took until now. */
-  get stream(): Uint8Array {
-    return joined(this.#taken);
-  }
-}
-
-interface Came {
-  readonly account: string;
-  readonly subject: string;
-  readonly id: number;
-}
-
-/** Splits a stream into messages and protocol lines; fails if one is cut. */
-function cameOf(stream: string): { messages: Came[]; lines: string[] } {
-  const messages: Came[] = [];
-  const lines: string[] = [];
-  for (let at = 0; at < stream.length; ) {
-    const end = stream.indexOf("\r\n", at);
-    expect(end).toBeGreaterThan(0);
-    const line = stream.slice(at, end);
-    at = end + 2;
-    const [verb, account = "", subject = "", size] = line.split(" ");
-    if (verb !== "RMSG") {
-      lines.push(line);
-      continue;
-    }
-    messages.push({ account, subject, id: Number.parseInt(stream.slice(at), 10) });
-    at += Number(size) + 2;
-    expect(stream.slice(at - 2, at)).toBe("\r\n");
-  }
-  return { messages, lines };
 }
 
 const lane = (name: string, more: Partial<LaneOptions>): LaneOptions => ({ ...DEFAULT_LANE, name, ...more });
@@ -165,14 +74,15 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 2, arbitrary: fc.record({ wait: fc.oneof(fc.nat(30), fc.nat(4_000)) }) },
 );
 
-for (const how of ["with TLS", "without TLS", "encoded"] as const) {
+for (const how of ["with TLS", "without TLS", "encoded", "in parts"] as const) {
   test(`${how}: messages stay whole and in order, and each is sent, dropped or waiting`, () => {
     const property = fc.property(fc.array(step, { maxLength: 80 }), fc.boolean(), (steps, isLost) => {
       const link = new Link(LANES, 400_000);
       const before = countBlocks(link.arena);
-      const { egress, lanes } = link;
+      const { egress, queue } = link;
       if (how === "encoded") egress.encodeWith(FRAMES);
-      if (how === "without TLS") egress.begunBytesMax = 0;
+      if (how === "without TLS" || how === "in parts") egress.begunBytesMax = 0;
+      if (how === "in parts") queue.begun.bytesMax = 200_000;
       let [sent, lines] = [0, 0];
       for (const each of steps) {
         if ("take" in each) link.take(each.take);
@@ -183,11 +93,12 @@ for (const how of ["with TLS", "without TLS", "encoded"] as const) {
       if (!isLost) link.takeAll();
       const left = egress.pendingBytes;
       egress.clear();
-      expect([egress.pendingBytes, countBlocks(link.arena)]).toEqual([0, before]);
+      const { usedBytes } = queue.host.backlogBound;
+      expect([egress.pendingBytes, usedBytes, countBlocks(link.arena)]).toEqual([0, 0, before]);
       if (isLost && left > 0) return;
       const came = cameOf(latin(how === "encoded" ? decoded(link.stream) : link.stream));
       expect(came.lines.map((line) => Number(line.split(" ")[1]))).toEqual([...Array(lines).keys()]);
-      expect(came.messages.length + lanes.losses.messages).toBe(sent);
+      expect(came.messages.length + queue.drops.losses.messages).toBe(sent);
       const last = new Map<string, number>();
       for (const { account, subject, id } of came.messages) {
         const of = `${account} ${subject}`;
@@ -206,16 +117,6 @@ for (const how of ["with TLS", "without TLS", "encoded"] as const) {
     ];
     fc.assert(property, { numRuns: 300, examples: [[reordered, false]] });
   });
-}
-
-/** A link whose transport has taken a part of a large message and nothing more, so that further ones are
- *  sorted. */
-function blocked(options: LinkOptions, pendingMax?: number): Link {
-  const link = new Link(options, pendingMax);
-  link.send("ONE", "first", -1, OFFERED_BYTES_MAX);
-  link.take(1);
-  link.now += LATE;
-  return link;
 }
 
 describe("behind a slow link", () => {
@@ -249,8 +150,8 @@ describe("behind a slow link", () => {
     }
     while (link.egress.sentBytes < OFFERED_BYTES_MAX + 500_000) link.take(10_000);
     const sent = { ...offered };
-    for (const { sender, bytes } of link.lanes.lanes[0]!.backlogs)
-      sent[sender.account as keyof typeof sent] -= bytes;
+    for (const { account, bytes } of link.queue.lanes[0]!.backlogs)
+      sent[account.name as keyof typeof sent] -= bytes;
     expect(sent.TWO / sent.ONE).toBeCloseTo(3, 0);
     expect(sent.SIX / sent.ONE).toBeCloseTo(1, 0);
   });
@@ -260,7 +161,7 @@ describe("behind a slow link", () => {
     const offered = { ONE: 0, TWO: 0 };
     for (let i = 0; i < 4_000; i++) offered.TWO += link.send("TWO", "a", i, 1_000);
     const waiting = (account: string): number =>
-      [...link.lanes.lanes[0]!.backlogs].find(({ sender }) => sender.account === account)?.bytes ?? 0;
+      [...link.queue.lanes[0]!.backlogs].find((each) => each.account.name === account)?.bytes ?? 0;
     for (let i = 0; link.egress.sentBytes < OFFERED_BYTES_MAX + 3_000_000; i++) {
       if (waiting("ONE") === 0) offered.ONE += link.send("ONE", "a", i, 50_000);
       link.take(100_000);
@@ -275,7 +176,7 @@ describe("behind a slow link", () => {
     for (let i = 0; i < 100; i++) link.send("ONE", "a", i, 500);
     for (let i = 0; i < 5; i++) link.send("TWO", "a", i, 500);
     link.takeAll();
-    const [loss, ...others] = link.lanes.losses.counts();
+    const [loss, ...others] = link.queue.drops.losses.counts();
     expect(loss).toMatchObject({ lane: "small", account: "ONE", cause: "max_pending" });
     expect(others).toEqual([]);
     const ids = cameOf(latin(link.stream)).messages.filter(({ account }) => account === "ONE");
@@ -289,33 +190,19 @@ describe("behind a slow link", () => {
     link.send("ONE", "orders", 100);
     link.takeAll();
     const ids = cameOf(latin(link.stream)).messages.map(({ id }) => id);
-    const [loss] = link.lanes.losses.counts();
+    const [loss] = link.queue.drops.losses.counts();
     expect(loss).toMatchObject({ lane: "default", account: "ONE", cause: "max_age" });
     expect([ids.at(-1), ids.length + loss!.messages]).toEqual([100, 102]);
   });
 
-  test("while the link sends nothing, messages do not grow older", () => {
-    const link = blocked(LANES);
-    link.send("ONE", "orders", 1);
-    link.take(0);
-    link.now += 60_000;
-    link.takeAll();
-    expect(cameOf(latin(link.stream)).messages.map(({ id }) => id)).toEqual([-1, 1]);
-  });
-
-  test("messages that come while the link sends nothing may wait as long as others afterwards", () => {
-    const link = blocked(LANES);
-    for (let seconds = 0; seconds < 20; seconds++, link.now += 1_000) {
-      link.send("ONE", "orders", seconds, 9_000);
-      link.take(0);
+  test("without a lane that says so, no message is dropped for its age or for max_pending", () => {
+    const link = blocked(ONE_LANE, 100_000);
+    for (let i = 0; i < 100; i++, link.now += 60_000) {
+      link.send("ONE", "orders", i, 9_000);
+      link.egress.age(link.now, 0);
     }
-    for (let step = 0; step < 6; step++, link.now += 1_000) link.take(1_000);
-    // They came up to 20 seconds ago.
-    expect(link.lanes.ageMillis()).toBeGreaterThan(20_000);
     link.takeAll();
-    expect(cameOf(latin(link.stream)).messages.length).toBeLessThan(4);
-    const [loss] = link.lanes.losses.counts();
-    expect(loss).toMatchObject({ cause: "max_age" });
+    expect(link.ids).toEqual([...Array(100).keys()]);
   });
 
   test("other lanes apply to what waits already", () => {
@@ -323,16 +210,16 @@ describe("behind a slow link", () => {
     link.send("ONE", "orders", 1);
     link.send("ONE", "alarms.fire", 2);
     link.take(0);
-    link.lanes.configure(LANES);
+    link.queue.configure(LANES);
     link.takeAll();
     expect(cameOf(latin(link.stream)).messages.map(({ id }) => id)).toEqual([-1, 2, 1]);
   });
 
   test("equal options leave the lanes as they are, because sorting a backlog holds up the server", () => {
-    const { lanes } = blocked(LANES);
-    const before = lanes.lanes;
-    lanes.configure(structuredClone(LANES));
-    expect(lanes.lanes).toBe(before);
+    const { queue } = blocked(LANES);
+    const before = queue.lanes;
+    queue.configure(structuredClone(LANES));
+    expect(queue.lanes).toBe(before);
   });
 
   test("messages that wait when the connection ends are counted", () => {
@@ -340,9 +227,9 @@ describe("behind a slow link", () => {
     for (let i = 0; i < 10; i++) link.send("ONE", "orders", i, 10_000);
     link.take(0);
     link.egress.clear();
-    const [loss] = link.lanes.losses.counts();
+    const [loss] = link.queue.drops.losses.counts();
     expect(loss).toMatchObject({ lane: "default", account: "ONE", cause: "closed", messages: 10 });
-    expect(link.lanes.counters[Count.Dropped]).toBe(10);
+    expect(link.queue.drops.counters[Count.Dropped]).toBe(10);
   });
 });
 
@@ -378,13 +265,13 @@ test("the transport gets what the link sends in 5 ms at a time, but 4 to 32 KiB"
   expect(lastBatch(50_000)).toBeWithin(30, 32.01);
 });
 
-test("a link that takes everything at once never uses lanes", () => {
+test("a link that takes everything at once never uses the queue", () => {
   const link = new Link(LANES);
   for (let i = 0; i < 1_000; i++) {
     link.send("ONE", i % 2 === 0 ? "logs.a" : "alarms.a", i, 100);
     link.now += 15;
     if (i % 3 === 0) link.takeAll();
-    expect(link.lanes.bytes).toBe(0);
+    expect(link.queue.bytes).toBe(0);
   }
   expect(cameOf(latin(link.stream)).messages.map(({ id }) => id)).toEqual([...Array(1_000).keys()]);
 });

@@ -3,7 +3,6 @@
 
 import { namesServer } from "../../lib/region-name.ts";
 import { isAccountKey } from "../../protocol/account-identity.ts";
-import { TUNNEL_LANES } from "../../tunnel/lanes.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { host, name } from "../schema/kinds.ts";
 import { block, key, listOrOne, type ValueOf } from "../schema/schema.ts";
@@ -77,7 +76,6 @@ export function checkTunnel(settings: Settings, gateway: TunnelSettings, locatio
     locations.onKey(["system_account"], "in a tunnel, write gateway.tunnel.system_account instead");
   if (gateway.tunnel.urls?.length === 0)
     locations.onValue([...HERE, "tunnel", "urls"], 'is empty; write ["nats://nats-1.east:7223"]');
-  checkLanes(gateway.link, [...HERE, "link"], locations);
   for (const [at, entry] of entries) checkEntry(gateway, entry, [...HERE, "gateways", at], locations);
   checkAccountKeys(gateway, locations);
   checkOwnUrls(gateway, locations);
@@ -136,20 +134,12 @@ function checkEntry(gateway: TunnelSettings, entry: RemoteSettings, path: Path, 
   if (entry.tunnel_port === 0) locations.onValue(port, "must be a fixed port, the same on all tunnels");
   if (!isRegion && entry.tunnel_port !== undefined)
     locations.onKey(port, "is only for the entries of other regions; remove it");
-  checkLanes(entry.link, [...path, "link"], locations);
   const accounts = Object.keys(entry.accounts ?? {}).map((account) => [...path, "accounts", account]);
   for (const rules of [path, ...accounts].flatMap((at) => [at, [...at, "export"], [...at, "import"]])) {
     const why =
       "a tunnel is no boundary, since the system account controls the whole super-cluster; write deny or " +
       "accounts to filter, or use sidecars for a region that is not trusted";
     if (locations.isGiven([...rules, "allow"])) locations.onKey([...rules, "allow"], why);
-  }
-}
-
-function checkLanes(link: LinkSettings | undefined, path: Path, locations: Locations): void {
-  for (const [at, lane] of (link?.lanes ?? []).entries()) {
-    const why = `a tunnel has a lane ${lane.name} of its own; choose another name`;
-    if (TUNNEL_LANES.some((own) => own === lane.name)) locations.onValue([...path, "lanes", at, "name"], why);
   }
 }
 

@@ -20,9 +20,6 @@ const PENDING = { min: 64 * 1024, max: 16 * 1024 ** 3 };
 /** Maximum number of lanes. It is limited because each message may be matched against every lane. */
 const LANES_MAX = 32;
 
-/** The default `max_age`: the time after which a waiting event is dropped. */
-const MAX_AGE_MILLIS = 10_000;
-
 const DROPS = ["oldest", "newest"] as const;
 
 function drops() {
@@ -46,7 +43,7 @@ function lane<const K extends object>(more: K) {
     ),
     max_age: key(
       duration(AGE),
-      "Time after which any message is dropped, also a request, also on a cut link (default: the link's, for events).",
+      "Time after which a waiting message is dropped, also a request, also on a cut link (default: never).",
     ),
     max_pending: key(
       size(PENDING),
@@ -66,13 +63,8 @@ const ACCOUNTS = {
 };
 
 const LANES_HELP =
-  "Priority queues for a slow link. A message uses the first matching lane, else the lane default.";
+  "Priorities and limits on a slow link. A message uses the first matching lane, and may pass other lanes.";
 const LANES_EXAMPLE = '[{name: alarms, subjects: ["alarms.>"], priority: 10}]';
-
-const MAX_AGE = key(
-  duration(AGE),
-  "Time after which an event is dropped, but no request, response or JetStream message; 0: never (default: 10s).",
-);
 
 /**
  * Bounds of `max_rate` in bytes per second. The socket accepts up to 64 kB at once, and protocol lines such
@@ -98,14 +90,12 @@ function price() {
  * The `link` block of leaf nodes. It has no keys for accounts, because such a link carries only one account.
  */
 export const LEAF_LINK = block({
-  max_age: MAX_AGE,
   max_rate: MAX_RATE,
   lanes: key(list(lane({}), "a list of lanes", LANES_EXAMPLE), LANES_HELP),
   ...RESUMABLE_KEYS,
 });
 
 export const GATEWAY_LINK = block({
-  max_age: MAX_AGE,
   max_rate: MAX_RATE,
   lanes: key(list(lane(ACCOUNTS), "a list of lanes", LANES_EXAMPLE), LANES_HELP),
   weights: key(
@@ -165,27 +155,20 @@ function checkLane(
 }
 
 export function linkOf(written: LinkSettings | undefined): LinkOptions {
-  const {
-    max_age: maxAgeMillis = MAX_AGE_MILLIS,
-    max_rate: rateMax,
-    lanes = [],
-    weights = {},
-    price_per_gb: pricePerGb = 0,
-  } = written ?? {};
+  const { max_rate: rateMax, lanes = [], weights = {}, price_per_gb: pricePerGb = 0 } = written ?? {};
   const own = lanes.map(
     ({ name = "", subjects, accounts = null, priority = 0, max_age, max_pending, drop }): LaneOptions => ({
       name,
       subjects: subjects === undefined ? null : listOf(subjects),
       accounts,
       priority,
-      maxAgeMillis: max_age ?? maxAgeMillis,
-      hasOwnMaxAge: max_age !== undefined,
+      maxAgeMillis: max_age ?? 0,
       pendingMax: max_pending ?? 0,
       drops: drop,
     }),
   );
   return {
-    lanes: [...own, { ...DEFAULT_LANE, maxAgeMillis }],
+    lanes: [...own, DEFAULT_LANE],
     weights: new Map(Object.entries(weights)),
     rateMax,
     pricePerGb,

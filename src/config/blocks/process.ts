@@ -1,8 +1,9 @@
-// The process: admin socket, match cost, pid file, ports file, state folder, and lame duck mode.
+// The process: admin socket, backlog, match cost, pid file, ports file, state folder, and lame duck mode.
 
+import { BACKLOG_BYTES_MAX } from "../../lib/limits.ts";
 import type { Parsed } from "../schema/address.ts";
 import type { Locations } from "../schema/diagnostic.ts";
-import { count, duration, flag, HOUR_MILLIS, text } from "../schema/kinds.ts";
+import { count, duration, flag, HOUR_MILLIS, size, text } from "../schema/kinds.ts";
 import { block, choice, key, OTHER_KIND, scalar, type ValuesOf } from "../schema/schema.ts";
 import type { EnvironmentVariables } from "../schema/written.ts";
 
@@ -65,6 +66,11 @@ export const PROCESS = {
     "Counts the traffic between regions by subject, for isthmus traffic and plan. Payloads are never kept.",
     { default: true, restart: true },
   ),
+  max_backlog: key(
+    size({ min: 1024 ** 2, max: 64 * 1024 ** 3 }),
+    "Memory for the messages that wait for all slow links. One link gets up to 4/5; then its senders are paused.",
+    { default: `${BACKLOG_BYTES_MAX / 1024 ** 2}MB` },
+  ),
   max_match_cost: key(
     count("units", { min: 1024, max: 2 ** 30 }),
     "Limits the wildcard shapes and queue groups that are tested for one message. A region may use half.",
@@ -106,6 +112,7 @@ export function buildProcess(settings: Settings, environment: EnvironmentVariabl
   return {
     fastPath: settings.fast_path,
     countsTraffic: settings.count_traffic,
+    backlogBytesMax: settings.max_backlog,
     matchCostMax: settings.max_match_cost,
     pidFile: settings.pid_file ?? null,
     /** Null: no admin socket. */

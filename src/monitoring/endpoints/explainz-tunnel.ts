@@ -5,13 +5,14 @@
 import { rulesOf } from "../../border/rules.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { ExplainedRegion, ExplainedSubject, Explainz } from "../../monitoring-api/shapes/explainz.ts";
-import { routingPrefixBytes } from "../../protocol/subject/reserved.ts";
+import { behindPrefixes, isRaftSubject } from "../../protocol/subject/reserved.ts";
 import type { Core } from "../../server/core.ts";
 import { shownMode } from "../../sessions/gateway/outbound-account.ts";
 import { linkOptionsOf } from "../../status/region-links.ts";
 import { outageAt, socketsTo } from "../../status/tunnel-outages.ts";
 import type { Destination } from "../../tunnel/destination.ts";
 import { Lane } from "../../wan/flows/lane.ts";
+import { DEFAULT_LANE } from "../../wan/flows/options.ts";
 import { QueryError } from "../common/query.ts";
 import { omitEmpty } from "../common/response.ts";
 import { isDenied } from "./explainz-causes.ts";
@@ -90,7 +91,9 @@ function denyingRule(core: Core, region: string, way: "in" | "out", { account, s
 
 function laneOf(core: Core, region: string, { account, subject }: Asked): string {
   const bytes = bytesOf(subject);
-  const from = routingPrefixBytes(bytes, 0, bytes.length);
+  const from = behindPrefixes(bytes, 0, bytes.length);
+  if (account === core.tunnel!.options.systemAccount || isRaftSubject(bytes, from, bytes.length))
+    return DEFAULT_LANE.name;
   const lanes = linkOptionsOf(core, region).lanes.map((options) => new Lane(options));
   return lanes.find((lane) => lane.takesAccount(account) && lane.takesSubject(bytes, from, bytes.length))!
     .options.name;

@@ -18,7 +18,7 @@ export function laneFields(sessions: readonly Session[], losses: Losses): LaneFi
   if (losses.messages === 0 && queues.every(({ lanes, bytes }) => lanes.length === 1 && bytes === 0))
     return {};
   const lanes = queues.flatMap((queue) =>
-    queue.lanes.map((lane) => ({ lane, age: queue.ageMillis([lane]) })),
+    queue.lanes.map((lane) => ({ lane, age: lane.ageMillis(queue.host.now()) })),
   );
   const dropped = [...losses.counts()].sort((a, b) => b.messages - a.messages).slice(0, DROPPED_MAX);
   return {

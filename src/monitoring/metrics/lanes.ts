@@ -20,7 +20,7 @@ export function scrapeLanes(
   for (const queue of open.flatMap(({ egress }) => egress.queue ?? [])) {
     for (const lane of queue.lanes) {
       const { bytes, millis } = waiting.get(lane.options.name) ?? { bytes: 0, millis: 0 };
-      const longest = Math.max(millis, queue.ageMillis([lane]));
+      const longest = Math.max(millis, lane.ageMillis(queue.host.now()));
       waiting.set(lane.options.name, { bytes: bytes + lane.bytes, millis: longest });
     }
   }

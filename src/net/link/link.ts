@@ -106,29 +106,13 @@ export class Link extends LinkInput {
     const { egress } = session;
     const { transport } = this;
     const isTls = this.tls !== null && transport.isReady === undefined;
-    const offered = transport.chunkBytes ?? (isTls && egress.queue !== null ? OFFERED_BYTES_MAX : Infinity);
     egress.begunBytesMax = isTls ? OFFERED_BYTES_MAX : 0;
     const isDisconnected = session.disconnectedAt !== NEVER;
     if (session.abort || (isDisconnected && session.closing !== null)) return this.#end();
     if (this.closeReason !== null && session.closing === null) return;
     if (this.#isSecuring) return session.closing === null ? undefined : this.#end();
-    let progress = false;
-    for (;;) {
-      const block = egress.head(transport.isReady?.() ?? true);
-      if (block === null) break;
-      const wanted = Math.min(block.to - block.from, offered);
-      const taken = this.write(block.buf, block.from, wanted);
-      if (taken < 0) return this.close("Write Error");
-      if (taken > 0) {
-        egress.consumed(taken);
-        progress = true;
-      }
-      if (taken < wanted) break;
-      if (this.outputBudget?.isOver && egress.pendingBytes > 0) {
-        this.outputBudget.queue(this.#flushNow, session.region);
-        break;
-      }
-    }
+    const progress = this.#writeOutput(session, isTls);
+    if (progress === null) return this.close("Write Error");
     const { wireBytes } = transport;
     if (wireBytes !== undefined) egress.wireBytes = wireBytes;
     if (progress && egress.isTakenUpToQueue) transport.tookMessages?.(session.sentMessages);
@@ -142,6 +126,31 @@ export class Link extends LinkInput {
     else if (egress.pendingBytes > 0 || this.hasDeferredInput) return;
     else if (session.wantsTls) this.#secure();
     else if (session.resumable?.request) this.#startResumable();
+  }
+
+  /** Writes until the transport takes no more, or the turn's time is spent. Returns whether it took anything;
+   *  null if it is closed. */
+  #writeOutput({ egress, region }: Session, isTls: boolean): boolean | null {
+    const { transport } = this;
+    const offered = transport.chunkBytes ?? (isTls && egress.queue !== null ? OFFERED_BYTES_MAX : Infinity);
+    if (egress.queue !== null) egress.queue.begun.bytesMax = transport.unfinishedBytesMax ?? 0;
+    for (let progress = false; ; progress = true) {
+      if (progress && this.outputBudget?.isOver && egress.pendingBytes > 0) {
+        this.outputBudget.queue(this.#flushNow, region);
+        return true;
+      }
+      const isReady = transport.isReady?.() ?? true;
+      const block = egress.head(isReady);
+      if (block === null) {
+        if (isReady && egress.sendPart(transport)) continue;
+        return progress;
+      }
+      const wanted = Math.min(block.to - block.from, offered);
+      const taken = this.write(block.buf, block.from, wanted);
+      if (taken < 0) return null;
+      if (taken > 0) egress.consumed(taken);
+      if (taken < wanted) return progress || taken > 0;
+    }
   }
 
   /** The TLS handshake that the session waited for is done. */

@@ -176,7 +176,7 @@ export function isServersOwn(buf: Uint8Array, from: number, to: number, isForHub
  *  would also wait for the votes of all servers whose statistics it receives. Source: leafnode.md §14;
  *  denyAllJs and trackedJetStreamServers of nats-server. */
 export function isJetStreamOwn(buf: Uint8Array, from: number, to: number): boolean {
-  if (buf[from] !== DOLLAR || startsWith(buf, from, to, STREAM_REPLY)) return false;
+  if (buf[from] !== DOLLAR || isStreamReply(buf, from, to)) return false;
   return JETSTREAM_OWN.some((prefix) => startsWith(buf, from, to, prefix)) || isStatistics(buf, from, to);
 }
 
@@ -202,6 +202,34 @@ export function isAnsweredInAccount(buf: Uint8Array, from: number, to: number): 
 /** Reports whether the subject is a JetStream acknowledgement: `$JS.ACK.`. */
 export function isJetStreamAck(buf: Uint8Array, from: number, to: number): boolean {
   return buf[from] === DOLLAR && startsWith(buf, from, to, JETSTREAM_ACK);
+}
+
+/** @hot Returns where a reply begins that a server may have made: behind one `_GR_.` prefix. Servers refuse
+ *  that prefix from clients, but not the old one. */
+export function serverReplyAt(buf: Uint8Array, from: number, to: number): number {
+  return buf[from] === UNDERSCORE ? from + routingPrefixBytes(buf, from, to) : from;
+}
+
+/** @hot Returns where the consumer's name ends in the reply of a delivery; `from` for any other reply. The
+ *  forms are `$JS.ACK.<stream>.<consumer>.<5 numbers>`, and one with two more tokens before the stream.
+ *  Either may end with `@<subject>`. Source: jsAckT and jsAckTv2 in jetstream_api.go of nats-server. */
+export function consumerEnd(buf: Uint8Array, from: number, to: number): number {
+  if (!isJetStreamAck(buf, from, to)) return from;
+  let dots = 0;
+  let shortEnd = from;
+  let longEnd = from;
+  for (let at = from; at < to && (buf[at] !== AT || dots < ACK_DOTS); at++) {
+    if (buf[at] !== DOT) continue;
+    dots++;
+    if (dots === ACK_DOTS - 4) shortEnd = at;
+    else if (dots === ACK_DOTS - 2) longEnd = at;
+  }
+  return dots > ACK_DOTS ? longEnd : shortEnd;
+}
+
+/** @hot Reports whether the subject is a reply between the servers of a JetStream: `$JSC.R.`. */
+export function isStreamReply(buf: Uint8Array, from: number, to: number): boolean {
+  return startsWith(buf, from, to, STREAM_REPLY);
 }
 
 /** Reports whether the subject is a routed reply or interest in routed replies, in the old or the new form.

@@ -7,7 +7,6 @@ import { find, findShared, seedOf } from "./cache-table";
 import { deliver, deliverToOne, deliverWhole, MARK_BYTES } from "./deliver";
 import {
   CHECKS_REPLY,
-  HAS_CUSTOM_REPLY,
   HAS_GROUPS,
   HAS_SUBJECT,
   IS_METERED,
@@ -52,10 +51,6 @@ export { lookAhead } from "./look-ahead";
  *  because of that reply. */
 @external("host", "keepsReply")
 declare function keepsReply(from: u32, to: u32): u32;
-
-/** Reports a reply with a custom inbox prefix, so that the lanes can recognise its responses. */
-@external("host", "sawCustomReply")
-declare function sawCustomReply(from: u32, to: u32): void;
 
 /** Reports the message in the line record `line` to the traffic meter, which counts it as `weight`
  *  messages. */
@@ -186,7 +181,6 @@ export function deliverLines(last: u32, scope: u32, except: u32, flushFrom: u32)
     const replyBytes = load<u32>(line, LINE_SIZES) - namesBytes - reply;
     const isChecked = flags & (REFUSES_SERVER_REPLY | (planFlags & CHECKS_REPLY));
     if (isChecked && !keepsReply(reply, reply + replyBytes - 1)) break;
-    if (flags & HAS_CUSTOM_REPLY) sawCustomReply(reply, reply + replyBytes - 1);
     const targets = <u32>load<u16>(plan, PLAN_TARGETS);
     const next = load<u32>(line, LINE_END);
     const size = load<u32>(line, LINE_SIZE);

@@ -89,10 +89,6 @@ export class FastPath {
     memory.share = (subject, length, key, keyBytes, slot) =>
       this.#share(subject, length, key, keyBytes, slot);
     memory.keepsReply = (from, to) => this.#keepsReply(from - memory.layout.ARENA, to - memory.layout.ARENA);
-    memory.sawCustomReply = (from, to) => {
-      if (!this.#from!.source.isUntrustedRegion)
-        host.inboxes.remember(this.#account, memory.bytes, from, to, this.#now);
-    };
     memory.words[memory.layout.SEED >> 2] = host.seed;
     this.#outputs = new OutputBuffers(memory);
     this.#table = new CacheTable(memory, this.#outputs, generations, () => host.now());

@@ -143,8 +143,6 @@ export const HAS_GROUPS: u32 = 8;
 export const CHECKS_REPLY: u32 = 16;
 /** Plan flag: the targets' prefixes end with a mapped subject, which replaces the message's subject. */
 export const HAS_SUBJECT: u32 = 32;
-/** Line flag: the reply has a custom inbox prefix, that is, it begins with neither `_` nor `$`. */
-export const HAS_CUSTOM_REPLY: u32 = 64;
 /** Plan flag: the traffic meter counts the messages, because they come from a region, go to a region, or are
  *  withheld from one. */
 export const IS_METERED: u32 = 128;

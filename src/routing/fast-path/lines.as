@@ -5,7 +5,6 @@ import { hash, isSame } from "./cache-table";
 import { copy, MARK_BYTES, PIPE, PLUS } from "./deliver";
 import {
   CHECKS_REPLY,
-  HAS_CUSTOM_REPLY,
   HAS_GROUPS,
   KEY,
   KEY_BYTES_MAX,
@@ -144,8 +143,7 @@ function wordEnd(p: u32, end: u32): u32 {
 function replyFlags(p: u32): u32 {
   const byte = <u32>load<u8>(p);
   const isOfServers = byte == DOLLAR || (byte == UNDERSCORE && <u32>load<u8>(p + 1) != I);
-  const kind = isOfServers ? REFUSES_SERVER_REPLY : byte == UNDERSCORE ? 0 : HAS_CUSTOM_REPLY;
-  return REFUSES_REPLY | CHECKS_REPLY | kind;
+  return REFUSES_REPLY | CHECKS_REPLY | (isOfServers ? REFUSES_SERVER_REPLY : 0);
 }
 
 /** Returns the position after the reply at `p` and its space; 0 if it begins with an unusual character. */

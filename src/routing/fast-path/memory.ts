@@ -117,7 +117,6 @@ export class FastPathMemory {
 
   /** See fast-path.as. */
   keepsReply: (from: number, to: number) => boolean = () => false;
-  sawCustomReply: (from: number, to: number) => void = () => {};
   metered: Metered = () => {};
 
   private constructor(module: WebAssembly.Module, arenaBytes: number) {
@@ -128,7 +127,6 @@ export class FastPathMemory {
       share: ((subject, length, key, keyBytes, slot) =>
         this.share(subject, length, key, keyBytes, slot)) as Share,
       keepsReply: (from: number, to: number) => (this.keepsReply(from, to) ? 1 : 0),
-      sawCustomReply: (from: number, to: number) => this.sawCustomReply(from, to),
       metered: ((plan, line, reply, replyBytes, weight) =>
         this.metered(plan, line, reply, replyBytes, weight)) as Metered,
     };

@@ -120,7 +120,7 @@ export class Gateways implements GatewayHost {
       optionsOf(options.links, name),
       true,
     );
-    connection.egress.queue!.dropMeter.gateway = name;
+    connection.egress.queue!.drops.gateway = name;
     const session = new GatewayOutbound(connection, name, url, options, core, this);
     const known = remotes.all.get(name);
     if (known?.state === "dialing" && known.next === null && known.uses(url)) remotes.opened(known, session);

@@ -52,10 +52,7 @@ export class Routes implements RouteHost, RouteTable {
    *  called when routes are configured. */
   opened(remote: RouteRemote | null, address: Address, now: Millis): RouteSession {
     const { core, options } = this;
-    const connection = core.connection({ remote: address, now }, options!.pendingMax, {
-      ...ONE_LANE,
-      awaitsAll: true,
-    });
+    const connection = core.connection({ remote: address, now }, options!.pendingMax, ONE_LANE);
     const session = new RouteSession(connection, options!, core, this, remote);
     core.opened(session);
     this.all.add(session);

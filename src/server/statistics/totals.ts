@@ -112,7 +112,7 @@ export class LinkTotals {
     addCounters(this.counters, counters);
     this.wireBytes += egress.wireBytes;
     this.plainBytes += egress.sentBytes;
-    if (egress.queue !== null) this.losses.addAll(egress.queue.losses);
+    if (egress.queue !== null) this.losses.addAll(egress.queue.drops.losses);
     if (!(session instanceof CompressibleSession)) return;
     const { encoder, decoder } = session;
     this.s2.plainOut += encoder?.inBytes ?? 0;

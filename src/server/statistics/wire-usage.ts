@@ -198,7 +198,7 @@ function rowOf(period: string, cluster: string, account: string, usage: Usage): 
 /** Bytes that were written and never sent, by account name. */
 function lostBytes({ egress }: Session): Map<string, number> {
   const lost = new Map<string, number>();
-  for (const { account, bytes } of egress.queue?.losses.counts() ?? []) {
+  for (const { account, bytes } of egress.queue?.drops.losses.counts() ?? []) {
     lost.set(account, (lost.get(account) ?? 0) + bytes);
   }
   return lost;

@@ -16,7 +16,6 @@ import type { Frame } from "../../protocol/frame.ts";
 import type { LineReader } from "../../protocol/line-reader.ts";
 import type { S2Buffers } from "../../protocol/s2/s2-buffers.ts";
 import type { Backpressure } from "../../wan/backpressure.ts";
-import type { Inboxes } from "../../wan/flows/inboxes.ts";
 import type { InterestKind } from "./kind.ts";
 import type { Session } from "./session.ts";
 import type { SwitchoverGroup } from "./switchover-group.ts";
@@ -31,7 +30,6 @@ export interface SessionCore {
   readonly s2Buffers: S2Buffers;
   readonly refusals: Refusals;
   readonly backpressure: Backpressure;
-  readonly inboxes: Inboxes;
   /** null: traffic is not counted by subject. Monitoring replaces the meter every few seconds. */
   readonly meter: TrafficMeter | null;
   /** Seed of the subject hashes. */

@@ -1,35 +1,26 @@
 // The output buffer of one peer: messages are written once, in order, into blocks of the arena. The socket
 // gets them in as few and as large chunks as possible. Between servers, the backlog of a slow link moves to
-// lanes (priority queues), which send urgent messages and protocol lines first. Otherwise a PONG would wait
+// a fair queue (wan/flows), which sends protocol lines first. Otherwise a PONG would wait
 // behind the backlog, and the peer would close the connection as stale.
 
 import type { Arena, ArenaBlock } from "../../lib/arena.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
-import type { Backlog } from "../../wan/flows/backlog.ts";
-import type { FlowQueue } from "../../wan/flows/flow-queue.ts";
-import { SURPLUS } from "../../wan/flows/limits.ts";
+import type { Encoder } from "../../lib/encoder.ts";
+import type { FlowQueue, PartWriter } from "../../wan/flows/flow-queue.ts";
 
 const NOTHING = new Uint8Array(0);
 /** The size of a new block is this multiple of the bytes written since the buffer was last empty. */
 const GROWTH = 8;
-/** Messages that wait longer than this move to the lanes. A link that keeps up never uses the lanes, however
- *  busy it is, and so does not pay their cost. */
+/** Messages that wait longer than this move to the queue. A link that keeps up never uses the queue, however
+ *  busy it is, and so does not pay its cost. */
 const UNSORTED_MILLIS = 20;
+/** A larger message moves to the queue at once if it can cross in parts. Once begun, it would hold the
+ *  link. */
+const UNSORTED_MESSAGE_BYTES = 64 * 1024;
 /** After a partial write, a TLS socket may already have encrypted up to this many further bytes of the block.
  *  The next write must offer it the same bytes again. */
 export const OFFERED_BYTES_MAX = 64 * 1024;
-
-/** An encoder between an output buffer and its transport, such as compression. */
-export interface Encoder {
-  /** Maximum bytes to encode in one step, during which all other connections wait. */
-  readonly chunkBytes: number;
-  /** Returns the maximum encoded size of `length` bytes. */
-  maxBytes(length: number): number;
-  /** Encodes buf[from, to) into target at `at`, where there is room for maxBytes, and returns the new end.
-   *  The peer can decode the result without further bytes. */
-  encode(buf: Uint8Array, from: number, to: number, target: Uint8Array, at: number): number;
-}
 
 /** The peers that have bytes to flush in this turn, without duplicates. */
 export class DirtyList {
@@ -58,12 +49,15 @@ export class Egress implements ArenaBlock {
   #seenPosition = 0;
   #seenAt: Millis = 0;
   #unconfirmedBytes = 0;
+  /** The size of the largest message that was written since the queue was last considered. */
+  #largestBytes = 0;
   /** Bytes that the transport has taken, before encoding. */
   sentBytes = 0;
   /** Bytes that the transport has taken, as they were on the wire. */
   wireBytes = 0;
   dirty = false;
-  /** True if more than `pendingMax` bytes are pending. The session decides what to do then. */
+  /** True if more than `pendingMax` bytes are pending, or more than the link's part of `max_backlog`. The
+   *  session decides what to do then. */
   full = false;
   /** Size of the largest block so far. Pending bytes may exceed `pendingMax` by two blocks: the block that
    *  crosses the limit, and the block that is opened when the excess is noticed. */
@@ -94,7 +88,7 @@ export class Egress implements ArenaBlock {
     readonly queue: FlowQueue | null = null,
   ) {}
 
-  /** Whether new messages are dropped instead of written. Never with lanes: they choose what to drop. */
+  /** Whether new messages are dropped instead of written. Never with a queue: backpressure decides then. */
   get refuses(): boolean {
     return this.full && this.queue === null;
   }
@@ -108,7 +102,7 @@ export class Egress implements ArenaBlock {
     return this.#unsortedBytes + (this.queue?.lineBytes ?? 0);
   }
 
-  /** Whether the transport has taken all output, except what waits in the lanes. */
+  /** Whether the transport has taken all output, except what waits in the queue. */
   get isTakenUpToQueue(): boolean {
     return this.#unsortedBytes === 0;
   }
@@ -125,6 +119,7 @@ export class Egress implements ArenaBlock {
   /** @hot Makes room for `size` bytes at `to`. */
   reserve(size: number): number {
     if (this.limit - this.to < size) this.#grow(size);
+    if (size > this.#largestBytes) this.#largestBytes = size;
     return this.to;
   }
 
@@ -189,7 +184,7 @@ export class Egress implements ArenaBlock {
   }
 
   /** Returns the next bytes for the transport; null if there are none. If the transport is not ready for more
-   *  (`isReady`), nothing is taken from the lanes, because a more urgent message may still arrive. */
+   *  (`isReady`), nothing is taken from the queue, because a more urgent message may still arrive. */
   head(isReady = true): ArenaBlock | null {
     if (this.queue !== null) this.#useQueue(this.queue, isReady);
     if (this.#encoder !== null) return this.#encodedHead(this.#encoder);
@@ -216,10 +211,20 @@ export class Egress implements ArenaBlock {
     this.#updateFull();
   }
 
+  /** Sends the next part of a large message; returns false if none is due. Call it only when head() has just
+   *  returned null for a transport that is ready. */
+  sendPart(transport: PartWriter): boolean {
+    const bytes = this.queue?.sendPart(transport) ?? 0;
+    this.sentBytes += bytes;
+    if (bytes > 0) this.#updateFull();
+    return bytes > 0;
+  }
+
   /** Updates `full` and the size of bursts after bytes were taken. */
   #updateFull(): void {
-    const waiting = this.pendingBytes;
-    this.full = waiting > this.pendingMax;
+    const { queue, pendingBytes: waiting } = this;
+    this.full = waiting > this.pendingMax || queue?.isFull(this.#unsortedBytes, this.pendingMax) === true;
+    if (queue !== null && !this.full) queue.unpausedBytes = 0;
     if (waiting > 0) return;
     this.#burstBytes = this.sentBytes - this.#quietAt;
     this.#quietAt = this.sentBytes;
@@ -248,10 +253,12 @@ export class Egress implements ArenaBlock {
     this.from = this.to = this.limit = 0;
   }
 
-  /** Takes the next bytes from the lanes. Once any output has waited for UNSORTED_MILLIS, all messages go
-   *  through the lanes until the lanes are empty again. */
+  /** Takes the next bytes from the queue. Once any output has waited for UNSORTED_MILLIS, all messages go
+   *  through the queue until it is empty again. */
   #useQueue(queue: FlowQueue, isReady: boolean): void {
-    if (queue.bytes === 0) {
+    const isLarge = this.#largestBytes > UNSORTED_MESSAGE_BYTES && queue.begun.isLarge(this.#largestBytes);
+    this.#largestBytes = 0;
+    if (queue.bytes === 0 && !isLarge) {
       if (this.#unsortedBytes === 0) return;
       this.#updateFull();
       const now = queue.host.now();
@@ -277,23 +284,14 @@ export class Egress implements ArenaBlock {
     if (unconfirmedBytes < this.#unconfirmedBytes) this.queue.moves();
     this.#unconfirmedBytes = unconfirmedBytes;
     this.#useQueue(this.queue, false);
-    this.queue.expireInStall(now);
+    this.queue.expire(now);
+    this.#updateFull();
   }
 
-  /** Moves the output to the lanes if awaited messages, such as requests (wan/flows/inboxes.ts), may exceed
-   *  `limit` bytes. If the last message moved is awaited, returns its backlog; otherwise returns null. */
-  sortAwaitedOver(limit: number): Backlog | null {
-    const { queue } = this;
-    if (queue === null || queue.awaitedBytes + this.#unsortedBytes <= limit) return null;
-    queue.lastAwaited = null;
-    this.sort(queue);
-    return queue.lastAwaited;
-  }
-
-  /** Moves all pending output to the lanes, except bytes that the transport may have begun to send. */
+  /** Moves all pending output to the queue, except bytes that the transport may have begun to send. */
   sort(queue: FlowQueue): void {
     if (this.to > this.from) this.#seal();
-    // While messages wait in the lanes, the transport is offered nothing else.
+    // While messages wait in the queue, the transport is offered nothing else.
     const isOffered = this.#sealed.length > 0 && this.#encoder === null && queue.bytes === 0;
     if (isOffered) this.#fixFirst(queue, this.#sealed[0]!);
     const kept = this.#isFirstFixed ? 1 : 0;
@@ -304,14 +302,14 @@ export class Egress implements ArenaBlock {
       this.arena.release(block);
     }
     this.#sealed.length = kept;
-    queue.trim(this.pendingMax, this.#unsortedBytes);
+    queue.trim();
     this.#updateFull();
     const lineEnd = this.sentBytes + this.#unsortedBytes + queue.lineBytes;
     this.#lineEnd = Math.min(this.#lineEnd, lineEnd);
   }
 
   /** Splits the first block: lines that the transport may have begun to send stay in it, and the later lines
-   *  move to the lanes. */
+   *  move to the queue. */
   #fixFirst(queue: FlowQueue, first: ArenaBlock): void {
     if (this.#isFirstFixed) return;
     const end = queue.lineFrom(
@@ -385,7 +383,7 @@ export class Egress implements ArenaBlock {
     if (this.to > this.from) {
       this.#seal();
       this.#updateFull();
-      if (this.queue !== null && this.pendingBytes > this.pendingMax * (1 + SURPLUS)) this.sort(this.queue);
+      if (this.queue !== null && this.full) this.sort(this.queue);
     } else if (this.limit > 0) this.arena.release(this);
     this.arena.acquire(this, size, wanted);
     this.#observedTo = this.to;

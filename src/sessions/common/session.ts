@@ -134,7 +134,9 @@ export abstract class Session {
     this.log = connection.log;
     this.startedAt = this.lastActivity = connection.now;
     this.keepalive = new Keepalive(pingMillis, pingMax);
-    if (egress.queue !== null) egress.queue.counters = this.counters;
+    if (egress.queue === null) return;
+    egress.queue.drops.counters = this.counters;
+    egress.queue.warn = (text) => this.log.warn(`${this.name} - ${text}`, this.fields);
   }
 
   /** Handles received bytes. The session copies what it keeps. */
@@ -229,7 +231,7 @@ export abstract class Session {
     this.pendingAge.record(this.egress, now);
     if (this.counters[Count.TooLarge]! > this.#tooLargeSeen) this.tooLargeAt = now;
     this.#tooLargeSeen = this.counters[Count.TooLarge]!;
-    const said = this.egress.queue?.lossPeriod.update(now) ?? null;
+    const said = this.egress.queue?.drops.lossPeriod.update(now) ?? null;
     if (said !== null) this.log.warn(`${this.name} - ${said}`, { ...this.fields, reason: "Link Too Slow" });
   }
 
@@ -255,10 +257,10 @@ export abstract class Session {
     if (resumable !== null) resumable.sent = null;
     this.lostBytes = egress.pendingBytes + unconfirmedBytes;
     egress.clear();
-    if (unconfirmedBytes > 0) egress.queue?.addUnconfirmed(this.sentMessages - confirmedMessages);
+    if (unconfirmedBytes > 0) egress.queue?.drops.unconfirmed(this.sentMessages - confirmedMessages);
   }
 
-  /** The number of messages written, minus those that wait in the lanes or were dropped there. */
+  /** The number of messages written, minus those that wait in the queue or were dropped there. */
   get sentMessages(): number {
     return this.counters[Count.OutMessages]! - (this.egress.queue?.unsentMessages ?? 0);
   }

@@ -33,10 +33,10 @@ export function denyWaiting(
     const rule = change === undefined ? -1 : denyingRule(frame, change);
     if (rule < 0) return false;
     countDenied(frame, rule);
-    queue.dropMeter.denied(frame.account, frame);
+    queue.drops.denied(frame.account, frame);
     return true;
   });
-  // Sort again, so that the output buffer notices that the lanes have shrunk.
+  // Sort again, so that the output buffer notices that the queue has shrunk.
   egress.sort(queue);
 }
 

@@ -141,6 +141,6 @@ export class SwitchoverLinks {
  *  out, because only that end gets acknowledgements. */
 function mayHoldMessages({ kind, resumable, counters, egress }: RegionSession): boolean {
   if (kind === Kind.GatewayInbound || resumable?.sent == null) return true;
-  const removed = (egress.queue?.losses.messages ?? 0) + (egress.queue?.deniedMessages ?? 0);
+  const removed = (egress.queue?.drops.losses.messages ?? 0) + (egress.queue?.drops.deniedMessages ?? 0);
   return counters[Count.OutMessages]! - removed > resumable.sent.confirmedMessages;
 }

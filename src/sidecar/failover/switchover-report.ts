@@ -61,7 +61,7 @@ export class SwitchoverReport {
         isCounted &&= !link.abort;
         continue;
       }
-      const { closed = 0, unconfirmed = 0 } = link.egress.queue?.losses.byCause() ?? {};
+      const { closed = 0, unconfirmed = 0 } = link.egress.queue?.drops.losses.byCause() ?? {};
       this.#dropped += closed + unconfirmed;
       this.#watched.delete(link);
     }

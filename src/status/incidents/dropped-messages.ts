@@ -65,7 +65,7 @@ export class DroppedMessages {
     const { counters, egress } = session;
     const isClient = session instanceof ClientSession;
     const own = isClient || session instanceof LeafSession ? this.core.accounts.text(session.account) : "";
-    const losses = egress.queue?.losses;
+    const losses = egress.queue?.drops.losses;
     const tooLarge = counters[Count.TooLarge]!;
     const rest = counters[Count.Dropped]! - tooLarge - (losses?.messages ?? 0);
     return [

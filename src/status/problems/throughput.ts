@@ -7,14 +7,20 @@ import type { Direction } from "../../server/statistics/region-connection.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
+import { fillerOf, shareText } from "../../wan/flows/filler.ts";
+import type { FlowQueue } from "../../wan/flows/flow-queue.ts";
+import { largestOf } from "../../wan/flows/lane.ts";
 import { type Bottleneck, RECONNECT_MILLIS } from "../../wan/link-progress.ts";
 import { connectionsOf } from "../region-links.ts";
 import type { Found } from "./kinds.ts";
 
-export const THROUGHPUT_CHECKS = [noProgress, stalledLeafNodes, bottlenecks, tooSlow];
+export const THROUGHPUT_CHECKS = [noProgress, stalledLeafNodes, bottlenecks, tooSlow, highBacklog];
 
 /** Requests that wait for this long have usually timed out. */
 const LONG_WAIT_MILLIS: Millis = 10_000;
+
+/** The part of `max_backlog` from which it is reported: half of what one link may hold. */
+const HIGH_BACKLOG_PART = 0.4;
 
 type Whose = { readonly account?: string; readonly about: string };
 
@@ -74,31 +80,48 @@ function symptomOf({ cause, retransmitted }: Bottleneck, congestionControl: stri
  * send.
  */
 function* tooSlow(core: Core): Iterable<Found> {
-  // A tunnel has several connections to one region.
-  for (const links of Map.groupBy(
-    senders(core),
-    ([, { account, about }]) => `${account} ${about}`,
-  ).values()) {
+  for (const [whose, queues] of queuesByLink(core)) {
     let [since, messages, waitedMillis] = [NEVER, 0, 0];
-    for (const lanes of links.flatMap(([{ egress }]) => egress.queue ?? [])) {
-      since = Math.min(since, lanes.lossPeriod.since ?? NEVER);
-      messages += lanes.lossPeriod.messages;
+    for (const queue of queues) {
+      since = Math.min(since, queue.drops.lossPeriod.since ?? NEVER);
+      messages += queue.drops.lossPeriod.messages;
       // A stalled link is reported as "no progress" instead.
-      if (lanes.awaitedBytes > 0 && !lanes.isStalled)
-        waitedMillis = Math.max(waitedMillis, lanes.ageMillis());
+      if (!queue.isStalled) waitedMillis = Math.max(waitedMillis, queue.ageMillis());
     }
     if (since === NEVER && waitedMillis < LONG_WAIT_MILLIS) continue;
-    const [, whose] = links[0]!;
     const effect =
       since === NEVER ? `they wait for ${Math.round(waitedMillis / 1_000)} s` : `${messages} were dropped`;
     yield {
       kind: "link too slow",
       ...whose,
-      reason: `the link to ${whose.about} is slower than messages come: ${effect}`,
+      reason: `the link to ${whose.about} is slower than messages come: ${effect}${fillerText(queues)}`,
       code: "Link Too Slow",
       ...(since === NEVER ? {} : { since: timeText(core.world.clock, since) }),
     };
   }
+}
+
+/** Warns before `max_backlog` pauses a sender, and names the link that holds most. */
+function* highBacklog(core: Core): Iterable<Found> {
+  const { usedBytes, bytesMax } = core.backlogBound;
+  const links = usedBytes > bytesMax * HIGH_BACKLOG_PART ? queuesByLink(core) : [];
+  if (links.length === 0) return;
+  const [[whose, queues]] = largestOf(links, ([, all]) => all.reduce((sum, each) => sum + each.heldBytes, 0));
+  const used = `waiting messages take ${Math.round((100 * usedBytes) / bytesMax)} % of max_backlog`;
+  const effect = queues.some(({ isOverBound }) => isOverBound) ? ", which is full" : "";
+  const reason = `${used}, most of them for the link to ${whose.about}${effect}${fillerText(queues)}`;
+  yield { kind: "backlog high", ...whose, reason };
+}
+
+/** A tunnel has several connections to one region. */
+function queuesByLink(core: Core): [Whose, FlowQueue[]][] {
+  const links = Map.groupBy(senders(core), ([, { account, about }]) => `${account} ${about}`);
+  return Array.from(links.values(), (all) => [all[0]![1], all.flatMap(([{ egress }]) => egress.queue ?? [])]);
+}
+
+function fillerText(queues: readonly FlowQueue[]): string {
+  const filler = fillerOf(queues);
+  return filler === null ? "" : `; account ${filler.account} has ${shareText(filler)}`;
 }
 
 /** The links on which this server sends messages. */

@@ -5,6 +5,7 @@ import { timeText } from "../../lib/go-time.ts";
 import type { Core } from "../../server/core.ts";
 import { urlKey } from "../../sessions/gateway/options.ts";
 import type { Tunnel } from "../../tunnel/tunnel.ts";
+import { shareText } from "../../wan/flows/filler.ts";
 import { outageAt, type RemoteOutage, recentRefusal } from "../tunnel-outages.ts";
 import { serverNameOf } from "../tunnel-status.ts";
 import type { Found } from "./kinds.ts";
@@ -95,20 +96,14 @@ function* systemAccount({ connections, options }: Tunnel, core: Core): Iterable<
   if (ready.some(({ relay }) => relay!.accounts.all.has(id))) return;
   if (!ready.some(({ accepted }) => core.now() - accepted.startedAt >= SYSTEM_ACCOUNT_MILLIS)) return;
   const about = options.systemAccount;
-  const reason = `the nats-servers have no account "${about}", so Raft and JetStream's API do not go first`;
+  const reason = `the nats-servers have no account "${about}", so calls of JetStream's API can overtake their client's messages`;
   yield { kind: "system account unknown", about, reason };
 }
 
 function* fullLinks(_: Tunnel, { tunnelStatistics, world }: Core): Iterable<Found> {
-  for (const {
-    gateway: about,
-    account,
-    since,
-    bytes,
-    linkBytes,
-  } of tunnelStatistics!.fullLinks.all.values()) {
-    const share = `${Math.round((100 * bytes) / linkBytes)} % of the ${(linkBytes / 1e6).toFixed(1)} MB`;
-    const reason = `it sends more than the link to ${about} takes, and has ${share} that wait`;
+  for (const link of tunnelStatistics!.fullLinks.all.values()) {
+    const { gateway: about, account, since } = link;
+    const reason = `it sends more than the link to ${about} takes, and has ${shareText(link)}`;
     yield { kind: "account fills link", account, about, reason, since: timeText(world.clock, since) };
   }
 }

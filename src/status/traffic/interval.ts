@@ -7,7 +7,7 @@ import { hashBytes } from "../../lib/hash.ts";
 import type { NameTable } from "../../lib/intern.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import type { TrafficDirection } from "../../monitoring-api/shapes/trafficz.ts";
-import { type Flow, PatternTree } from "./pattern-tree.ts";
+import { PatternTree, type TrafficFlow } from "./pattern-tree.ts";
 import { type CountedLink, NO_COUNTS, type Row, type RowCounts, remainderRow } from "./row.ts";
 import { byStream, readDeliveringStream } from "./streams.ts";
 import { Tokens } from "./tokens.ts";
@@ -56,7 +56,7 @@ export class Interval implements TrafficMeter {
   readonly #tokens: Tokens;
   readonly #passed: PatternTree;
   readonly #denied: PatternTree;
-  readonly #flow: Flow;
+  readonly #flow: TrafficFlow;
 
   constructor(
     private readonly accounts: Pick<NameTable, "text">,

@@ -31,7 +31,7 @@ const KEY_MASK = 0x3fff_ffff;
  * The fields besides the subject by which messages are counted separately. One object is reused for all
  * messages.
  */
-export interface Flow {
+export interface TrafficFlow {
   link: CountedLink;
   accountId: number;
   account: string;
@@ -106,7 +106,7 @@ export class PatternTree {
 
   /** @hot Returns the counts for a message whose subject is in `buf` and was read into `tokens`; null if not
    *  even its account has a node. `weight` decides which tokens are heavy hitters. */
-  find(flow: Flow, buf: Uint8Array, weight: number): RowCounts | null {
+  find(flow: TrafficFlow, buf: Uint8Array, weight: number): RowCounts | null {
     const { tokens } = this;
     this.#totalWeight += weight;
     this.#link = flow.link;
@@ -144,7 +144,7 @@ export class PatternTree {
   }
 
   /** @hot */
-  #root({ link, accountId, account, streamFrom, streamTo }: Flow, buf: Uint8Array): Root | null {
+  #root({ link, accountId, account, streamFrom, streamTo }: TrafficFlow, buf: Uint8Array): Root | null {
     const { count, isCut } = this.tokens;
     const flowHash = keyOf(keyOf(link.hash, accountId), 2 * count + Number(isCut));
     const key = keyOf(flowHash, hashBytes(flowHash, buf, streamFrom, streamTo));

@@ -4,7 +4,7 @@
 import type { MeteredMessage } from "../../border/traffic-meter.ts";
 import { DOT } from "../../lib/ascii.ts";
 import { behindPrefixes, isJetStreamAck } from "../../protocol/subject/reserved.ts";
-import type { Flow } from "./pattern-tree.ts";
+import type { TrafficFlow } from "./pattern-tree.ts";
 import type { Row } from "./row.ts";
 
 const AT = 0x40;
@@ -16,7 +16,7 @@ const STREAM_INDEX = 2;
 const V2_STREAM_INDEX = 4;
 
 /** @hot Sets the flow's stream to the name in the reply of a delivery; empty for other messages. */
-export function readDeliveringStream({ buf, replyFrom, replyTo }: MeteredMessage, flow: Flow): void {
+export function readDeliveringStream({ buf, replyFrom, replyTo }: MeteredMessage, flow: TrafficFlow): void {
   flow.streamFrom = flow.streamTo = 0;
   if (replyTo === replyFrom) return;
   const from = behindPrefixes(buf, replyFrom, replyTo);

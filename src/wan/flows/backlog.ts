@@ -1,72 +1,107 @@
-// The messages of one account in one lane. Events and awaited messages (see inboxes.ts) have separate queues,
-// so that events can be dropped on their own. Both kinds are sent in the order of their arrival.
+// The messages of one account in one lane, and the flows in which they wait.
 
 import type { Millis } from "../../lib/clock.ts";
+import { Flow } from "./flow.ts";
 import type { Lane } from "./lane.ts";
 import type { Loss } from "./losses.ts";
-import type { LaneSender, Turns } from "./turns.ts";
-import { WaitingMessages } from "./waiting-messages.ts";
+import { FlowKind, type Publisher } from "./publisher.ts";
+import type { Share, WaitingAccount } from "./scheduler.ts";
 
-/** The state of an account that has messages waiting in the lanes of a link. */
-export interface WaitingAccount {
-  readonly id: number;
-  readonly name: string;
-  /** The lanes that its messages may belong to, in the order of the configuration. */
-  readonly lanes: readonly Lane[];
-  readonly backlogs: Map<Lane, Backlog>;
-  readonly senders: Map<Turns, LaneSender>;
-  /** Bytes of the account's awaited messages in all lanes. */
-  awaitedBytes: number;
-}
+/** Maximum number of flows, and of subjects whose order is tracked. Further messages share one flow. */
+export const FLOWS_MAX = 1_024;
+const SUBJECTS_MAX = 4_096;
+
+/** See claim(). */
+const CLAIMED_BYTES_MAX = 64 * 1024;
 
 export class Backlog {
-  readonly events = new WaitingMessages();
-  readonly awaited = new WaitingMessages();
-  /** True from when a message expires until the backlog is empty. See OVERLOADED in limits.ts. */
-  isOverloaded = false;
-  /** After an awaited message was refused, further ones are refused while the link holds more than this many
-   *  bytes of awaited messages. Infinity while nothing is refused. */
-  refusesAbove = Number.POSITIVE_INFINITY;
+  bytes = 0;
   /** The loss record to which this backlog's dropped messages were last added. */
   loss: Loss | null = null;
+  readonly clients = new Flow(this, 0);
+  /** The flow of the messages for which the limits leave no flow of their own. */
+  readonly overflow = new Flow(this, 0);
+  /** All other flows, by key. */
+  readonly #flows = new Map<number, Flow>();
+  /** By subject: the last message to it that was not a client's. A consumer's heartbeat does not name its
+   *  consumer, so only this tells which deliveries it must not pass. */
+  readonly #subjects = new Map<number, { flow: Flow; number: number }>();
+  /** Subjects that were added or refused since sent ones were last removed. */
+  #newSubjects = 0;
+  /** By the backlog of another account: the last message of `clients` that may be a call by that account. */
+  readonly #claims = new Map<Backlog, number>();
 
   constructor(
     readonly account: WaitingAccount,
     readonly lane: Lane,
-    readonly sender: LaneSender,
+    readonly share: Share,
   ) {}
 
-  get count(): number {
-    return this.events.count + this.awaited.count;
+  /** The flows in which messages wait. */
+  get flows(): Flow[] {
+    return [this.clients, this.overflow, ...this.#flows.values()].filter(({ count }) => count > 0);
   }
 
-  get bytes(): number {
-    return this.events.bytes + this.awaited.bytes;
+  /** Returns the arrival time of the oldest message; `now` if there is none. */
+  oldestSince(now: Millis): Millis {
+    return this.flows.reduce((since, flow) => Math.min(since, flow.nextSince), now);
   }
 
-  /** Arrival time of the oldest message. The backlog must not be empty. */
-  get since(): Millis {
-    return this.withOldest.nextSince;
+  /** Returns the flow for the message with this sequence number. */
+  flowFor({ kind, flowKey, subjectKey }: Publisher, number: number): Flow {
+    if (kind === FlowKind.Clients) return this.clients;
+    const last = this.#subjects.get(subjectKey);
+    const waits = last !== undefined && last.flow.oldestNumber <= last.number;
+    const own = kind === FlowKind.Status && waits ? last.flow : this.#flows.get(flowKey);
+    const isTracked = last !== undefined || this.#hasRoomForSubject();
+    const hasRoom = isTracked && (own !== undefined || this.#flows.size < FLOWS_MAX);
+    const flow = hasRoom ? (own ?? this.#newFlow(flowKey)) : this.overflow;
+    if (own !== undefined) flow.follow(own);
+    if (waits) flow.follow(last.flow, last.number);
+    flow.follow(this.overflow);
+    if (last !== undefined) {
+      last.flow = flow;
+      last.number = number;
+    } else if (isTracked) this.#subjects.set(subjectKey, { flow, number });
+    return flow;
   }
 
-  /** The queue that has the oldest message. */
-  get withOldest(): WaitingMessages {
-    const { events, awaited } = this;
-    if (events.count === 0 || awaited.count === 0) return awaited.count === 0 ? events : awaited;
-    return isBefore(events.numberAt(0), awaited.numberAt(0)) ? events : awaited;
+  #newFlow(key: number): Flow {
+    const flow = new Flow(this, key);
+    this.#flows.set(key, flow);
+    return flow;
   }
 
-  /** The queue that has the newest message. */
-  get withNewest(): WaitingMessages {
-    const { events, awaited } = this;
-    if (events.count === 0 || awaited.count === 0) return this.withOldest;
-    return isBefore(events.numberAt(events.count - 1), awaited.numberAt(awaited.count - 1))
-      ? awaited
-      : events;
+  #hasRoomForSubject(): boolean {
+    if (++this.#newSubjects >= SUBJECTS_MAX / 4) {
+      this.#newSubjects = 0;
+      for (const [key, { flow, number }] of this.#subjects)
+        if (flow.oldestNumber > number) this.#subjects.delete(key);
+    }
+    return this.#subjects.size < SUBJECTS_MAX;
   }
-}
 
-/** Sequence numbers have 32 bits, and wrap around. */
-function isBefore(one: number, other: number): boolean {
-  return ((one - other) | 0) < 0;
+  /** Forgets an empty flow that has left the round robin. */
+  forget(flow: Flow): void {
+    if (this.#flows.get(flow.key) === flow) this.#flows.delete(flow.key);
+    if (this.bytes === 0 && this.account.begunBytes === 0) this.#subjects.clear();
+  }
+
+  /** The next message of `clients` has no reply, and names the account of `caller`. It is that account's call
+   *  of an imported service, or one of our own clients has written the header: the two look the same. So it
+   *  stays in this account's flow and share, and passes none of the caller's messages. The caller's later
+   *  messages wait for it only if that costs them little, or else a forged header could hold them up. */
+  claim(caller: Backlog, number: number): void {
+    this.clients.follow(caller.clients);
+    this.#claims.set(caller, number);
+    const costBytes = this.clients.bytes + this.share.debtBytes;
+    if (costBytes <= CLAIMED_BYTES_MAX + caller.clients.bytes) caller.clients.follow(this.clients, number);
+  }
+
+  /** A proven call by the account of `caller` waits there. That account does import a service of this one, so
+   *  the call must not pass earlier calls without a reply. */
+  confirmClaims(caller: Backlog): void {
+    const last = this.#claims.get(caller);
+    if (last !== undefined) caller.clients.follow(this.clients, last);
+  }
 }

@@ -1,4 +1,4 @@
-// The buffer in which the lanes collect the next bytes for the transport. Its size follows the link's rate.
+// The buffer in which the queue collects the next bytes for the transport. Its size follows the link's rate.
 
 import { freeBytes } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
@@ -14,14 +14,15 @@ const RATE_MILLIS: Millis = 20;
 
 export class Batch {
   buf = new Uint8Array(0);
-  #bytes = BATCH_BYTES_MIN;
+  /** The size of a batch, and of a part of a large message. */
+  bytes = BATCH_BYTES_MIN;
   /** Bytes given to the transport since `#rateSince`. */
   #rateBytes = 0;
   #rateSince: Millis = 0;
 
   /** Whether `size` more bytes fit behind `to`. A message that is larger than a batch is sent alone. */
   hasRoom(to: number, size: number): boolean {
-    const wanted = Math.max(this.#bytes, size);
+    const wanted = Math.max(this.bytes, size);
     if (to === 0 && this.buf.length !== wanted) {
       if (this.buf.length > BATCH_BYTES_MAX) freeBytes(this.buf);
       this.buf = new Uint8Array(wanted);
@@ -34,8 +35,8 @@ export class Batch {
     const millis = now - this.#rateSince;
     if (millis >= RATE_MILLIS) {
       const wanted = (this.#rateBytes / millis) * BATCH_MILLIS;
-      if (wanted >= this.#bytes * 2) this.#bytes = Math.min(this.#bytes * 2, BATCH_BYTES_MAX);
-      else if (wanted < this.#bytes) this.#bytes = Math.max(this.#bytes / 2, BATCH_BYTES_MIN);
+      if (wanted >= this.bytes * 2) this.bytes = Math.min(this.bytes * 2, BATCH_BYTES_MAX);
+      else if (wanted < this.bytes) this.bytes = Math.max(this.bytes / 2, BATCH_BYTES_MIN);
       this.#rateBytes = 0;
       this.#rateSince = now;
     }

@@ -1,60 +1,72 @@
-// Orders the backlog of a slow link: protocol lines first, then messages by the priority of their lanes. The
-// accounts with messages of one priority share the link by weight. Messages of one account and lane stay in
-// order, and so do those of one publisher on one subject. Events are dropped when they are too old or too
-// many. Awaited messages (see inboxes.ts) are dropped only by limits set on their own lane, and when
-// ../backpressure.ts cannot pause their source.
+// The backlog of a slow link. Protocol lines go first. Messages wait in flows (publisher.ts), which share the
+// link fairly (scheduler.ts), so each publisher's messages stay in order and wait behind nobody else's. The
+// queue drops a message only by the keys of a configured lane, or when ../backpressure.ts cannot pause its
+// source.
 
 import { isDeepStrictEqual } from "node:util";
 import type { Millis } from "../../lib/clock.ts";
-import { Count, makeCounters } from "../../lib/counters.ts";
 import { INPUT_PAUSE_MILLIS } from "../../lib/limits.ts";
-import { routingPrefixBytes } from "../../protocol/subject/reserved.ts";
-import { Backlog, type WaitingAccount } from "./backlog.ts";
+import type { MessagePart } from "../resumable/part.ts";
+import { MESSAGE_OVERHEAD_BYTES } from "./backlog-bound.ts";
 import { Batch } from "./batch.ts";
-import { DropMeter } from "./drop-meter.ts";
+import { BegunMessages } from "./begun-messages.ts";
+import { Drops } from "./drops.ts";
+import type { BegunMessage, Flow } from "./flow.ts";
 import type { FlowHost } from "./host.ts";
-import { Lane } from "./lane.ts";
-import { eventBytesMax, isAccountOver, OVERLOADED, SURPLUS } from "./limits.ts";
-import { type LossCause, Losses, LossPeriod } from "./losses.ts";
+import { Lane, largestOf } from "./lane.ts";
+import type { LossCause } from "./losses.ts";
 import type { LinkOptions } from "./options.ts";
-import { STALL_MILLIS, Stalls } from "./stalls.ts";
-import { LaneSender, Priorities } from "./turns.ts";
+import { Publisher } from "./publisher.ts";
+import type { WaitingAccount } from "./scheduler.ts";
+import { SortedMessages, type Warn } from "./sorted-messages.ts";
 import { WaitingMessages } from "./waiting-messages.ts";
 import { WrittenLine } from "./written-line.ts";
+
+/** A longer time in which the transport takes nothing is a stall. */
+const STALL_MILLIS: Millis = 2_000;
+
+export interface PartWriter {
+  writePart?(part: MessagePart): void;
+}
+
+type IsDenied = (buf: Uint8Array, at: number) => boolean;
 
 export class FlowQueue {
   /** Bytes of all lines and messages that wait here. */
   bytes = 0;
-  /** The part of `bytes` that belongs to awaited messages. */
-  awaitedBytes = 0;
-  /** Bytes added by sources that cannot be paused, since the awaited messages went over the limit. */
+  /** The memory of the messages, as `max_backlog` counts it. */
+  heldBytes = 0;
+  /** Bytes added by sources that cannot be paused, since the link went over its limit. */
   unpausedBytes = 0;
-  /** The backlog of the message that was added last; null if that was an event. */
-  lastAwaited: Backlog | null = null;
-  readonly losses = new Losses();
-  readonly lossPeriod = new LossPeriod(this.losses);
-  readonly dropMeter: DropMeter;
-  /** Waiting messages that were removed because a new rule denies them. They do not count as losses. */
-  deniedMessages = 0;
-  /** The counters of the connection, which include dropped messages. */
-  counters = makeCounters();
+  /** The flow of the message that was added last, and whether it travels in another account. */
+  lastFlow: Flow | null = null;
+  isLastImported = false;
+  readonly drops: Drops;
+  readonly begun = new BegunMessages();
   /** The account of all messages on a link whose lines name no account; 0: unknown. */
   account = 0;
   /** Send protocol lines after the messages: the last line is the error with which the connection closes. */
   linesLast = false;
   /** Bytes a second that the driver lets the socket send; 0: no limit. */
   rateMax = 0;
+  /** Writes a warning to the log, with the name of the peer. */
+  warn: (text: string) => void = () => {};
+  readonly #warned = new Set<string>();
   #lanes: readonly Lane[] = [];
-  #priorities = new Priorities([]);
-  readonly #accounts = new Map<number, WaitingAccount>();
-  #lines = new WaitingMessages();
+  #sorted!: SortedMessages;
+  /** Begun messages whose flows a reload has replaced. They go first, so that no later message passes
+   *  them. */
+  #leftOver: BegunMessage[] = [];
+  #messages = 0;
+  readonly #lines = new WaitingMessages();
   readonly #line = new WrittenLine();
+  readonly #publisher: Publisher;
   readonly #batch = new Batch();
   /** The sequence number of the last message. */
   #number = 0;
-  /** When the transport last took bytes. */
+  /** When the transport last took bytes, and when it last did so after a stall. */
   #movedAt: Millis = 0;
-  readonly #stalls = new Stalls();
+  #stallEndedAt: Millis = 0;
 
   constructor(
     readonly host: FlowHost,
@@ -62,7 +74,8 @@ export class FlowQueue {
     /** Messages name their account, as between gateways. */
     private readonly namesAccounts: boolean,
   ) {
-    this.dropMeter = new DropMeter(host);
+    this.drops = new Drops(host);
+    this.#publisher = new Publisher(host);
     this.configure(options);
   }
 
@@ -77,9 +90,7 @@ export class FlowQueue {
 
   /** Messages that wait here, or were dropped or denied. */
   get unsentMessages(): number {
-    let count = this.losses.messages + this.deniedMessages;
-    for (const lane of this.#lanes) count += lane.messages;
-    return count;
+    return this.#messages + this.drops.messages;
   }
 
   /** Whether the link has sent nothing for so long that sources may no longer be paused for it. */
@@ -87,53 +98,83 @@ export class FlowQueue {
     return this.host.now() - this.#movedAt >= INPUT_PAUSE_MILLIS;
   }
 
-  /** Whether more than `limit` bytes of awaited messages wait, and this account is one of the causes. */
-  isOverLimit(account: number, limit: number): boolean {
-    return isAccountOver(this.#accounts.get(account)?.awaitedBytes ?? 0, this.awaitedBytes, limit);
+  /** Whether the link holds more than its part of `max_backlog`. */
+  get isOverBound(): boolean {
+    return this.heldBytes > this.host.backlogBound.linkBytesMax();
   }
 
-  /** Whether to pause the account's sources. Never if the link is stalled, or unpausable sources fill it. */
-  pauses(account: number, limit: number): boolean {
-    return this.isOverLimit(account, limit) && this.unpausedBytes <= limit * SURPLUS && !this.isStalled;
+  /** Whether the link would hold more than that, or than `pendingMax`, with `moreBytes` added. */
+  isFull(moreBytes: number, pendingMax: number): boolean {
+    return this.heldBytes + moreBytes > Math.min(pendingMax, this.host.backlogBound.linkBytesMax(moreBytes));
   }
 
-  /** The age of the oldest message that waits here, or in one lane. */
-  ageMillis(lanes: readonly Lane[] = this.#lanes): Millis {
+  /** The accounts that have had messages waiting since the queue was last empty, by name. */
+  get accounts(): ReadonlyMap<string, WaitingAccount> {
+    return this.#sorted.accounts;
+  }
+
+  /** The age of the oldest message that waits here. */
+  ageMillis(): Millis {
     const now = this.host.now();
-    return Math.max(0, ...lanes.map((lane) => now - lane.oldestSince(now)));
+    const ofBegun = Array.from(this.begun.all, ({ since }) => now - since);
+    return Math.max(...ofBegun, ...this.#lanes.map((lane) => lane.ageMillis(now)));
   }
 
-  /** How long a message added at `since` has waited, not counting the time in which the link stalled. */
+  /** How long a message added at `since` has waited since the link last stalled. */
   waitedMillis(since: Millis): Millis {
-    return this.#stalls.ageOf(since, this.#movedAt);
+    return this.#movedAt - Math.max(since, this.#stallEndedAt);
+  }
+
+  /** Names a flow in which messages wait, for an operator. */
+  describe(flow: Flow): string {
+    const { buf, at } = flow.locate("newest");
+    this.#line.read(buf, at, this.namesAccounts);
+    this.#publisher.read(buf, this.#line, this.account);
+    return this.#publisher.describe(buf, this.#line);
   }
 
   /** Applies new options and sorts the waiting messages again. Removes those that `isDenied` selects. */
-  configure(options: LinkOptions, isDenied?: (buf: Uint8Array, at: number) => boolean): void {
+  configure(options: LinkOptions, isDenied?: IsDenied): void {
     if (isDenied === undefined && this.#lanes.length > 0 && isDeepStrictEqual(options, this.options)) return;
     this.options = options;
     this.rateMax = options.rateMax ?? 0;
-    const backlogs = this.#lanes.flatMap((lane) => [...lane.backlogs]);
+    const flows = this.#flows;
+    this.#leftOver = [...this.begun.all];
     this.#lanes = options.lanes.map((lane) => new Lane(lane));
-    this.#priorities = new Priorities(options.lanes);
-    const held = [...this.#accounts.keys()];
-    this.#accounts.clear();
-    this.bytes = this.lineBytes;
-    this.awaitedBytes = 0;
-    for (const backlog of backlogs) this.#addAgain(backlog, isDenied);
-    for (const account of held) if (account > 0) this.host.accounts.release(account);
-  }
-
-  #addAgain(backlog: Backlog, isDenied?: (buf: Uint8Array, at: number) => boolean): void {
-    while (backlog.count > 0) {
-      const messages = backlog.withOldest;
-      const { nextSince, nextBytes } = messages;
-      const { buf, at } = messages.locate("oldest");
-      if (isDenied?.(buf, at)) this.deniedMessages++;
+    this.#reset();
+    for (const flow of inOrderOfArrival(flows)) {
+      const { nextSince, nextBytes } = flow;
+      const { buf, at } = flow.locate("oldest");
+      this.#count(-1, -nextBytes);
+      if (isDenied?.(buf, at)) this.drops.deniedMessages++;
       else this.#addSince(buf, at, at + nextBytes, nextSince);
-      messages.dropOldest();
+      flow.dropOldest();
     }
   }
+
+  get #flows(): Flow[] {
+    return this.#lanes.flatMap(({ backlogs }) => [...backlogs].flatMap(({ flows }) => flows));
+  }
+
+  #reset(): void {
+    this.#sorted = new SortedMessages(this.options, this.#lanes, this.#warnOnce);
+    this.lastFlow = null;
+  }
+
+  readonly #warnOnce: Warn = (kind, text) => {
+    if (!this.#warned.has(kind)) this.warn(`${text()} (logged once)`);
+    this.#warned.add(kind);
+  };
+
+  #count(messages: number, bytes: number): void {
+    const heldBytes = bytes + messages * MESSAGE_OVERHEAD_BYTES;
+    this.#messages += messages;
+    this.bytes += bytes;
+    this.heldBytes += heldBytes;
+    this.host.backlogBound.usedBytes += heldBytes;
+  }
+
+  // ---- adding ----
 
   /** Adds the whole lines and messages buf[from, to). */
   add(buf: Uint8Array, from: number, to: number): void {
@@ -149,18 +190,30 @@ export class FlowQueue {
     let into = this.#lines;
     for (let at = from; at < to; at = line.end) {
       line.read(buf, at, this.namesAccounts);
-      const size = line.end - at;
-      const next = line.isMessage ? this.#queueFor(buf, size, since) : this.#lines;
-      if (next !== into) {
-        if (at > first) into.copy(buf, first, at);
-        first = at;
-        into = next;
-      }
-      this.#number = (this.#number + 1) | 0;
-      next.note(size, this.#number, since);
-      this.bytes += size;
+      const next = line.isMessage
+        ? this.#addMessage(buf, line.end - at, since)
+        : this.#addLine(line.end - at);
+      if (next === into) continue;
+      if (at > first) into.copy(buf, first, at);
+      first = at;
+      into = next;
     }
     if (to > first) into.copy(buf, first, to);
+  }
+
+  #addMessage(buf: Uint8Array, size: number, since: Millis): Flow {
+    const publisher = this.#publisher;
+    publisher.read(buf, this.#line, this.account);
+    this.#count(1, size);
+    this.isLastImported = publisher.account !== publisher.wireAccount;
+    this.lastFlow = this.#sorted.add(publisher, buf, size, ++this.#number, since);
+    return this.lastFlow;
+  }
+
+  #addLine(size: number): WaitingMessages {
+    this.bytes += size;
+    this.#lines.note(size, 0, 0);
+    return this.#lines;
   }
 
   /** Returns the offset of the first line that begins at or after `least`, or the end of the last line. `at`
@@ -171,90 +224,22 @@ export class FlowQueue {
     return line.end;
   }
 
-  /** Returns the queue for the message in `#line`, and adds the message to the counts of its lane. */
-  #queueFor(buf: Uint8Array, size: number, now: Millis): WaitingMessages {
-    const { accountFrom, accountTo, subjectFrom, subjectTo, hasReplyOrStatus } = this.#line;
-    const { accounts, inboxes } = this.host;
-    const id = this.namesAccounts ? accounts.find(buf, accountFrom, accountTo) : this.account;
-    const account = this.#accounts.get(id) ?? this.#newAccount(id);
-    const lane = this.#laneOf(account, buf);
-    const backlog = account.backlogs.get(lane) ?? this.#newBacklog(account, lane);
-    if (backlog.count === 0) {
-      backlog.sender.begin(backlog);
-      lane.backlogs.add(backlog);
-    }
-    const awaitsAll = this.options.awaitsAll === true || lane.options.isLossless === true;
-    const isAwaited = awaitsAll || hasReplyOrStatus || inboxes.has(id, buf, subjectFrom, subjectTo, now);
-    this.lastAwaited = isAwaited ? backlog : null;
-    lane.messages++;
-    this.#count(backlog, isAwaited, size);
-    return isAwaited ? backlog.awaited : backlog.events;
-  }
+  // ---- sending ----
 
-  #count({ lane, account }: Backlog, isAwaited: boolean, bytes: number): void {
-    lane.bytes += bytes;
-    if (!isAwaited) lane.eventBytes += bytes;
-    else {
-      account.awaitedBytes += bytes;
-      this.awaitedBytes += bytes;
-    }
-  }
-
-  /** Returns the lane of the message in `#line`. A routing prefix before its subject is ignored. */
-  #laneOf({ lanes }: WaitingAccount, buf: Uint8Array): Lane {
-    const { subjectFrom, subjectTo } = this.#line;
-    const from = subjectFrom + routingPrefixBytes(buf, subjectFrom, subjectTo);
-    let at = 0;
-    while (!lanes[at]!.takesSubject(buf, from, subjectTo)) at++;
-    return lanes[at]!;
-  }
-
-  #newAccount(id: number): WaitingAccount {
-    if (id > 0) this.host.accounts.hold(id);
-    const name = this.host.accounts.text(id);
-    const lanes = this.#lanes.filter((lane) => lane.takesAccount(name));
-    const account = { id, name, lanes, backlogs: new Map(), senders: new Map(), awaitedBytes: 0 };
-    this.#accounts.set(id, account);
-    return account;
-  }
-
-  #newBacklog(account: WaitingAccount, lane: Lane): Backlog {
-    const { name, backlogs, senders } = account;
-    const turns = this.#priorities.of(lane.options.priority);
-    const sender = senders.get(turns) ?? new LaneSender(name, this.options.weights.get(name) ?? 1, turns);
-    senders.set(turns, sender);
-    const backlog = new Backlog(account, lane, sender);
-    backlogs.set(lane, backlog);
-    return backlog;
-  }
-
-  /** Call it when the transport takes bytes, whether from the lanes or from the output ahead of them. */
+  /** Call it when the transport takes bytes, whether from the queue or from the output ahead of it. */
   moves(): void {
     const now = this.host.now();
-    this.expireInStall(now);
-    if (this.#stalls.add(this.#movedAt, now)) this.#stalls.forgetBefore(now - this.ageMillis());
+    if (now - this.#movedAt > STALL_MILLIS) this.#stallEndedAt = now;
     this.#movedAt = now;
   }
 
-  /** While the link is stalled, drops expired messages from the lanes that set their own `max_age`. */
-  expireInStall(now: Millis): void {
-    if (now - this.#movedAt <= STALL_MILLIS) return;
-    for (const { options, backlogs } of this.#lanes) {
-      if (!options.hasOwnMaxAge || options.maxAgeMillis === 0) continue;
-      for (const backlog of backlogs) {
-        while (backlog.count > 0 && now - backlog.since > options.maxAgeMillis)
-          this.#drop(backlog, backlog.withOldest, "oldest", "max_age");
-      }
-    }
-  }
-
-  /** Returns the next bytes to send, which stay valid until the next call; null if nothing waits. */
+  /** Returns the next whole lines and messages to send, which stay valid until the next call. Returns null if
+   *  nothing waits, or if sendPart() is due. */
   next(): Uint8Array | null {
     this.moves();
     let to = this.linesLast ? 0 : this.#takeLines(0);
     to = this.#takeMessages(to);
-    if (this.linesLast && this.bytes === this.lineBytes) to = this.#takeLines(to);
-    if (this.bytes === 0) this.#forget();
+    if (this.linesLast && this.#messages === 0) to = this.#takeLines(to);
     this.#batch.followRate(to, this.#movedAt);
     return to === 0 ? null : this.#batch.buf.subarray(0, to);
   }
@@ -271,130 +256,126 @@ export class FlowQueue {
 
   #takeMessages(from: number): number {
     let to = from;
-    for (let turns = this.#priorities.next; turns !== null; turns = this.#priorities.next) {
-      const sender = turns.current;
-      const backlog = sender.next;
-      const messages = backlog.withOldest;
-      const { nextBytes } = messages;
-      if (this.#isTooOld(backlog, messages)) {
-        backlog.isOverloaded = true;
-        this.#drop(backlog, messages, "oldest", "max_age");
-        continue;
-      }
-      if (!this.#batch.hasRoom(to, nextBytes)) return to;
-      to = messages.take(this.#batch.buf, to);
-      sender.sent(nextBytes);
-      this.#priorities.sent(turns, nextBytes);
-      this.#removed(backlog, messages, nextBytes);
+    while (this.#messages > 0 && this.#leftOver.length === 0) {
+      const flow = this.#sorted.scheduler.next();
+      if (flow.begun !== null) break;
+      if (this.#expire(flow, this.#movedAt)) continue;
+      const { nextBytes } = flow;
+      if (this.begun.isLarge(nextBytes) || !this.#batch.hasRoom(to, nextBytes)) break;
+      to = flow.take(this.#batch.buf, to);
+      this.#sorted.scheduler.sent(flow, nextBytes);
+      this.#removed(flow, nextBytes);
     }
     return to;
   }
 
-  /** Whether the oldest of `messages`, which is one of the backlog's two queues, has waited too long. */
-  #isTooOld({ lane, awaited, isOverloaded }: Backlog, messages: WaitingMessages): boolean {
-    const { maxAgeMillis, hasOwnMaxAge } = lane.options;
-    if (maxAgeMillis === 0 || (messages === awaited && !hasOwnMaxAge)) return false;
-    const { nextSince } = messages;
-    const age = hasOwnMaxAge ? this.#movedAt - nextSince : this.#stalls.ageOf(nextSince, this.#movedAt);
-    return age > (isOverloaded ? maxAgeMillis * OVERLOADED : maxAgeMillis);
+  /** Sends the next part of a large message, and returns its bytes; 0 if no message waits. Call it only when
+   *  next() has just returned null. */
+  sendPart(transport: PartWriter): number {
+    if (this.#messages === 0) return 0;
+    const isLeftOver = this.#leftOver.length > 0;
+    const begun = this.#leftOver[0] ?? this.#begunOf(this.#sorted.scheduler.next());
+    const { flow, channel, message, sentBytes: from } = begun;
+    const to = Math.min(message.length, from + this.#batch.bytes);
+    transport.writePart!({ channel, message, from, to });
+    begun.sentBytes = to;
+    this.#batch.followRate(to - from, this.#movedAt);
+    this.#count(0, from - to);
+    if (!isLeftOver) this.#sorted.scheduler.sent(flow, to - from);
+    if (to < message.length) return to - from;
+    this.begun.end(begun);
+    if (isLeftOver) this.#leftOver.shift();
+    else this.#sorted.scheduler.removed(flow);
+    this.#finished(0);
+    return to - from;
   }
 
-  /** Enforces each lane's own limit, by dropping messages of either kind. Then enforces `pendingMax` for the
-   *  link, by dropping only events, from the least urgent lane first. In a lane, the account with the largest
-   *  backlog for its weight loses first. `unsortedBytes`: pending output that is not in the lanes. */
-  trim(pendingMax: number, unsortedBytes: number): void {
-    if (this.awaitedBytes <= pendingMax) this.unpausedBytes = 0;
-    let eventBytes = 0;
+  /** Returns the message of which a part is sent in the turn of this flow, whose next message is large. */
+  #begunOf(flow: Flow): BegunMessage {
+    const begun = flow.begun ?? this.begun.obstacleFor(flow);
+    if (begun !== null) return begun;
+    this.#sorted.count(flow.backlog, -flow.nextBytes);
+    return this.begun.begin(flow);
+  }
+
+  /** Updates the counts after a whole message was sent or dropped from the flow. */
+  #removed(flow: Flow, bytes: number): void {
+    this.#sorted.count(flow.backlog, -bytes);
+    this.#sorted.scheduler.removed(flow);
+    this.#finished(bytes);
+    const { account } = flow.backlog;
+    if (this.heldBytes <= account.refusesAbove) account.refusesAbove = Number.POSITIVE_INFINITY;
+  }
+
+  #finished(bytes: number): void {
+    this.#count(-1, -bytes);
+    if (this.#messages === 0) this.#reset();
+  }
+
+  // ---- dropping ----
+
+  /** Drops the messages that are older than the `max_age` of their lane, also while the link sends
+   *  nothing. */
+  expire(now: Millis): void {
+    for (const { options, backlogs } of this.#lanes) {
+      if (options.maxAgeMillis === 0) continue;
+      for (const { flows } of backlogs) for (const flow of flows) while (this.#expire(flow, now));
+    }
+  }
+
+  /** Drops the flow's oldest message if it is too old, and returns whether it was. */
+  #expire(flow: Flow, now: Millis): boolean {
+    const { maxAgeMillis } = flow.backlog.lane.options;
+    const isTooOld = maxAgeMillis > 0 && flow.count > 0 && now - flow.nextSince > maxAgeMillis;
+    if (isTooOld) this.drop(flow, "oldest", "max_age");
+    return isTooOld;
+  }
+
+  /** Enforces the `max_pending` of each lane. The account with the largest backlog for its weight loses
+   *  first, from its largest flow. */
+  trim(): void {
     for (const lane of this.#lanes) {
-      if (lane.options.pendingMax > 0) this.#shorten(lane, "all", lane.bytes - lane.options.pendingMax);
-      eventBytes += lane.eventBytes;
+      const { pendingMax, drops } = lane.options;
+      while (pendingMax > 0 && lane.bytes > pendingMax) {
+        const [backlog, second] = largestOf(lane.backlogs, ({ bytes, share }) => bytes / share.weight);
+        const [flow] = largestOf(backlog.flows, ({ bytes }) => bytes);
+        do this.drop(flow, drops, "max_pending");
+        while (lane.bytes > pendingMax && flow.count > 0 && backlog.bytes / backlog.share.weight >= second);
+      }
     }
-    let surplus = eventBytes - eventBytesMax(pendingMax, this.bytes - eventBytes + unsortedBytes);
-    if (surplus <= 0) return;
-    const least = [...this.#lanes].sort((a, b) => a.options.priority - b.options.priority);
-    for (const lane of least) surplus -= this.#shorten(lane, "events", Math.min(surplus, lane.eventBytes));
   }
 
-  /** Drops at least `bytes` of the lane's messages, or only of its events. Returns the bytes dropped. */
-  #shorten(lane: Lane, which: "all" | "events", bytes: number): number {
-    const { drops } = lane.options;
-    const before = lane.bytes;
-    const bytesOf = (backlog: Backlog): number => (which === "all" ? backlog : backlog.events).bytes;
-    while (before - lane.bytes < bytes) {
-      const { backlog, downTo } = lane.longest(bytesOf);
-      do {
-        const any = drops === "oldest" ? backlog.withOldest : backlog.withNewest;
-        this.#drop(backlog, which === "all" ? any : backlog.events, drops, "max_pending");
-      } while (before - lane.bytes < bytes && bytesOf(backlog) >= Math.max(1, downTo));
-    }
-    return before - lane.bytes;
-  }
-
-  /** Drops the newest awaited message of the backlog. */
-  dropNewest(backlog: Backlog): void {
-    this.#drop(backlog, backlog.awaited, "newest", "max_pending");
-  }
-
-  #drop(backlog: Backlog, messages: WaitingMessages, which: "oldest" | "newest", cause: LossCause): void {
-    const before = messages.bytes;
-    this.dropMeter.one(backlog.account.id, messages, which);
-    if (which === "oldest") messages.dropOldest();
-    else messages.dropNewest();
-    const bytes = before - messages.bytes;
-    if (backlog.loss?.cause !== cause)
-      backlog.loss = this.losses.of(backlog.lane.options.name, backlog.account.name, cause);
-    this.losses.add(backlog.loss, 1, bytes, this.host.now());
-    this.counters[Count.Dropped]!++;
-    this.#removed(backlog, messages, bytes);
-  }
-
-  /** Updates the counts after a message was sent or dropped from `messages`, a queue of the backlog. */
-  #removed(backlog: Backlog, messages: WaitingMessages, bytes: number): void {
-    const { lane, sender } = backlog;
-    lane.messages--;
-    this.#count(backlog, messages === backlog.awaited, -bytes);
-    this.bytes -= bytes;
-    if (this.awaitedBytes <= backlog.refusesAbove) backlog.refusesAbove = Number.POSITIVE_INFINITY;
-    if (backlog.count > 0) return;
-    backlog.isOverloaded = false;
-    lane.backlogs.delete(backlog);
-    sender.end(backlog);
+  drop(flow: Flow, which: "oldest" | "newest", cause: LossCause): void {
+    this.#removed(flow, this.drops.one(flow, which, cause));
   }
 
   /** Call it when the connection has closed. Drops all waiting messages and counts them as lost. */
   close(): void {
-    for (const { options, backlogs } of this.#lanes) {
-      for (const { account, count, bytes, events, awaited } of backlogs) {
-        this.losses.add(this.losses.of(options.name, account.name, "closed"), count, bytes, this.host.now());
-        this.counters[Count.Dropped]! += count;
-        for (const messages of [events, awaited]) {
-          this.dropMeter.all(account.id, messages);
-          messages.dropAll();
-        }
-      }
+    for (const flow of this.#flows) this.drops.all(flow);
+    for (const begun of this.begun.all) {
+      this.drops.begun(begun);
+      this.begun.end(begun);
     }
     // Release the messages now: cached receivers may keep this session alive for a long time.
+    this.#count(-this.#messages, this.lineBytes - this.bytes);
+    this.#lines.dropAll();
+    this.bytes = 0;
+    this.#leftOver = [];
     this.#lanes = this.#lanes.map((lane) => new Lane(lane.options));
-    this.#priorities = new Priorities(this.#lanes.map((lane) => lane.options));
-    this.#lines = new WaitingMessages();
-    this.bytes = this.awaitedBytes = 0;
-    this.#forget();
+    this.#reset();
   }
+}
 
-  /** Counts as lost the messages that were unacknowledged when a resumable link ended. Their lanes, accounts
-   *  and sizes are no longer known. */
-  addUnconfirmed(messages: number): void {
-    if (messages <= 0) return;
-    this.losses.add(this.losses.of("", "", "unconfirmed"), messages, 0, this.host.now());
-    this.counters[Count.Dropped]! += messages;
-    this.dropMeter.unknown(messages);
-  }
-
-  /** Releases the state of all accounts. Call it when the queue is empty. */
-  #forget(): void {
-    for (const account of this.#accounts.keys()) if (account > 0) this.host.accounts.release(account);
-    this.#accounts.clear();
-    this.#stalls.clear();
-    this.lastAwaited = null;
-  }
+/** Yields for each message of the flows, oldest first, the flow that has it. */
+function* inOrderOfArrival(flows: readonly Flow[]): Iterable<Flow> {
+  const first = flows.reduce(
+    (least, { nextNumber }) => Math.min(least, nextNumber),
+    Number.POSITIVE_INFINITY,
+  );
+  // Each key holds the message's number and its flow's index, so that a typed array can sort them.
+  const keys = new Float64Array(flows.reduce((sum, { count }) => sum + count, 0));
+  let at = 0;
+  for (const [index, flow] of flows.entries())
+    for (let i = 0; i < flow.count; i++) keys[at++] = (flow.numberAt(i) - first) * flows.length + index;
+  for (const key of keys.sort()) yield flows[key % flows.length]!;
 }

@@ -8,8 +8,6 @@ import type { LaneOptions } from "./options.ts";
 export class Lane {
   bytes = 0;
   messages = 0;
-  /** The part of `bytes` that belongs to events. */
-  eventBytes = 0;
   /** The backlogs in which messages wait. */
   readonly backlogs = new Set<Backlog>();
   readonly #subjects: SubjectList | null;
@@ -27,24 +25,21 @@ export class Lane {
     return this.#subjects === null || this.#subjects.has(buf, from, to);
   }
 
-  /** Returns the arrival time of the oldest waiting message; `now` if there is none. */
-  oldestSince(now: Millis): Millis {
+  /** Returns the age of the oldest waiting message; 0 if there is none. */
+  ageMillis(now: Millis): Millis {
     let since = now;
-    for (const backlog of this.backlogs) since = Math.min(since, backlog.since);
-    return since;
+    for (const backlog of this.backlogs) since = Math.min(since, backlog.oldestSince(now));
+    return now - since;
   }
+}
 
-  /** Returns the largest backlog relative to its weight, and the size at which it stops being the largest. */
-  longest(bytesOf: (backlog: Backlog) => number): { backlog: Backlog; downTo: number } {
-    let [longest, most, second]: [Backlog | null, number, number] = [null, -1, 0];
-    for (const backlog of this.backlogs) {
-      const size = bytesOf(backlog) / backlog.sender.weight;
-      if (size > most) {
-        second = Math.max(0, most);
-        most = size;
-        longest = backlog;
-      } else second = Math.max(second, size);
-    }
-    return { backlog: longest!, downTo: second * longest!.sender.weight };
+/** Returns the largest of the items, of which there must be one, and the size of the second largest. */
+export function largestOf<T>(items: Iterable<T>, sizeOf: (item: T) => number): [largest: T, second: number] {
+  let [largest, most, second]: [T | null, number, number] = [null, -1, 0];
+  for (const item of items) {
+    const size = sizeOf(item);
+    second = Math.max(second, Math.min(size, most));
+    if (size > most) [largest, most] = [item, size];
   }
+  return [largest!, second];
 }

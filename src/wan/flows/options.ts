@@ -1,4 +1,4 @@
-// Options of the lanes in which messages wait for a slow link, as plain values.
+// Options of the queue in which messages wait for a slow link, as plain values.
 
 import type { Millis } from "../../lib/clock.ts";
 
@@ -9,20 +9,12 @@ export interface LaneOptions {
   readonly subjects: readonly string[] | null;
   /** Lanes with a higher priority are sent first. */
   readonly priority: number;
-  /** An event that waited longer is dropped; 0: no limit. */
+  /** A message that waited longer is dropped; 0: no limit. */
   readonly maxAgeMillis: Millis;
-  /** True if `max_age` is set on the lane itself, not inherited from the link. It then applies to awaited
-   *  messages too, and during stalls. */
-  readonly hasOwnMaxAge: boolean;
   /** Bytes of all messages that may wait in this lane; 0: only the limit of the link applies. */
   readonly pendingMax: number;
   /** Which messages to drop when the lane is full. */
   readonly drops: "oldest" | "newest";
-  /** All its messages count as awaited, and none is dropped while the connection lasts; absent: false. */
-  readonly isLossless?: boolean;
-  /** If true, the lane has strict priority only for a short burst. After that it leaves half of the link to
-   *  lanes of lower priority; absent: false. */
-  readonly leavesHalf?: boolean;
 }
 
 export interface LinkOptions {
@@ -32,23 +24,20 @@ export interface LinkOptions {
   readonly weights: ReadonlyMap<string, number>;
   /** Bytes a second that the connection may send; absent: no limit. */
   readonly rateMax?: number | undefined;
-  /** Every message counts as awaited, as between the servers of a cluster; absent: false. */
-  readonly awaitsAll?: boolean;
   /** Price of 10^9 bytes on the wire; 0: unknown. */
   readonly pricePerGb: number;
 }
 
-/** The lane of all messages that belong to no other. */
+/** The lane of all messages that belong to no other. It drops nothing. */
 export const DEFAULT_LANE: LaneOptions = {
   name: "default",
   accounts: null,
   subjects: null,
   priority: 0,
   maxAgeMillis: 0,
-  hasOwnMaxAge: false,
   pendingMax: 0,
   drops: "oldest",
 };
 
-/** A single lane without a maximum age: only protocol lines overtake messages. */
+/** A link without configured lanes. */
 export const ONE_LANE: LinkOptions = { lanes: [DEFAULT_LANE], weights: new Map(), pricePerGb: 0 };

@@ -5,11 +5,13 @@ import type { Millis } from "../../lib/clock.ts";
 
 /** Size of the first buffer, and of the largest one that holds several messages. The buffers do not come from
  *  the shared arena, so that a backlog cannot use up the blocks that other links need. */
-const BUFFER_BYTES_MIN = 4 * 1024;
+const BUFFER_BYTES_MIN = 512;
 const BUFFER_BYTES_MAX = 256 * 1024;
 
 /** Number of messages for which the rings have room at first. */
 const RING_MIN = 4;
+/** Longer rings are freed when they become empty. */
+const RING_KEPT_MAX = 64;
 
 /** buf[from, to) is waiting. */
 interface Buffer {
@@ -21,11 +23,13 @@ interface Buffer {
 export class WaitingMessages {
   count = 0;
   bytes = 0;
+  /** The sequence number of the message that was added last; 0 before the first one. */
+  lastNumber = 0;
   /** Messages are never split between buffers. */
   readonly #buffers: Buffer[] = [];
   /** Rings with one entry for each message. Their length is a power of two. */
   #sizes = new Uint32Array(RING_MIN);
-  #numbers = new Uint32Array(RING_MIN);
+  #numbers = new Float64Array(RING_MIN);
   #times = new Float64Array(RING_MIN);
   /** Where in the rings the oldest message is. */
   #first = 0;
@@ -48,6 +52,11 @@ export class WaitingMessages {
   /** The sequence number of a message; index 0 is the oldest. */
   numberAt(index: number): number {
     return this.#numbers[this.#ringAt(index)]!;
+  }
+
+  /** The sequence number of the oldest message. */
+  get nextNumber(): number {
+    return this.#numbers[this.#first]!;
   }
 
   /** Returns where the message begins. */
@@ -77,7 +86,7 @@ export class WaitingMessages {
     if (this.count === this.#sizes.length) this.#growRings();
     const at = this.#ringAt(this.count);
     this.#sizes[at] = size;
-    this.#numbers[at] = number;
+    this.#numbers[at] = this.lastNumber = number;
     this.#times[at] = since;
     this.count++;
     this.bytes += size;
@@ -112,11 +121,20 @@ export class WaitingMessages {
   dropAll(): void {
     for (const { buf } of this.#buffers.splice(0)) freeBytes(buf);
     this.count = this.bytes = 0;
+    this.#shrinkRings();
   }
 
   #removed(size: number): void {
     this.count--;
     this.bytes -= size;
+    if (this.count === 0 && this.#sizes.length > RING_KEPT_MAX) this.#shrinkRings();
+  }
+
+  #shrinkRings(): void {
+    this.#sizes = new Uint32Array(RING_MIN);
+    this.#numbers = new Float64Array(RING_MIN);
+    this.#times = new Float64Array(RING_MIN);
+    this.#first = 0;
   }
 
   #ringAt(index: number): number {
@@ -126,7 +144,7 @@ export class WaitingMessages {
   #growRings(): void {
     const length = this.#sizes.length * 2;
     this.#sizes = this.#copyRing(this.#sizes, new Uint32Array(length));
-    this.#numbers = this.#copyRing(this.#numbers, new Uint32Array(length));
+    this.#numbers = this.#copyRing(this.#numbers, new Float64Array(length));
     this.#times = this.#copyRing(this.#times, new Float64Array(length));
     this.#first = 0;
   }

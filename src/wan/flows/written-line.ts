@@ -1,6 +1,6 @@
 // Reads the lines that this server has written for another server: which account and subject a message has,
-// and where it ends. Because the lanes parse the output again, neither the fast path nor the slow path has to
-// pass this information along.
+// and where it ends. Because the queue parses the output again, neither the fast path nor the slow path has
+// to pass this information along.
 
 import { LF, PIPE, PLUS, SP, ZERO } from "../../lib/ascii.ts";
 import { assert } from "../../lib/assert.ts";
@@ -16,8 +16,6 @@ const G = 0x47;
 /** Length of `RMSG `, `LMSG ` and `HMSG `. */
 const VERB_BYTES = 5;
 const CRLF_BYTES = 2;
-/** Length of `NATS/1.0`, with which headers begin. A status follows after a space. */
-const VERSION_BYTES = 8;
 
 export class WrittenLine {
   /** False for protocol lines such as PING and RS+. */
@@ -34,8 +32,6 @@ export class WrittenLine {
   /** The headers; empty without any. */
   headersFrom = 0;
   headersTo = 0;
-  /** The message has a reply, or a status such as that of a consumer's heartbeat. */
-  hasReplyOrStatus = false;
   /** Where the next line begins. */
   end = 0;
 
@@ -68,8 +64,6 @@ export class WrittenLine {
     const mark = buf[this.subjectTo + 2] === SP ? buf[this.subjectTo + 1] : 0;
     const hasReply = space > this.subjectTo && mark !== PIPE;
     this.replyFrom = hasReply ? this.subjectTo + (mark === PLUS ? "+ ".length : 0) + 1 : 0;
-    const hasStatus = hasHeaders && buf[newline + 1 + VERSION_BYTES] === SP;
-    this.hasReplyOrStatus = hasReply || hasStatus;
   }
 
   /** Returns where the reply of the line ends; 0 without one. */

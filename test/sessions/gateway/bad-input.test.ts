@@ -145,7 +145,7 @@ test("a remote that reads nothing is closed at the write deadline, with that clo
 });
 
 test("messages for a slow remote are dropped and counted; later ones are sent when it reads again", () => {
-  const server = new TestServer({ gateway: { pendingMax: 1024 * 1024 } });
+  const server = new TestServer({ backlogBytesMax: 1024 * 1024 });
   const remote = server.outbound("B", { gateway_iom: false });
   const client = server.client();
   remote.readableBytes = 0;
@@ -203,7 +203,7 @@ test("random input closes only the gateway connection that sent it and never thr
 });
 
 test("a remote that reads no messages loses them, and stays connected when it sends PING", () => {
-  const server = new TestServer({ gateway: { pendingMax: 512 * 1024 } });
+  const server = new TestServer({ gateway: { pendingMax: 512 * 1024 }, backlogBytesMax: 2 * 1024 * 1024 });
   const remote = server.outbound("B");
   remote.send(start("B", "$G"), "RS+ $G foo", complete("B", "$G"));
   remote.readableBytes = 0;

@@ -2,15 +2,11 @@
 // that it accepts are the addresses in INFO and the order between lanes: docs/develop/protocol/tunnel.md §1.
 
 import { expect } from "bun:test";
-import { intersection } from "../../../../src/protocol/subject/match.ts";
-import { withTunnelLanes } from "../../../../src/tunnel/lanes.ts";
-import { ONE_LANE } from "../../../../src/wan/flows/options.ts";
 import { until } from "../../../lab/wait.ts";
 import { WAIT_MILLIS } from "./deployment.ts";
 import type { BothEnds } from "./recorded-cluster.ts";
 import type { Recording } from "./recorder.ts";
 
-const { lanes: LANES } = withTunnelLanes(ONE_LANE, "SYS");
 const ADDRESSES = /(?<="gateway_urls":)\[[^\]]+\]|(?<="gateway_url":)"[^"]+"/g;
 /** How many characters of a differing frame a failure shows. */
 const SHOWN_MAX = 300;
@@ -46,15 +42,9 @@ function byLane({ frames }: Recording): Map<string, string[]> {
   return Map.groupBy(frames, laneOf);
 }
 
-/** Protocol lines keep their order, and so do the messages of one account in one lane. */
+/** Protocol lines keep their order, and so do the messages to one subject. */
 export function laneOf(frame: string): string {
-  const [, account, subject] = /^[RH]MSG ([^ ]+) (?:_GR_\.[^.]{6}\.[^.]{6}\.)?([^ ]+)/.exec(frame) ?? [];
-  if (account === undefined) return "protocol lines";
-  const has = (pattern: string): boolean => intersection(pattern, subject!) !== null;
-  const lane = LANES.find(
-    ({ accounts, subjects }) => (accounts?.includes(account) ?? true) && (subjects?.some(has) ?? true),
-  );
-  return `account ${account}, lane ${lane!.name}`;
+  return /^[RH]MSG ([^ ]+ [^ ]+)/.exec(frame)?.[1] ?? "protocol lines";
 }
 
 function withoutAddresses(frame: string): string {

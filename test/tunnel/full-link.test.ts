@@ -2,13 +2,14 @@
 
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { Incidents } from "../../src/status/incidents/incidents.ts";
-import { message, Tunneled } from "./tunneled.ts";
+import { problemsOf } from "../../src/status/problems/problems.ts";
+import { LOGIN, message, Tunneled } from "./tunneled.ts";
 
 setDefaultTimeout(60_000);
 
 /** A link of 1 MB/s without compression, on which 1,000 messages take a second. */
-function fullLink(link: object = {}, gateway: object = {}) {
-  const world = new Tunneled({ gateway: { link: { compression: "off", ...link }, ...gateway } });
+function fullLink(link: object = {}, top = {}) {
+  const world = new Tunneled({ gateway: { link: { compression: "off", ...link } }, top });
   const ends = world.connect();
   world.wan.rate = 1_000;
   return { world, ...ends };
@@ -19,58 +20,29 @@ function count(messages: readonly string[], start: string): number {
 }
 
 describe("without configuration", () => {
-  test("Raft goes first, then JetStream's API, and a stream that catches up has an equal share", () => {
+  test("Raft and a response of JetStream's API pass an account's backlog, and a stream that catches up", () => {
     const { world, dialer, acceptor } = fullLink();
     dialer.send((message("APP bulk") + message("SYS $JSC.R.abc")).repeat(2_000));
     world.pass(500);
     const before = acceptor.messages.length;
-    const api = ["SYS $JS.API.STREAM.INFO.A", "SYS _GR_.abcdef.ghijkl._R_.x.y"];
-    const raft = ["SYS $NRG.AE._meta_", "SYS $NRG.R.abc"];
-    dialer.send([...api, ...raft].map((words) => message(words).repeat(10)).join(""));
+    const urgent = ["SYS $NRG.AE._meta_", "SYS _GR_.abcdef.ghijkl._R_.x.y", "SYS $SYS.SERVER.ID.STATSZ"];
+    dialer.send(urgent.map((words) => message(words)).join(""));
     world.pass(1_000);
     const later = acceptor.messages.slice(before);
-    const first = later.indexOf(raft[0]!);
     // Only what was on its way is ahead of them.
-    expect(first).toBeLessThan(200);
-    expect(later.slice(first, first + 40)).toEqual([...raft, ...api].flatMap((each) => Array(10).fill(each)));
-    const rest = later.slice(first + 40);
-    expect(count(rest, "APP") / rest.length).toBeCloseTo(0.5, 1);
+    expect(later.slice(0, 200)).toContainValues(urgent);
+    expect(count(later.slice(200), "APP") / later.slice(200).length).toBeCloseTo(0.5, 1);
   });
 
-  test.each([
-    ["reads its stream through the API", "SYS _R_.x.y"],
-    ["writes to a stream that moves", "SYS $NRG.AE.S-R1F-x"],
-  ])("an account that %s leaves half of the link to the others", (_, words) => {
+  test("a message of 8 MB holds up no other account, and arrives whole", () => {
     const { world, dialer, acceptor } = fullLink();
-    dialer.send((message(words) + message("PAY bulk")).repeat(4_000));
+    dialer.send(message("APP large", 8_000_000));
     world.pass(500);
-    const before = acceptor.messages.length;
-    world.pass(2_000);
-    const later = acceptor.messages.slice(before);
-    expect(count(later, "PAY") / later.length).toBeCloseTo(0.5, 1);
-    world.pass(7_000);
-    expect(acceptor.messages.length).toBe(8_000);
-  });
-
-  test("the servers' heartbeats and requests do not wait behind a stream that catches up", () => {
-    const { world, dialer, acceptor } = fullLink();
-    dialer.send(message("SYS $JSC.R.abc").repeat(4_000));
-    world.pass(500);
-    dialer.send(message("SYS $SYS.SERVER.ID.STATSZ") + message("SYS $SYS.REQ.SERVER.PING"));
+    dialer.send(message("PAY request reply"));
     world.pass(300);
-    expect(count(acceptor.messages, "SYS $SYS.")).toBe(2);
-  });
-
-  test("the Raft of an account has only that account's share, but does not wait behind its other messages", () => {
-    const { world, dialer, acceptor } = fullLink();
-    dialer.send((message("OWNER bulk") + message("APP bulk")).repeat(2_000));
-    world.pass(500);
-    const before = acceptor.messages.length;
-    dialer.send(message("OWNER $NRG.AE.S-R3F-x").repeat(2_000));
-    world.pass(2_000);
-    const later = acceptor.messages.slice(before);
-    expect(count(later, "APP") / later.length).toBeCloseTo(0.5, 1);
-    expect(count(later, "OWNER $NRG") / later.length).toBeCloseTo(0.25, 1);
+    expect(acceptor.messages).toEqual(["PAY request"]);
+    world.pass(9_000);
+    expect(acceptor.lines.at(-1)).toMatchObject({ rest: "APP large 8000000", size: 8_000_000 });
   });
 
   test("accounts share the link in bytes, whatever the sizes of their messages", () => {
@@ -88,20 +60,20 @@ describe("with lanes of the user that drop everything early", () => {
     { name: "all", priority: -5, max_age: "100ms", max_pending: "64KB" },
   ];
 
-  test.each(["SYS", "OWNER"])("a Raft group of %s keeps its order and loses nothing", (account) => {
+  test.each(["SYS", "OWNER"])("a Raft group of %s loses nothing", (account) => {
     const { world, dialer, acceptor } = fullLink({ lanes });
     const subjects = ["$NRG.AE.G", "$NRG.V.G", "$NRG.R.x", "_GR_.abcdef.ghijkl.$NRG.CR.x", "$NRG.P.G"];
-    const sent = Array.from({ length: 1_500 }, (_, i) => `${account} ${subjects[i % 5]}${i}`);
+    const sent = Array.from({ length: 1_500 }, (_, i) => `${account} ${subjects[i % 5]}`);
     dialer.send(sent.map((words) => message(words) + message("APP event")).join(""));
     world.pass(200);
     world.east.reload({ gateway: { link: { compression: "off", lanes: lanes.slice(1) } } });
     world.pass(4_000);
-    expect(acceptor.messages.filter((each) => each.startsWith(account))).toEqual(sent);
+    expect(acceptor.messages.filter((each) => each.startsWith(account)).sort()).toEqual(sent.sort());
     expect(count(acceptor.messages, "APP")).toBeLessThan(1_000);
   });
 
-  test("the system account loses nothing, also over max_pending and in an outage of 20 s", () => {
-    const { world, dialer, acceptor } = fullLink({ lanes }, { max_pending: "1MB" });
+  test("the system account loses nothing, also over the lane's max_pending and in an outage of 20 s", () => {
+    const { world, dialer, acceptor } = fullLink({ lanes });
     dialer.send(message("SYS any.event").repeat(8_000));
     world.pass(500);
     world.network.partition(world.wan, 20_000);
@@ -115,11 +87,11 @@ describe("backpressure", () => {
     east.tunnel.connectionsOf("west", "outbound")[0]!.dialed!.egress.pendingBytes;
 
   test.each([
+    ["events", "APP event"],
     ["requests", "APP service reply"],
-    ["responses", "APP _INBOX.a.b"],
     ["deliveries of JetStream", "APP deliver $JS.ACK.S.C.1.1.1.1.0@orders"],
-  ])("%s pause the connection at three times max_pending, and none is dropped", (_, words) => {
-    const { world, dialer, acceptor } = fullLink({ max_age: "1s" }, { max_pending: "1MB" });
+  ])("%s pause the connection at four fifths of max_backlog, and none is dropped", (_, words) => {
+    const { world, dialer, acceptor } = fullLink({}, { max_backlog: "4MB" });
     dialer.send(message(words).repeat(8_000));
     world.pass(1_000);
     expect(pendingBytes(world) / 2 ** 20).toBeWithin(2.8, 3.5);
@@ -127,22 +99,41 @@ describe("backpressure", () => {
     expect(acceptor.messages.length).toBe(8_000);
   });
 
-  test("events age, and pause nobody", () => {
-    const { world, dialer, acceptor } = fullLink({ max_age: "1s" });
-    dialer.send(message("APP event").repeat(8_000) + message("PAY request reply"));
-    world.pass(400);
-    expect(acceptor.messages).toContain("PAY request");
-    world.pass(9_000);
-    expect(count(acceptor.messages, "APP")).toBeWithin(900, 1_500);
+  test("status warns at half of that, and names the account and its flow", () => {
+    const { world, dialer } = fullLink({}, { max_backlog: "16MB" });
+    const delivery = message("APP $JS.M.a $JS.ACK.ORDERS.mirror-a.1.1.1.1.0@orders");
+    const warnings = () => problemsOf(world.east.core).filter(({ kind }) => kind === "backlog high");
+    dialer.send(delivery.repeat(4_000));
+    world.pass(200);
+    expect(warnings()).toEqual([]);
+    dialer.send(delivery.repeat(4_000));
+    world.pass(200);
+    expect(warnings().map(({ reason }) => reason)).toEqual([
+      expect.stringMatching(
+        /^waiting .* 5\d % .* link to west; account APP has 100 % .* a mirror of stream ORDERS$/,
+      ),
+    ]);
   });
 
-  test("with max_age 0, events pause the connection too, and none is dropped", () => {
-    const { world, dialer, acceptor } = fullLink({ max_age: 0 }, { max_pending: "1MB" });
-    dialer.send(message("APP event").repeat(8_000));
+  test.each([
+    ["its password", LOGIN.pass, true],
+    ["another password", "guessed", false],
+  ])("a new dial of the same server with %s ends the paused connection: %p", (_, pass, isEnded) => {
+    const world = new Tunneled(
+      { gateway: { authorization: undefined, link: { compression: "off" } }, top: { max_backlog: "4MB" } },
+      { gateway: { authorization: undefined } },
+    );
+    const earlier = world.connect({ serverId: "ONE" });
+    world.wan.rate = 1_000;
+    earlier.dialer.send(message("APP old").repeat(8_000));
     world.pass(1_000);
-    expect(pendingBytes(world) / 2 ** 20).toBeWithin(2.8, 3.5);
-    world.pass(9_000);
-    expect(acceptor.messages.length).toBe(8_000);
+    world.connect({ serverId: "ONE", pass });
+    const arrived = earlier.acceptor.messages.length;
+    world.pass(2_000);
+    expect([earlier.acceptor.isClosed, earlier.acceptor.messages.length === arrived]).toEqual([
+      isEnded,
+      isEnded,
+    ]);
   });
 
   test("a cluster that does not read pauses the link, and the backlog waits where Raft can overtake it", () => {

@@ -1,0 +1,50 @@
+// Ends the earlier connection of a nats-server that has dialed a region again. A nats-server has one
+// connection to each region, so a new one proves that it has given up the earlier one, and has dropped its
+// own backlog. Our backlog must go too, or it would arrive behind newer messages. The socket does not show
+// that in time: while it is paused, its end waits behind unread bytes. And the earlier connection may pass
+// another tunnel of this region, so those are notified. Specification: docs/develop/protocol/tunnel.md §3.
+
+import type { Millis } from "../lib/clock.ts";
+import { isSameSecret } from "../lib/digest.ts";
+import { REDIAL_MILLIS } from "../lib/limits.ts";
+import type { Connect } from "../protocol/connect.ts";
+import { type Fields, membersOf, text } from "../protocol/documents.ts";
+import { ownerOf } from "../sessions/gateway/admission.ts";
+import type { TunnelConnection } from "./connection.ts";
+import type { Tunnel } from "./tunnel.ts";
+
+/** The field of a census's CONNECT that announces a new connection. */
+const REDIAL_FIELD = "isthmus_redial";
+
+/** Call it when the dialer of a new connection has sent its INFO. */
+export function endEarlierConnections(connection: TunnelConnection): void {
+  const { tunnel, accepted, region, direction } = connection;
+  const { asked } = accepted.login!;
+  for (const other of tunnel.connectionsOf(region, direction)) {
+    const isEarlier = other.accepted.id < accepted.id;
+    if (isEarlier && ownerOf(other.accepted.login!) === ownerOf(accepted.login!)) endIfProven(other, asked);
+  }
+  const redial = { tunnel: tunnel.options.identity.serverId, region, direction, server: asked.name };
+  tunnel.census.notify({ [REDIAL_FIELD]: redial }, asked);
+}
+
+/** Call it for the CONNECT of each census, once its login is accepted. */
+export function redialAnnounced(tunnel: Tunnel, connect: Fields, login: Connect, now: Millis): void {
+  const redial = membersOf(connect.get(REDIAL_FIELD));
+  if (redial === null || text(redial, "tunnel") === tunnel.options.identity.serverId) return;
+  const direction = text(redial, "direction") === "outbound" ? "outbound" : "inbound";
+  for (const other of tunnel.connectionsOf(text(redial, "region"), direction)) {
+    const { login: own, startedAt } = other.accepted;
+    // A nats-server pauses before it dials again, so a younger connection is newer than this notice.
+    if (own!.asked.name === text(redial, "server") && now - startedAt >= REDIAL_MILLIS)
+      endIfProven(other, login);
+  }
+}
+
+/** The id of a server is no secret. So a tunnel that leaves the check of logins to the nats-servers demands
+ *  the password of the earlier connection. */
+function endIfProven(earlier: TunnelConnection, { pass }: Connect): void {
+  const isChecked = earlier.tunnel.options.user !== null;
+  if (isChecked || isSameSecret(earlier.accepted.login!.asked.pass, pass))
+    earlier.abort("Duplicate Remote Gateway");
+}
