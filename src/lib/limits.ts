@@ -295,3 +295,10 @@ export const CLASH_MILLIS = 60_000;
  *  checked. */
 export const CLASHES_MAX = 5_000;
 export const ACCOUNT_CLASHES_MAX = 1_000;
+
+/** Compression contexts in one direction of a resumable link. Unit: contexts. Over it: the least recently
+ *  used one changes hands and starts empty. */
+export const LINK_CONTEXTS_MAX = 128;
+
+/** The most memory that the receiver needs for each of these contexts but the first. Unit: bytes. */
+export const SMALL_DECODER_BYTES = 144 * 1024;

@@ -1,7 +1,17 @@
-// What the transport of a resumable link reports to its session.
+// What the transport of a resumable link is told about its session, and what it reports to it.
 
 import type { Millis } from "../lib/clock.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
+import type { EncoderPool } from "../wan/resumable/compression.ts";
+import type { Limits } from "../wan/resumable/frame.ts";
+import type { Carries } from "../wan/resumable/line-owners.ts";
+
+export interface ChunkSettings {
+  /** What this end holds for the peer; LEAST_LIMITS if it receives no messages. */
+  readonly limits: Limits;
+  readonly carries: Carries;
+  readonly pool: EncoderPool;
+}
 
 export interface ResumableEvents {
   data(bytes: Uint8Array): void;

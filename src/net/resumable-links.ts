@@ -5,6 +5,7 @@ import type { Millis } from "../lib/clock.ts";
 import { Kind } from "../sessions/common/kind.ts";
 import type { ResumableRequest } from "../sessions/common/resumable-state.ts";
 import type { Session } from "../sessions/common/session.ts";
+import { EncoderPool } from "../wan/resumable/compression.ts";
 import {
   End,
   endFrame,
@@ -49,6 +50,7 @@ interface Entry {
 export class ResumableLinks {
   /** By link id. */
   readonly #entries = new Map<string, Entry>();
+  readonly #pool = new EncoderPool();
   readonly #load: ThreadLoad;
 
   constructor(private readonly driver: Driver) {
@@ -193,14 +195,12 @@ export class ResumableLinks {
         driver.linkClosed(above, reason);
       },
     };
-    const transport = new ResumableTransport(
-      id,
-      owner,
-      request.options,
-      clock,
-      events,
-      reserved ?? LEAST_LIMITS,
-    );
+    const settings = {
+      limits: reserved ?? LEAST_LIMITS,
+      carries: request.carries,
+      pool: this.#pool,
+    };
+    const transport = new ResumableTransport(id, owner, request.options, clock, events, settings);
     session.resumable!.sent = transport;
     transport.wireBytes = session.egress.wireBytes;
     const above = new Link(clock, transport);

@@ -5,17 +5,9 @@ import { textOf } from "../lib/bytes.ts";
 import { type Clock, type Millis, NEVER } from "../lib/clock.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
 import { ChunkReader } from "../wan/resumable/chunk-reader.ts";
-import { Compression } from "../wan/resumable/compression.ts";
+import { ChunkWriter } from "../wan/resumable/chunk-writer.ts";
 import { CompressionLevel } from "../wan/resumable/compression-level.ts";
-import {
-  type ChunkFrame,
-  End,
-  endFrame,
-  Frame,
-  type Limits,
-  limitsBody,
-  partBody,
-} from "../wan/resumable/frame.ts";
+import { type ChunkFrame, End, endFrame, Frame, LEAST_LIMITS, limitsBody } from "../wan/resumable/frame.ts";
 import { MessageMarks } from "../wan/resumable/message-marks.ts";
 import type { ResumableOptions } from "../wan/resumable/options.ts";
 import type { MessagePart } from "../wan/resumable/part.ts";
@@ -24,7 +16,7 @@ import { ACKNOWLEDGE_MILLIS, DOUBT_MILLIS, SILENCE_MILLIS } from "../wan/resumab
 import { PLAIN_BYTES_MAX } from "../wan/resumable/zstd.ts";
 import type { Carried, Link } from "./link/link.ts";
 import type { Transport } from "./link/transport.ts";
-import type { ResumableEvents } from "./resumable-events.ts";
+import type { ChunkSettings, ResumableEvents } from "./resumable-events.ts";
 
 /** The first byte of -ERR. No frame begins with it. */
 const MINUS = 0x2d;
@@ -37,10 +29,11 @@ interface Asked {
 
 export class ResumableTransport implements Transport, Carried {
   readonly #resumable: ResumableLink;
-  readonly #compression = new Compression();
+  readonly #writer: ChunkWriter;
   readonly #marks = new MessageMarks();
   readonly #level = new CompressionLevel();
   readonly #reader: ChunkReader;
+  readonly #receivesMessages: boolean;
   #link: Link | null = null;
   #asked: Asked | null = null;
   /** Why the last connection was lost, while some of its input is still unread. */
@@ -73,12 +66,13 @@ export class ResumableTransport implements Transport, Carried {
     private readonly options: () => ResumableOptions,
     private readonly clock: Clock,
     private readonly events: ResumableEvents,
-    limits: Limits,
+    { limits, carries, pool }: ChunkSettings,
   ) {
     this.#resumable = new ResumableLink(id, options().keptBytesMax);
-    this.#reader = new ChunkReader(limits, clock, events.data, () => this.#resumable.isPaused);
-    if (limits.unfinishedBytesMax > 0 || limits.contextsMax > 1)
-      this.#resumable.write(Frame.Limits, limitsBody(limits));
+    this.#reader = new ChunkReader(limits, events.data, () => this.#resumable.isPaused);
+    this.#writer = new ChunkWriter(this.#resumable, carries, pool);
+    this.#receivesMessages = limits !== LEAST_LIMITS;
+    if (this.#receivesMessages) this.#resumable.write(Frame.Limits, limitsBody(limits));
     this.#isUnanswered = owner === "";
     this.#chooseLevel(clock.now(), 0);
   }
@@ -93,7 +87,7 @@ export class ResumableTransport implements Transport, Carried {
   }
 
   get heldBytes(): number {
-    return this.#resumable.heldBytes + this.#compression.heldBytes + this.#reader.heldBytes;
+    return this.#resumable.heldBytes + this.#writer.compression.heldBytes + this.#reader.heldBytes;
   }
 
   get unfinishedBytesMax(): number {
@@ -225,7 +219,7 @@ export class ResumableTransport implements Transport, Carried {
   giveUp(why: string, reason: CloseReason = why === "" ? "Client Closed" : "Not Resumed"): void {
     if (this.#isOver) return;
     this.#isOver = true;
-    this.#compression.close();
+    this.#writer.compression.close();
     this.#reader.close();
     this.#forgetAsked();
     if (reason === "Protocol Violation") this.#link?.write(endFrame(End.Violation), 0, 2);
@@ -277,6 +271,8 @@ export class ResumableTransport implements Transport, Carried {
     // The session may have closed the connection meanwhile.
     if (link !== this.#link) return;
     this.#marks.acknowledge(this.#resumable.acknowledged);
+    // Only the sender of a gateway's messages needs many contexts. No other peer may use up the pool.
+    if (!this.#receivesMessages) this.#writer.compression.contextsMax = this.#reader.peerLimits.contextsMax;
     this.#silentSince = NEVER;
     if (ending === "closed") return this.giveUp("");
     if (ending !== null)
@@ -296,9 +292,9 @@ export class ResumableTransport implements Transport, Carried {
     if (this.#isOver || this.#isEnding) return -1;
     let taken = 0;
     while (taken < length && this.#takesMore) {
-      const chunk = buf.subarray(from + taken, from + Math.min(length, taken + PLAIN_BYTES_MAX));
-      this.#resumable.write(...this.#compression.encode(chunk, this.#level.value));
-      taken += chunk.length;
+      const end = Math.min(length, taken + PLAIN_BYTES_MAX);
+      this.#writer.write(buf, from + taken, from + end, this.#level.value);
+      taken = end;
       this.#pump();
     }
     this.#isFull = taken < length;
@@ -306,10 +302,7 @@ export class ResumableTransport implements Transport, Carried {
   }
 
   writePart(part: MessagePart): void {
-    this.#resumable.write(Frame.Part, partBody(part));
-    this.#resumable.write(
-      ...this.#compression.encode(part.message.subarray(part.from, part.to), this.#level.value),
-    );
+    this.#writer.writePart(part, this.#level.value);
     this.#pump();
   }
 

@@ -20,6 +20,7 @@ import {
   Handshake,
   type HandshakeTable,
 } from "../sessions/inter-server/handshake.ts";
+import { carriedBy } from "../wan/resumable/line-owners.ts";
 import { lineOf } from "./addresses.ts";
 import { refusalAt } from "./admission.ts";
 import type { TunnelConnection } from "./connection.ts";
@@ -213,6 +214,7 @@ class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, Accepte
       login: `gateway ${gateway}`,
       options: () => optionsOf(connection.tunnel.options.resumable, gateway),
       admits: (links) => connection.relay?.budget.admitsLinks(links, core.now()) ?? false,
+      carries: carriedBy(core),
       reserve: () => connection.relay!.budget.reserveLink(),
     });
   }

@@ -17,6 +17,7 @@ import type { Address, Connection } from "../sessions/common/session.ts";
 import type { GatewayLogin } from "../sessions/gateway/admission.ts";
 import { optionsOf } from "../sessions/gateway/options.ts";
 import { type ActionOf, Handshake, type HandshakeTable } from "../sessions/inter-server/handshake.ts";
+import { carriedBy } from "../wan/resumable/line-owners.ts";
 import { isPlain, type ResumableOptions } from "../wan/resumable/options.ts";
 import type { AcceptedSession } from "./accepted-session.ts";
 import { lineOf } from "./addresses.ts";
@@ -114,7 +115,8 @@ export class DialedSession extends TunnelSession {
   /** Switches this socket to resumable framing. It continues the link of `earlier`, or a new one if null. */
   continueLink(earlier: DialedSession | null): void {
     const options = (): ResumableOptions => this.#resumableOptions();
-    this.requestResumable({ side: "dialer", id: makeLinkId(this.core.random), earlier, options });
+    const carries = carriedBy(this.core);
+    this.requestResumable({ side: "dialer", id: makeLinkId(this.core.random), earlier, options, carries });
   }
 
   #resumableOptions(): ResumableOptions {

@@ -1,7 +1,9 @@
 // The resumable links of a region are charged to its budget when they begin.
 
 import { expect, test } from "bun:test";
-import { UNTRUSTED_BUDGET } from "../../src/border/budgets/region-budget.ts";
+import type { Refusals } from "../../src/border/budgets/refusals.ts";
+import { DEFAULT_BUDGET, RegionBudget, UNTRUSTED_BUDGET } from "../../src/border/budgets/region-budget.ts";
+import { SMALL_DECODER_BYTES } from "../../src/lib/limits.ts";
 import { openFrame } from "../../src/wan/resumable/frame.ts";
 import { PLAIN_LINK } from "../../src/wan/resumable/options.ts";
 import { DrivenServer, MemorySocket } from "../net/driven-server.ts";
@@ -28,3 +30,22 @@ test("a region gets no more resumable links than its memory holds, before they f
   });
   expect(isOpen).toEqual([...Array(17).fill(true), ...Array(4).fill(false), true]);
 });
+
+test.each([
+  ["by default", DEFAULT_BUDGET, 8],
+  ["under an allow list", UNTRUSTED_BUDGET, 1],
+])(
+  "a region that uses all that its links were promised stays within its budget, %s",
+  (_what, options, size) => {
+    const budget = new RegionBudget("B", -1, { add() {} } as unknown as Refusals);
+    budget.configure(options);
+    const links = Array.from({ length: 8 }, () => budget.reserveLink());
+    const held = links.map(
+      (link) => link.unfinishedBytesMax + link.contextsMax * SMALL_DECODER_BYTES + 2 * MIB,
+    );
+    expect(held.reduce((sum, bytes) => sum + bytes)).toBeLessThan(budget.connectionBytesMax);
+    expect(links.at(-1)!.unfinishedBytesMax).toBeGreaterThan(size * MIB);
+    for (const link of links) link.release();
+    expect({ ...budget.reserveLink(), release: null }).toEqual({ ...links[0]!, release: null });
+  },
+);

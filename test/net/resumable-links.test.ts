@@ -4,6 +4,7 @@ import { heapStats } from "bun:jsc";
 import { expect, spyOn, test } from "bun:test";
 import * as bytes from "../../src/lib/bytes.ts";
 import { Count } from "../../src/lib/counters.ts";
+import { Frame } from "../../src/wan/resumable/frame.ts";
 import type { LinkCompression } from "../../src/wan/resumable/options.ts";
 import { DrivenServer } from "./driven-server.ts";
 
@@ -61,4 +62,15 @@ test("the copies of waiting messages are freed without a garbage collection", ()
   hub.driver.resumableLinks.tick(hub.server.now + 30_000);
   const large = copy.mock.calls.filter(([, from, to]) => to - from > 1_000_000);
   expect(large.flatMap(([source, , , target]) => [source.length, target.length])).toEqual([0, 0, 0, 0, 0, 0]);
+});
+
+test.each([
+  ["a tenant", "a", Frame.Compressed],
+  ["the system account", "s", Frame.Plain],
+])("a small message to a leaf node of %s is sent as its rules for contexts say", (_what, user, frame) => {
+  const hub = hubWith(1);
+  const leaf = hub.resumable("LS+ a\r\n", { user, pass: user });
+  leaf.take();
+  hub.client(`PUB a 50\r\n${"x".repeat(50)}\r\n`, { user, pass: user });
+  expect(leaf.take().charCodeAt(0)).toBe(frame);
 });

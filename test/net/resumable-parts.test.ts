@@ -2,6 +2,7 @@
 
 import { expect, test } from "bun:test";
 import { Frame, limitsBody, partBody } from "../../src/wan/resumable/frame.ts";
+import { CHANNELS_MAX } from "../../src/wan/resumable/part.ts";
 import { seededBytes } from "../lab/seed.ts";
 import { Connection, End, pass, Time } from "./resumable-wire.ts";
 
@@ -43,12 +44,12 @@ test("a message enters the byte stream at its last part, also after a resumption
   for (let round = 0; round < 3; round++) {
     acceptor.received = Buffer.alloc(0);
     send(0, one, 0);
-    send(255, other, 0);
+    send(CHANNELS_MAX - 1, other, 0);
     dialer.write(Buffer.from("PING\r\n"));
     reconnect();
     send(0, one, 1);
     const held = acceptor.transport.heldBytes;
-    send(255, other, 1);
+    send(CHANNELS_MAX - 1, other, 1);
     send(0, one, 2);
     expect(acceptor.received.equals(Buffer.concat([Buffer.from("PING\r\n"), other, one]))).toBe(true);
     expect(held - acceptor.transport.heldBytes).toBe(130_000);

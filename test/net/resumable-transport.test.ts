@@ -7,6 +7,7 @@ import {
   End as Ending,
   endFrame,
   Frame,
+  LEAST_LIMITS,
   openFrame,
 } from "../../src/wan/resumable/frame.ts";
 import { ZstdEncoder } from "../../src/wan/resumable/zstd.ts";
@@ -140,7 +141,7 @@ test.each([
     left = dialer.write(left) as typeof left;
     connection.move();
   });
-  expect([...new Set((encode.mock.contexts as ZstdEncoder[]).map(({ level }) => level))]).toEqual(levels);
+  expect([...new Set(encode.mock.calls.map(([, level]) => level))]).toEqual(levels);
   expect(acceptor.received.equals(content)).toBe(true);
 });
 
@@ -276,4 +277,20 @@ test("whatever a peer sends, in whatever chunks, is read or ends the link", () =
     "over: Not Resumed",
     "over: Protocol Violation",
   ]);
+});
+
+test("the chunks of many accounts go to the socket in one write, each in a context that the peer holds", () => {
+  const time = new Time();
+  const dialer = new End(time, "", { compression: 1 }, LEAST_LIMITS, () => false);
+  const acceptor = new End(time, "peer", {}, { unfinishedBytesMax: 0, contextsMax: 50 });
+  const connection = new Connection(time, acceptor.transport);
+  dialer.transport.begin(connection.near);
+  connection.move();
+  using write = spyOn(connection.near, "write");
+  using encode = spyOn(ZstdEncoder.prototype, "encode");
+  const lines = Array.from({ length: 60 }, (_, i) => `RMSG A${i} a 40\r\n${"x".repeat(40)}\r\n`).join("");
+  dialer.write(Buffer.from(lines));
+  expect([write.mock.calls.length, new Set(encode.mock.contexts).size]).toEqual([1, 50]);
+  connection.move();
+  expect(`${acceptor.received}`).toBe(lines);
 });

@@ -3,7 +3,9 @@
 import type { Clock } from "../../src/lib/clock.ts";
 import { Link } from "../../src/net/link/link.ts";
 import { ResumableTransport } from "../../src/net/resumable-transport.ts";
+import { EncoderPool } from "../../src/wan/resumable/compression.ts";
 import { LEAST_LIMITS, OPEN_BYTES, readOpening } from "../../src/wan/resumable/frame.ts";
+import type { Carries } from "../../src/wan/resumable/line-owners.ts";
 import type { ResumableOptions } from "../../src/wan/resumable/options.ts";
 
 /** How often bytes are moved. */
@@ -104,7 +106,13 @@ export class End {
   onData = (): unknown => null;
   readonly transport: ResumableTransport;
 
-  constructor(time: Time, owner: string, options: Partial<ResumableOptions> = {}, limits = LEAST_LIMITS) {
+  constructor(
+    time: Time,
+    owner: string,
+    options: Partial<ResumableOptions> = {},
+    limits = LEAST_LIMITS,
+    carries: Carries = "one account",
+  ) {
     const all: ResumableOptions = {
       resumeMillisMax: 30_000,
       keptBytesMax: 2 ** 24,
@@ -131,7 +139,7 @@ export class End {
         rttMillis: () => 50,
         over: (reason, why) => void this.events.push(`over: ${reason}: ${why}`),
       },
-      limits,
+      { limits, carries, pool: new EncoderPool() },
     );
   }
 

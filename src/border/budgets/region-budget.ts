@@ -2,7 +2,12 @@
 // that they may send. The reasons are in docs/develop/decisions/0050-one-budget-for-each-region.md.
 
 import type { Millis } from "../../lib/clock.ts";
-import { REPLY_MAPPING_MILLIS, SERVER_LINE_BYTES } from "../../lib/limits.ts";
+import {
+  LINK_CONTEXTS_MAX,
+  REPLY_MAPPING_MILLIS,
+  SERVER_LINE_BYTES,
+  SMALL_DECODER_BYTES,
+} from "../../lib/limits.ts";
 import { Allowance, Charge } from "./allowance.ts";
 import { ClusterBacklog } from "./cluster-backlog.ts";
 import { InterestCharge } from "./interest-charge.ts";
@@ -59,11 +64,13 @@ const ARRIVING_PART = 2 * PAYLOAD_PART;
 /** The fraction of the interest budget for long subjects, which could otherwise quickly use all of it. */
 const LONG_PART = 1 / 128;
 
-/** What a resumable link may hold: its zstd contexts, its buffers, and the input of one read. */
+/** What a resumable link may hold: its first zstd contexts, its buffers, and the input of one read. */
 const LINK_BYTES = 4 * 1024 ** 2;
-/** The fraction that resumable links may promise their peers for messages that arrive in parts. It is half of
- *  CONNECTIONS_PART, so a region that uses all of it stays within its budget. */
-const PROMISED_PART = 1 / 4;
+/** The fractions that resumable links may promise their peers: for messages that arrive in parts, and for
+ *  further compression contexts. They leave a quarter of CONNECTIONS_PART, so a region that uses all that it
+ *  was promised stays within its budget. */
+const UNFINISHED_PART = 1 / 4;
+const CONTEXTS_PART = 1 / 8;
 /** A new link gets at most this fraction of what is not promised yet, so that later links get some too. */
 const LINK_SHARE = 1 / 4;
 
@@ -81,7 +88,9 @@ export class RegionBudget {
   readonly waiting = new Set<UnfinishedMessage>();
   readonly clusterBacklog = new ClusterBacklog();
   isUntrusted = false;
-  readonly #promised = new Allowance();
+  /** What resumable links have promised. */
+  readonly #unfinished = new Allowance();
+  readonly #contexts = new Allowance();
   #memoryBytes = 0;
   /** The charges for reply subjects in the current period and in the previous one. */
   readonly #replies = [new InterestCharge(this), new InterestCharge(this)];
@@ -101,7 +110,8 @@ export class RegionBudget {
     this.clusterBacklog.max = memoryBytes * CLUSTER_BACKLOG_PART;
     this.#memoryBytes = memoryBytes;
     this.messages.max = memoryBytes * ARRIVING_PART + 2 * SERVER_LINE_BYTES;
-    this.#promised.max = memoryBytes * PROMISED_PART;
+    this.#unfinished.max = memoryBytes * UNFINISHED_PART;
+    this.#contexts.max = memoryBytes * CONTEXTS_PART;
     this.tables.max = memoryBytes * TABLES_PART;
     this.withheld.max = memoryBytes * WITHHELD_PART;
     this.longInterest.max = interestBytes * LONG_PART;
@@ -132,11 +142,16 @@ export class RegionBudget {
 
   /** Reserves what a new resumable link holds for the region's messages, until `release` is called. */
   reserveLink(): { unfinishedBytesMax: number; contextsMax: number; release(): void } {
-    const share = Math.max(0, this.#promised.max - this.#promised.used) * LINK_SHARE;
-    const unfinishedBytesMax = Math.floor(Math.min(this.messageBytesMax, share));
-    const charge = new Charge(this.#promised);
-    charge.take(unfinishedBytesMax);
-    return { unfinishedBytesMax, contextsMax: 1, release: () => charge.clear() };
+    const [unfinished, contexts] = [new Charge(this.#unfinished), new Charge(this.#contexts)];
+    unfinished.add(Math.floor(Math.min(this.messageBytesMax, this.#unfinished.room * LINK_SHARE)));
+    const affordable = Math.floor((this.#contexts.room * LINK_SHARE) / SMALL_DECODER_BYTES);
+    const further = Math.min(LINK_CONTEXTS_MAX - 1, affordable);
+    contexts.add(further * SMALL_DECODER_BYTES);
+    const release = (): void => {
+      unfinished.clear();
+      contexts.clear();
+    };
+    return { unfinishedBytesMax: unfinished.bytes, contextsMax: 1 + further, release };
   }
 
   /** Gives free room to the messages that wait for it. */

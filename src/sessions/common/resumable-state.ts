@@ -3,6 +3,7 @@
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { Limits } from "../../wan/resumable/frame.ts";
+import type { Carries } from "../../wan/resumable/line-owners.ts";
 import type { ResumableOptions } from "../../wan/resumable/options.ts";
 import type { Session } from "./session.ts";
 
@@ -23,6 +24,8 @@ export class ResumableState {
 export type ResumableRequest = {
   /** Returns the current options, which a reload may change. */
   readonly options: () => ResumableOptions;
+  /** See carriedBy(). */
+  readonly carries: Carries;
   /** Returns what this end holds for a new link; `release` is called when the link is over. Absent for an end
    *  that receives no messages. */
   readonly reserve?: () => Limits & { release?(): void };

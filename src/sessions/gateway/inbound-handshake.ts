@@ -8,6 +8,7 @@ import { IDENTITY_FIELD, readIdentity } from "../../protocol/account-identity.ts
 import { type Connect, connect, readConnect } from "../../protocol/connect.ts";
 import { gatewayInfo } from "../../protocol/documents.ts";
 import { HEARTBEAT_FIELD } from "../../protocol/gateway-writer.ts";
+import { carriedBy } from "../../wan/resumable/line-owners.ts";
 import type { ResumableOptions } from "../../wan/resumable/options.ts";
 import { type ActionOf, BEFORE_LOGIN, Handshake, type HandshakeTable } from "../inter-server/handshake.ts";
 import { ownerOf } from "./admission.ts";
@@ -83,6 +84,7 @@ export class InboundHandshake extends Handshake<GatewayInbound, InboundStep, "Ad
       login: entry,
       options,
       admits,
+      carries: carriedBy(session.core),
       reserve,
     });
   }

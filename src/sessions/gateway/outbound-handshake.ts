@@ -9,6 +9,7 @@ import { isOwnRegion } from "../../lib/region-name.ts";
 import { type GatewayInfo, gatewayInfo } from "../../protocol/documents.ts";
 import { connectLine, HEARTBEAT_FIELD } from "../../protocol/gateway-writer.ts";
 import { REPORT_FIELD, readReport } from "../../protocol/report.ts";
+import { carriedBy } from "../../wan/resumable/line-owners.ts";
 import { isPlain, type ResumableOptions } from "../../wan/resumable/options.ts";
 import { type ActionOf, Handshake, type HandshakeTable } from "../inter-server/handshake.ts";
 import { comparesAccounts, urlKey } from "./options.ts";
@@ -114,7 +115,7 @@ export class OutboundHandshake extends Handshake<GatewayOutbound, OutboundStep, 
     const { session } = this;
     const options = (): ResumableOptions => session.host.resumableOptions(session.gateway);
     const id = makeLinkId(session.core.random);
-    session.requestResumable({ side: "dialer", id, earlier, options });
+    session.requestResumable({ side: "dialer", id, earlier, options, carries: carriedBy(session.core) });
   }
 
   introduce(now: Millis): void {

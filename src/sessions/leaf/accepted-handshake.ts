@@ -6,6 +6,7 @@ import type { Millis } from "../../lib/clock.ts";
 import { readConnect } from "../../protocol/connect.ts";
 import { type LeafConnect, leafConnect, leafInfo } from "../../protocol/leaf-documents.ts";
 import { leafInfoLine } from "../../protocol/leaf-writer.ts";
+import { carriedBy } from "../../wan/resumable/line-owners.ts";
 import { leafLimits } from "../../wan/resumable/part.ts";
 import { type ActionOf, BEFORE_LOGIN, Handshake, type HandshakeTable } from "../inter-server/handshake.ts";
 import type { LeafAccepted } from "./accepted.ts";
@@ -107,6 +108,7 @@ export class AcceptedHandshake extends Handshake<LeafAccepted, AcceptedStep, Acc
       owner: ownerOf(asked, login, session.certificate),
       login: `${login.account} ${login.user}`,
       options: () => session.host.resumableOptions,
+      carries: carriedBy(session.core, login.account),
       reserve: () => leafLimits(session.reader.payloadMax),
     });
   }

@@ -8,6 +8,7 @@ import { FENCE_LOGIN_MILLIS, HUB_SNAPSHOT_MILLIS } from "../../lib/limits.ts";
 import { makeLinkId } from "../../lib/random.ts";
 import { type LeafInfo, leafInfo } from "../../protocol/leaf-documents.ts";
 import { leafCompressionInfoLine, leafConnectLine, NO_JETSTREAM } from "../../protocol/leaf-writer.ts";
+import { carriedBy } from "../../wan/resumable/line-owners.ts";
 import { isPlain, type ResumableOptions } from "../../wan/resumable/options.ts";
 import { leafLimits } from "../../wan/resumable/part.ts";
 import { type ActionOf, BEFORE_LOGIN, Handshake, type HandshakeTable } from "../inter-server/handshake.ts";
@@ -193,8 +194,9 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
     const { session } = this;
     const options = (): ResumableOptions => session.host.resumableOptions;
     const id = makeLinkId(session.core.random);
+    const carries = carriedBy(session.core, session.account);
     const reserve = () => leafLimits(session.reader.payloadMax);
-    session.requestResumable({ side: "dialer", id, earlier, options, reserve });
+    session.requestResumable({ side: "dialer", id, earlier, options, carries, reserve });
   }
 
   /** Each INFO after CONNECT may bring permissions and URLs. */

@@ -2,7 +2,6 @@
 // and collects the parts of large messages.
 
 import { freeBytes } from "../../lib/bytes.ts";
-import type { Clock } from "../../lib/clock.ts";
 import { Decompression } from "./decompression.ts";
 import { type ChunkFrame, Frame, LEAST_LIMITS, type Limits, readLimits, readPart } from "./frame.ts";
 import type { Ending } from "./resumable-link.ts";
@@ -32,12 +31,11 @@ export class ChunkReader {
 
   constructor(
     private readonly limits: Limits,
-    clock: Clock,
     /** Gets the byte stream. The bytes are valid only during the call. */
     private readonly data: (bytes: Uint8Array) => void,
     private readonly isPaused: () => boolean,
   ) {
-    this.#decompression = new Decompression(clock);
+    this.#decompression = new Decompression(limits.contextsMax);
   }
 
   get heldBytes(): number {

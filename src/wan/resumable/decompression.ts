@@ -1,50 +1,37 @@
 // Decompresses the chunks that a resumable link receives.
 
-import type { Clock, Millis } from "../../lib/clock.ts";
+import { SMALL_DECODER_BYTES } from "../../lib/limits.ts";
 import { type ChunkFrame, Frame } from "./frame.ts";
-import { DECODER_BYTES, ZstdDecoder } from "./zstd.ts";
-
-/** Maximum number of zstd contexts that the peer may begin within CONTEXTS_MILLIS. Creating a context costs
- *  as much as a hundred messages, and a well-behaved peer needs a new one only when it changes its
- *  compression level. */
-const CONTEXTS_MAX = 20;
-const CONTEXTS_MILLIS: Millis = 1_000;
+import { LARGE_DECODER_BYTES, PLAIN_BYTES_MAX, ZstdDecoder } from "./zstd.ts";
 
 export class Decompression {
-  #decoder: ZstdDecoder | null = null;
-  /** Contexts that the peer began in the current period, and when that period began. */
-  #begun = 0;
-  #begunSince = Number.NEGATIVE_INFINITY;
+  /** By the number of their context. */
+  readonly #decoders = new Map<number, ZstdDecoder>();
+  /** One byte larger than allowed, to detect an oversized chunk. */
+  #out: Uint8Array | null = null;
+  heldBytes = 0;
 
-  constructor(private readonly clock: Clock) {}
+  constructor(private readonly contextsMax: number) {}
 
-  /** Returns the plain chunk, valid until the next call; null if it is damaged, or there is no memory to
-   *  decode it. */
+  /** Returns the plain chunk, valid until the next call; null if it is damaged, or its context is beyond
+   *  those that we hold. */
   decode(frame: ChunkFrame, chunk: Uint8Array): Uint8Array | null {
     if (frame === Frame.Plain) return chunk;
-    if (frame === Frame.CompressedAnew) {
-      if (!this.#mayBeginContext()) return null;
-      this.#decoder?.close();
-      this.#decoder = new ZstdDecoder();
+    const context = frame - Frame.Compressed;
+    if (context >= this.contextsMax) return null;
+    let decoder = this.#decoders.get(context);
+    if (decoder === undefined) {
+      decoder = new ZstdDecoder(context);
+      this.#decoders.set(context, decoder);
+      this.heldBytes += context === 0 ? LARGE_DECODER_BYTES : SMALL_DECODER_BYTES;
     }
-    return this.#decoder?.decode(chunk) ?? null;
-  }
-
-  get heldBytes(): number {
-    return this.#decoder === null ? 0 : DECODER_BYTES;
+    this.#out ??= new Uint8Array(PLAIN_BYTES_MAX + 1);
+    return decoder.decode(chunk, this.#out);
   }
 
   close(): void {
-    this.#decoder?.close();
-    this.#decoder = null;
-  }
-
-  #mayBeginContext(): boolean {
-    const now = this.clock.now();
-    if (now - this.#begunSince >= CONTEXTS_MILLIS) {
-      this.#begunSince = now;
-      this.#begun = 0;
-    }
-    return ++this.#begun <= CONTEXTS_MAX;
+    for (const decoder of this.#decoders.values()) decoder.close();
+    this.#decoders.clear();
+    this.heldBytes = 0;
   }
 }

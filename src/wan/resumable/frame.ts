@@ -1,14 +1,16 @@
 // The frames of a resumable link. Specification: docs/develop/protocol/resumable-link.md.
 
+import { LINK_CONTEXTS_MAX } from "../../lib/limits.ts";
 import type { MessagePart } from "./part.ts";
 
 export const Frame = {
   /** A chunk of the link: a length of two bytes, then as many bytes. */
   Plain: 1,
-  /** Like Plain, but compressed in the zstd context of the preceding compressed chunks. */
-  Compressed: 2,
-  /** Like Compressed, but this chunk begins a new zstd context. */
-  CompressedAnew: 3,
+  /** With a length like Plain: the channel of the next chunk, which is a part of a message. Before the first
+   *  part also the size of the message. */
+  Part: 2,
+  /** With a length like Plain: the sender's Limits. */
+  Limits: 3,
   /** The total number of bytes of chunk frames received so far, in eight bytes. */
   Acknowledge: 4,
   /** The dialer's first frame on a connection. It has the link's id, whether the link exists already, and how
@@ -16,15 +18,12 @@ export const Frame = {
   Open: 5,
   /** The link is over: one byte with the reason. */
   End: 6,
-  /** With a length like Plain: the channel of the next chunk, which is a part of a message. Before the first
-   *  part also the size of the message. */
-  Part: 7,
-  /** With a length like Plain: the sender's Limits. */
-  Limits: 8,
+  /** Like Plain, but compressed in context 0. The values above it stand for the further contexts. */
+  Compressed: 128,
 } as const;
 
-/** The frames that are kept and sent again. */
-export type ChunkFrame = typeof Frame.Plain | typeof Frame.Compressed | typeof Frame.CompressedAnew | 7 | 8;
+/** The first byte of a frame with a length. These frames are kept and sent again. */
+export type ChunkFrame = number;
 
 /** Why a link is over, as sent. */
 export const End = {
@@ -52,8 +51,8 @@ export const HEAD_BYTES: readonly (number | undefined)[] = [
   ACKNOWLEDGE_BYTES,
   OPEN_BYTES,
   2,
-  CHUNK_HEAD_BYTES,
-  CHUNK_HEAD_BYTES,
+  ...Array<undefined>(Frame.Compressed - Frame.End - 1),
+  ...Array<number>(LINK_CONTEXTS_MAX).fill(CHUNK_HEAD_BYTES),
 ];
 
 /** What an end holds for its peer. */
@@ -76,7 +75,7 @@ export function limitsBody({ contextsMax, unfinishedBytesMax }: Limits): Uint8Ar
 
 /** Returns null if the body is invalid. */
 export function readLimits(body: Uint8Array): Limits | null {
-  if (body.length !== BODY_BYTES || body[0] === 0) return null;
+  if (body.length !== BODY_BYTES || body[0] === 0 || body[0]! > LINK_CONTEXTS_MAX) return null;
   return { contextsMax: body[0]!, unfinishedBytesMax: readCount(body, 1) };
 }
 

@@ -328,7 +328,7 @@ export class ResumableLink {
       return this.#repeated < 0 ? "frame" : null;
     }
     this.#received += frame.length;
-    return deliver(kind as ChunkFrame, frame.subarray(CHUNK_HEAD_BYTES));
+    return deliver(kind, frame.subarray(CHUNK_HEAD_BYTES));
   }
 
   #acknowledged(count: number): Ending | null {

@@ -3,8 +3,8 @@
 
 import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync } from "node:fs";
-import { Compression } from "../../../src/wan/resumable/compression.ts";
-import { openFrame } from "../../../src/wan/resumable/frame.ts";
+import { Frame, openFrame } from "../../../src/wan/resumable/frame.ts";
+import { ZstdEncoder } from "../../../src/wan/resumable/zstd.ts";
 import type { JsonObject, Member } from "../../lab/member.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { loopback as at, freePort } from "../../lab/ports.ts";
@@ -62,14 +62,14 @@ async function dialResumable(port: number, frames: Buffer): Promise<RawLink> {
 
 /** The compressed frames of a resumable link, with the INFO of us and then these bytes. */
 function framesOf(plain: Buffer): Buffer {
-  const compression = new Compression();
+  const encoder = new ZstdEncoder(1);
   const chunks: Uint8Array[] = [Buffer.from(infoLine(US))];
   for (let from = 0; from < plain.length; from += 60_000) chunks.push(plain.subarray(from, from + 60_000));
   const frames = chunks.map((chunk) => {
-    const [kind, bytes] = compression.encode(chunk, 1);
-    return Buffer.concat([Uint8Array.of(kind, bytes.length >> 8, bytes.length & 0xff), bytes]);
+    const bytes = encoder.encode(chunk);
+    return Buffer.concat([Uint8Array.of(Frame.Compressed, bytes.length >> 8, bytes.length & 0xff), bytes]);
   });
-  compression.close();
+  encoder.close();
   return Buffer.concat(frames);
 }
 

@@ -101,7 +101,7 @@ test.each([
   ],
   [
     "a damaged chunk",
-    [openFrame({ id: newId(), exists: false, received: 0 }), Uint8Array.of(Frame.CompressedAnew, 0, 2, 1, 1)],
+    [openFrame({ id: newId(), exists: false, received: 0 }), Uint8Array.of(Frame.Compressed, 0, 2, 1, 1)],
   ],
 ])("%s ends the connection", async (_, frames) => {
   const link = await resumableOf(RAW, ...frames);
@@ -118,7 +118,7 @@ test("a new resumable link of which the dialer has bytes already is refused", as
 test("chunks that expand use no memory before they are read", async () => {
   const encoder = new ZstdEncoder(1);
   const line = Buffer.from(`INFO ${" ".repeat(59_000)}\r\n`);
-  const first = chunk(encoder.encode(line), Frame.CompressedAnew);
+  const first = chunk(encoder.encode(line), Frame.Compressed);
   const next = chunk(encoder.encode(line), Frame.Compressed);
   const { monitor } = region.member("ISTHMUS").ports;
   const mebibytes = async (): Promise<number> => {
@@ -135,13 +135,6 @@ test("chunks that expand use no memory before they are read", async () => {
   const during = await mebibytes();
   link.close();
   expect(during - before).toBeLessThan(110);
-});
-
-test("a peer that begins one compression context after the other is closed", async () => {
-  const anew = chunk(new ZstdEncoder(1).encode(Buffer.from("+OK\r\n")), Frame.CompressedAnew);
-  const opening = openFrame({ id: newId(), exists: false, received: 0 });
-  const link = await resumableOf(RAW, opening, chunk(infoLine(RAW)), ...Array<Uint8Array>(1_000).fill(anew));
-  await until("the connection closes", () => link.closed);
 });
 
 /** Bytes of whole frames with chunks. */
