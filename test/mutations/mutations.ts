@@ -61,8 +61,8 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     what: "a partial write is counted twice",
     file: "src/net/link/link.ts",
-    from: "if (taken < wanted) break;",
-    to: "if (taken < wanted) { egress.wireBytes += taken; break; }",
+    from: "if (taken < wanted) return progress || taken > 0;",
+    to: "if (taken < wanted) { egress.wireBytes += taken; return progress || taken > 0; }",
   },
   {
     what: "a message of 1 MiB is cut short",

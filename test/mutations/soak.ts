@@ -12,8 +12,9 @@ export interface SoakMutation extends Mutation {
 /** Changes what a resumable link does with the first chunk that arrives on a later connection. */
 const afterResumption = (code: string) => ({
   file: "src/net/resumable-transport.ts",
-  from: "if (plain !== null) this.events.data(plain);",
-  to: `const isFirst = (this.seen ??= this.#link) !== this.#link; this.seen = this.#link; ${code}`,
+  from: "limits, events.data,",
+  to: `limits, (plain) => {
+    const isFirst = (this.seen ??= this.#link) !== this.#link; this.seen = this.#link; ${code} },`,
   options: ["--hours=0.003", "--only=leaf node of Isthmus is reset"],
 });
 
