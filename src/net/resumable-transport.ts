@@ -4,13 +4,13 @@
 import { textOf } from "../lib/bytes.ts";
 import { type Clock, type Millis, NEVER } from "../lib/clock.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
+import type { MessagePart } from "../wan/flows/part.ts";
 import { ChunkReader } from "../wan/resumable/chunk-reader.ts";
 import { ChunkWriter } from "../wan/resumable/chunk-writer.ts";
 import { CompressionLevel } from "../wan/resumable/compression-level.ts";
 import { type ChunkFrame, End, endFrame, Frame, LEAST_LIMITS, limitsBody } from "../wan/resumable/frame.ts";
 import { MessageMarks } from "../wan/resumable/message-marks.ts";
 import type { ResumableOptions } from "../wan/resumable/options.ts";
-import type { MessagePart } from "../wan/resumable/part.ts";
 import { ENDINGS, type Ending, ResumableLink } from "../wan/resumable/resumable-link.ts";
 import { ACKNOWLEDGE_MILLIS, DOUBT_MILLIS, SILENCE_MILLIS } from "../wan/resumable/timeouts.ts";
 import { PLAIN_BYTES_MAX } from "../wan/resumable/zstd.ts";

@@ -1,8 +1,8 @@
 // Large messages that cross a resumable link in parts.
 
 import { expect, test } from "bun:test";
+import { CHANNELS_MAX } from "../../src/wan/flows/part.ts";
 import { Frame, limitsBody, partBody } from "../../src/wan/resumable/frame.ts";
-import { CHANNELS_MAX } from "../../src/wan/resumable/part.ts";
 import { seededBytes } from "../lab/seed.ts";
 import { Connection, End, pass, Time } from "./resumable-wire.ts";
 

@@ -8,7 +8,7 @@ import { DirtyList, Egress, OFFERED_BYTES_MAX } from "../../src/sessions/common/
 import { BacklogBound } from "../../src/wan/flows/backlog-bound.ts";
 import { FlowQueue } from "../../src/wan/flows/flow-queue.ts";
 import { type LinkOptions, ONE_LANE } from "../../src/wan/flows/options.ts";
-import type { MessagePart } from "../../src/wan/resumable/part.ts";
+import type { MessagePart } from "../../src/wan/flows/part.ts";
 import { bytes, joined, latin } from "../support/bytes.ts";
 
 const POOL_BYTES = 4 * 1024 * 1024;

@@ -2,8 +2,8 @@
 // their sizes together must stay within the limit that the peer has announced.
 
 import { freeBytes } from "../../lib/bytes.ts";
-import { CHANNELS_MAX } from "../resumable/part.ts";
 import type { BegunMessage, Flow } from "./flow.ts";
+import { CHANNELS_MAX } from "./part.ts";
 
 /** A larger message crosses in parts, if the peer takes parts. */
 const WHOLE_BYTES_MAX = 32 * 1024;

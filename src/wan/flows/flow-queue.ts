@@ -6,7 +6,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Millis } from "../../lib/clock.ts";
 import { INPUT_PAUSE_MILLIS } from "../../lib/limits.ts";
-import type { MessagePart } from "../resumable/part.ts";
 import { MESSAGE_OVERHEAD_BYTES } from "./backlog-bound.ts";
 import { Batch } from "./batch.ts";
 import { BegunMessages } from "./begun-messages.ts";
@@ -16,6 +15,7 @@ import type { FlowHost } from "./host.ts";
 import { Lane, largestOf } from "./lane.ts";
 import type { LossCause } from "./losses.ts";
 import type { LinkOptions } from "./options.ts";
+import type { MessagePart } from "./part.ts";
 import { Publisher } from "./publisher.ts";
 import type { WaitingAccount } from "./scheduler.ts";
 import { SortedMessages, type Warn } from "./sorted-messages.ts";

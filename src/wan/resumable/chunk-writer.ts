@@ -1,10 +1,10 @@
 // Turns the output of a session into the frames of its resumable link: a chunk for each run of lines with one
 // owner, compressed if that is worth it.
 
+import type { MessagePart } from "../flows/part.ts";
 import { Compression, type EncoderPool } from "./compression.ts";
 import { Frame, partBody } from "./frame.ts";
 import { type Carries, LineOwners } from "./line-owners.ts";
-import type { MessagePart } from "./part.ts";
 import type { ResumableLink } from "./resumable-link.ts";
 
 export class ChunkWriter {

@@ -1,7 +1,7 @@
 // The frames of a resumable link. Specification: docs/develop/protocol/resumable-link.md.
 
 import { LINK_CONTEXTS_MAX } from "../../lib/limits.ts";
-import type { MessagePart } from "./part.ts";
+import type { MessagePart } from "../flows/part.ts";
 
 export const Frame = {
   /** A chunk of the link: a length of two bytes, then as many bytes. */
@@ -65,6 +65,12 @@ export interface Limits {
 
 /** What every end holds. These limits apply until others are announced. */
 export const LEAST_LIMITS: Limits = { unfinishedBytesMax: 0, contextsMax: 1 };
+
+/** What a leaf node connection holds, if its reader takes payloads of `payloadMax` bytes. Its lines belong to
+ *  one account, so one context is enough. */
+export function leafLimits(payloadMax: number): Limits {
+  return { unfinishedBytesMax: 2 * payloadMax, contextsMax: 1 };
+}
 
 /** The body of Limits, and of Part before a first part: one byte and a count. */
 const BODY_BYTES = 9;

@@ -11,9 +11,3 @@ export interface MessagePart {
   readonly from: number;
   readonly to: number;
 }
-
-/** What a leaf node connection holds, if its reader takes payloads of `payloadMax` bytes. Its lines belong to
- *  one account, so one context is enough. */
-export function leafLimits(payloadMax: number): { unfinishedBytesMax: number; contextsMax: number } {
-  return { unfinishedBytesMax: 2 * payloadMax, contextsMax: 1 };
-}
