@@ -23,7 +23,7 @@ const LANES: readonly Column<NonNullable<LaneFields["lanes"]>[number]>[] = [
 
 const CAUSES: Readonly<Record<LaneDrop["cause"], string>> = {
   max_age: "waited longer than max_age",
-  max_pending: "more than max_pending waited",
+  max_pending: "more than max_pending or max_backlog waited",
   closed: "the connection ended",
   unconfirmed: "not acknowledged when the link ended",
 };

@@ -1,6 +1,6 @@
 // Copies the line in the frame to the other side. Lines in nats-server's format are copied unchanged. Other
-// lines are normalized to single spaces and an upper-case verb, because the lanes parse the output again and
-// expect that format.
+// lines are normalized to single spaces and an upper-case verb, because the queue parses the output again and
+// expects that format.
 
 import { CR, LF, SP } from "../lib/ascii.ts";
 import { bytesOf, copyBytes } from "../lib/bytes.ts";

@@ -34,7 +34,7 @@ const GREETING_MILLIS = { cluster: 2_000, wan: 8_000 } as const;
 
 export class DialedSession extends TunnelSession {
   readonly kind = Kind.GatewayOutbound;
-  /** The opposite socket is paused while more bytes than this are pending outside the lanes. Messages then
+  /** The opposite socket is paused while more bytes than this are pending outside the queue. Messages then
    *  wait at their sender, which can still prioritize them. */
   readonly unsortedBytesMax = 4 * 1024 * 1024;
   /** The number of messages that the socket is known to have taken. It grows to `#markedMessages` when the
@@ -162,7 +162,7 @@ export class DialedSession extends TunnelSession {
   }
 
   /** An upper bound of the messages that the socket had not taken when it ended. It is needed only for
-   *  sockets to our cluster: on a WAN socket, the lanes count the lost messages. */
+   *  sockets to our cluster: on a WAN socket, the queue counts the lost messages. */
   get untakenMessages(): number {
     return this.lostBytes === 0 ? 0 : this.counters[Count.OutMessages]! - this.#takenMessages;
   }

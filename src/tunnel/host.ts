@@ -33,7 +33,7 @@ export interface TunnelHost extends SessionCore {
       repeat(session: Session, known: string | null, decide: (check: PasswordCheck) => void): void;
     };
   };
-  /** Creates the Connection for a new session. With `link`, its output has lanes. */
+  /** Creates the Connection for a new session. With `link`, its output has a queue. */
   connection(
     socket: Pick<Connection, "remote" | "now"> & { readonly transport?: SessionTransport },
     pendingMax: number,

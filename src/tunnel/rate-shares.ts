@@ -21,7 +21,7 @@ interface Usage {
 export class RateShares {
   readonly #usage = new WeakMap<Egress, Usage>();
 
-  /** Sets `rateMax` in the lanes of each output. Call it several times a second. */
+  /** Sets `rateMax` in the queue of each output. Call it several times a second. */
   divide(rateMax: number, outputs: readonly Egress[], now: Millis): void {
     const equal = rateMax / outputs.length;
     const needs = outputs.map((output) => {

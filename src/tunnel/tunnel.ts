@@ -1,8 +1,8 @@
 // The tunnel: Isthmus in the path of a super-cluster's own gateways. Each gateway connection of a nats-server
 // passes, one to one, through a tunnel at each end of the WAN. Names, interest and PINGs stay those of the
 // nats-servers, so a tunnel needs no accounts, no routing and no election. Between two tunnels a connection
-// gets lanes, compression and a resumable link. README.md in this folder follows a connection through the
-// files.
+// gets a fair queue, compression and a resumable link. README.md in this folder follows a connection through
+// the files.
 
 import { isDeepStrictEqual } from "node:util";
 import { configuredRules } from "../border/rules.ts";

@@ -75,7 +75,7 @@ container:
     tag: ""
   # Environment variables: a text, or a map such as { valueFrom: … }.
   env: {}
-  # The memory limit is 2Gi. On a full link, a tunnel holds up to 3 × max_pending + link.resume.max_bytes for each
+  # The memory limit is 2Gi. On a full link, a tunnel holds up to max_backlog, and link.resume.max_bytes for each
   # nats-server and region that it forwards.
   merge: {}
 

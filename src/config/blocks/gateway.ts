@@ -81,7 +81,7 @@ export const GATEWAY = block(
     ),
     max_pending: key(
       size(EGRESS),
-      "Backlog at which senders are paused and events dropped; at most budget.memory / 4 (default: max_pending).",
+      "Backlog at which senders are paused, except in a tunnel; at most budget.memory / 4 (default: max_pending).",
     ),
     interest_only_threshold: key(
       count("subjects", { min: 0, max: 1_000_000 }),

@@ -180,7 +180,7 @@ export const LEAFNODES = block(
     ),
     max_pending: key(
       size(EGRESS),
-      "Backlog of a leaf node or hub at which senders are slowed down and events dropped (default: max_pending).",
+      "Backlog of a leaf node or hub at which senders are paused (default: max_pending).",
     ),
     link: key(LEAF_LINK, "Priorities, drops, compression and resumption on links to leaf nodes and hubs."),
     remotes: key(

@@ -51,7 +51,7 @@ export class TcpConnection {
     return before.unacknowledgedSegments > 0 && info.acknowledgedBytes === before.acknowledgedBytes;
   }
 
-  /** Applies the rate limit of the session's lanes, except between a sidecar and its cluster, where the
+  /** Applies the rate limit of the session's queue, except between a sidecar and its cluster, where the
    *  probes of the election would wait behind paced messages. */
   limitRate({ isLongDistance, egress, log, name, fields }: Session): void {
     const rateMax = isLongDistance ? (egress.queue?.rateMax ?? 0) : 0;

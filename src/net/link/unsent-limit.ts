@@ -1,5 +1,5 @@
 // Keeps the kernel's queue of one socket at about 20 ms of sending time, so that the backlog of a slow link
-// stays in the connection's lanes, where urgent messages and protocol lines overtake it. A fast link has a
+// stays in the connection's fair queue, where other flows and protocol lines overtake it. A fast link has a
 // long queue, which saves system calls.
 
 import { type Clock, type Millis, NEVER } from "../../lib/clock.ts";

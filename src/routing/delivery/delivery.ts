@@ -116,7 +116,7 @@ export class Delivery {
     }
     const { name, leafs } = queue;
     if (this.#chooseServer(name, routes, except) || this.#chooseServer(name, leafs, except)) return true;
-    // Every candidate's output is full. Choose one anyway: its lanes will pause the sender, or count the
+    // Every candidate's output is full. Choose one anyway: backpressure will pause the sender, or count the
     // message as dropped.
     return this.#chooseServer(name, routes, except, true) || this.#chooseServer(name, leafs, except, true);
   }

@@ -12,7 +12,7 @@ const MARKS_MAX = 32;
 interface Stream {
   readonly sentBytes: number;
   readonly position: number;
-  /** The lanes track the age of their messages themselves. */
+  /** The queue tracks the age of its messages itself. */
   readonly queue?: Pick<FlowQueue, "bytes" | "ageMillis"> | null;
 }
 
@@ -32,7 +32,7 @@ export class PendingAge {
       if (this.#marks.length > 0) this.#marks = [];
       return;
     }
-    // A mark can lie beyond `position`, because the position goes back when the lanes drop messages.
+    // A mark can lie beyond `position`, because the position goes back when the queue drops messages.
     const marks = this.#marks.filter((mark) => mark.position > sentBytes && mark.position <= position);
     if (position > (marks.at(-1)?.position ?? sentBytes)) marks.push({ position, at: now });
     if (marks.length > MARKS_MAX) marks.splice(leastUseful(marks), 1);

@@ -226,7 +226,7 @@ export abstract class ProtocolSession extends Session {
   /** Closes a peer that makes us write protocol lines, such as PONGs, but does not read them. Call it after
    *  writing control lines. */
   enforcePendingMax(): void {
-    // Messages in the lanes are not counted here: the lanes have their own limits.
+    // Messages in the queue are not counted here: it has its own limits.
     const { bytesBeforeLines, pendingMax, blockBytesMax } = this.egress;
     if (bytesBeforeLines > pendingMax + 2 * blockBytesMax + CONTROL_SLACK_BYTES)
       this.close("Slow Consumer (Pending Bytes)", null, true);

@@ -1,13 +1,13 @@
-// A point in the output of a connection. Protocol lines overtake the messages that wait in lanes, so a line
-// that must arrive after earlier messages is written only when its barrier is passed.
+// A point in the output of a connection. Protocol lines overtake the messages that wait in its queue, so a
+// line that must arrive after earlier messages is written only when its barrier is passed.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { Egress } from "../common/egress.ts";
 
 export class OutputBarrier {
   readonly #position: number;
-  /** When isPassed() first found messages in the lanes; NEVER until then. By that time, each message before
-   *  the barrier had either been sent or moved to the lanes. So once the lanes hold only newer messages, the
+  /** When isPassed() first found messages in the queue; NEVER until then. By that time, each message before
+   *  the barrier had either been sent or moved to the queue. So once the queue holds only newer messages, the
    *  barrier is passed. */
   #sortedAt: Millis = NEVER;
 

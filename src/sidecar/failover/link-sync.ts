@@ -18,7 +18,7 @@ const FULL_MILLIS: Millis = 500;
 export type RegionSession = GatewayInbound | GatewayOutbound;
 
 export interface SyncOptions {
-  /** Send the PING only after our messages in the lanes. By default it waits only for our interest. */
+  /** Send the PING only after our messages in the queue. By default it waits only for our interest. */
   readonly followsMessages?: boolean;
   /** The PING is repeated until its PONG comes within this time. */
   readonly answerMillisMax?: Millis;

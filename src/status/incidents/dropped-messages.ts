@@ -52,7 +52,7 @@ export class DroppedMessages {
   /** Records the last drops of a closed connection, including the messages that were still queued for it. */
   ended(session: Session, now: Millis): void {
     this.check(session, now);
-    // A tunnel's connection to its own cluster has no lanes, so its undelivered messages are counted here.
+    // A tunnel's connection to its own cluster has no queue, so its undelivered messages are counted here.
     if (session instanceof DialedSession && session.side === "cluster" && session.untakenMessages > 0)
       this.#record(session, [["unconfirmed", "", session.untakenMessages]], now);
     if (session instanceof ClientSession && session.closing!.startsWith("Slow Consumer")) {

@@ -96,7 +96,7 @@ function* systemAccount({ connections, options }: Tunnel, core: Core): Iterable<
   if (ready.some(({ relay }) => relay!.accounts.all.has(id))) return;
   if (!ready.some(({ accepted }) => core.now() - accepted.startedAt >= SYSTEM_ACCOUNT_MILLIS)) return;
   const about = options.systemAccount;
-  const reason = `the nats-servers have no account "${about}", so calls of JetStream's API can overtake their client's messages`;
+  const reason = `the nats-servers have no account "${about}", so rules and lanes apply to their system account`;
   yield { kind: "system account unknown", about, reason };
 }
 
