@@ -13,7 +13,11 @@ guardProcesses();
 describeInBrowser("the dashboard", () => {
   describeWith("of a tunnel", ["isthmus", "2.15"], () => {
     test("shows the nats-servers, lanes, accounts and what a rule has denied", async () => {
-      await using cluster = await SuperCluster.up({ servers: 2, entry: () => ({ deny: ["secret.>"] }) });
+      const link = { lanes: [{ name: "alarms", subjects: ["alarms.>"], priority: 1 }] };
+      await using cluster = await SuperCluster.up({
+        servers: 2,
+        entry: () => ({ deny: ["secret.>"], link }),
+      });
       const [east, west] = [await cluster.client("east"), await cluster.client("west")];
       await collect(west, "*.eu");
       await reaches(east, west);
@@ -40,7 +44,7 @@ describeInBrowser("the dashboard", () => {
       await shows('[aria-label="Denied by a rule"] tr', /secret\.eu to westAPP7/);
 
       await page.getByRole("tab", { name: "Links" }).click();
-      await shows('[aria-label="Lanes"] tr', "jetstream-api");
+      await shows('[aria-label="Lanes"] tr', "alarms");
       await shows('[aria-label="Accounts"] tr', /APP.*InterestOnly.*saved.*7 by gateway\.gateways\[west\]/);
 
       await page.getByRole("tab", { name: "Explain" }).click();

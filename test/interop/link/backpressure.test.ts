@@ -1,5 +1,5 @@
 // JetStream's transfers over a full link between real nats-servers, with TLS. The limits of the sidecars are
-// scaled down with the transfers, so that each exceeds both `max_pending` and `max_age`.
+// scaled down with the transfers, so that each exceeds `max_pending`.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { Statusz } from "../../../src/monitoring-api/shapes/statusz.ts";
@@ -22,7 +22,7 @@ describeUnless(whyNoWanWorld() ?? whyNoNatsCli() ?? whyNoIsthmus(), "a full link
     regions = await startFullLink({
       bytesPerSecond: 2_500_000,
       hasSidecars: true,
-      gateway: { max_pending: "2MB", link: { max_age: "300ms" } },
+      gateway: { max_pending: "2MB" },
       // The guide's advice, which a busy machine needs even for these transfers.
       leafnodes: { write_deadline: "10m" },
     });

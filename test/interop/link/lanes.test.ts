@@ -15,7 +15,6 @@ setDefaultTimeout(90_000);
 guardProcesses();
 
 const LINK = {
-  max_age: 0,
   lanes: [
     { name: "alarms", subjects: ["alarms.>"], priority: 10 },
     { name: "logs", subjects: ["logs.>"], priority: -10, max_pending: "64KB" },

@@ -22,8 +22,6 @@ guardProcesses();
 const BYTES_PER_SECOND = 4_000_000;
 const BACKLOG_MESSAGES = 540;
 const BATCH_MESSAGES = 20;
-/** No message expires, however long a busy machine makes it wait. */
-const link = { max_age: "0ms" };
 const PINGS = { ping_interval: "2s", ping_max: 2 };
 const BODY_BYTES = 60_000;
 /** Random and longer than a compressed block, so that compression does not shorten it. */
@@ -59,7 +57,7 @@ describeWith("a slow link to a nats-server", ["isthmus", "2.15"], () => {
 
   async function gateways(tls: (name: string) => object): Promise<void> {
     const regions = await startRegions(
-      { name: "ISTHMUS", kind: "isthmus", gateway: { ...tls("isthmus"), link } },
+      { name: "ISTHMUS", kind: "isthmus", gateway: tls("isthmus") },
       { name: "PEER", kind: "2.15", gateway: { ...tls("peer") }, top: PINGS, tapped: true },
     );
     world = regions;
@@ -85,7 +83,7 @@ describeWith("a slow link to a nats-server", ["isthmus", "2.15"], () => {
   test.each(["off", "s2_fast"])("a leaf node with the compression %s is not stale", async (compression) => {
     world = await World.up({
       clusters: [
-        { name: "ISTHMUS", kind: "isthmus", leafnodes: { compression, link }, tapped: true },
+        { name: "ISTHMUS", kind: "isthmus", leafnodes: { compression }, tapped: true },
         { name: "PEER", kind: "2.15", top: PINGS },
       ],
       links: [{ from: "PEER", to: "ISTHMUS", remote: { compression } }],

@@ -1,5 +1,5 @@
-// One JetStream over two regions whose link is full. The limits of the tunnels are scaled down with the
-// transfers. Each region has one nats-server, so that all accounts share one connection.
+// One JetStream over two regions whose link is full. Each region has one nats-server, so that all accounts
+// share one connection.
 
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { AckPolicy, jetstream, jetstreamManager } from "@nats-io/jetstream";
@@ -21,10 +21,11 @@ const BYTES_PER_SECOND = 1_000_000;
 const CHUNK = seededBytes(10_000);
 const PATIENT = { timeout: 20_000 };
 
-/** FLOOD may take the whole link, and its lane never runs empty by age. The last lane would drop almost all
- *  that has to wait, and applies to every account that has no lane before it. */
+/** FLOOD leaves only the shares of the system account and of the lane of the API's calls. The last lane would
+ *  drop almost all that has to wait, and applies to every account that has no lane before it. */
 const LANES = [
-  { name: "flood", accounts: ["FLOOD"], priority: 1_000, max_age: 0 },
+  { name: "api", accounts: ["PAY"], subjects: ["$JS.API.>"], priority: 1_000 },
+  { name: "flood", accounts: ["FLOOD"], priority: 1_000, max_pending: "1MB" },
   { name: "tenants", accounts: ["SHOP", "PAY"] },
   { name: "rest", priority: -1, max_age: "1ms", max_pending: "64KB" },
 ];
@@ -45,8 +46,7 @@ describeUnless(whyNoTunnels(), "a full link between tunnels", () => {
       ...streams("PAY", "enabled"),
       ...streams("OWNER", { cluster_traffic: "owner" }),
     };
-    const link = { compression: "off", max_age: "500ms", lanes: LANES };
-    const gateway = { link, max_pending: "1MB" };
+    const gateway = { link: { compression: "off", lanes: LANES } };
     cluster = new SuperCluster({
       jetstream: true,
       isSecure: true,
@@ -85,7 +85,7 @@ describeUnless(whyNoTunnels(), "a full link between tunnels", () => {
     return Promise.all(Array.from({ length: count }, () => streams.publish(stream, CHUNK)));
   }
 
-  test("Raft and JetStream's API pass a flood that has the highest priority of a user", async () => {
+  test("JetStream's API and Raft go on beside a flood that has the highest priority of a user", async () => {
     const [east, west] = await ends("FLOOD");
     const events = await Promise.all([collect(east, "from.west"), collect(west, "from.east")]);
     await Promise.all([reaches(east, west), reaches(west, east)]);
@@ -120,17 +120,17 @@ describeUnless(whyNoTunnels(), "a full link between tunnels", () => {
     expect(events[1].count).toBeLessThan(sent);
   });
 
-  test("an upload of more than three times max_pending succeeds, and another account has its share", async () => {
-    const [shop] = await ends("SHOP");
+  test("an upload succeeds, and another account has its share", async () => {
+    const [shop, shopInWest] = await ends("SHOP");
     const [pay, service] = await ends("PAY");
-    const manager = await addStream(shop, "UPLOAD", "west");
+    const manager = await addStream(shopInWest, "UPLOAD", "west");
     const stored = async () => (await manager.streams.info("UPLOAD")).state.messages;
     await serve(service, "price");
     await reaches(pay, service);
     const uploading = upload(shop, "UPLOAD", 450);
     await shop.flush();
     await pay.request("price", "tea", PATIENT);
-    // Without lanes, the request would have arrived behind the whole upload.
+    // Through gateways, the request would have arrived behind the whole upload.
     expect(await stored()).toBeLessThan(400);
     expect((await uploading).map(({ seq }) => seq)).toEqual(Array.from({ length: 450 }, (_, i) => i + 1));
   });

@@ -69,7 +69,7 @@ describeUnless(whyNoTunnels(), "two tunnels in each region", () => {
 
   test("max_rate limits all connections of a tunnel to a region together", async () => {
     const [tunnel, other] = cluster.tunnels("east") as [Member, Member];
-    await tunnel.edit(withEntry("west", { link: { max_rate: 1_000_000, max_age: 0, compression: "off" } }));
+    await tunnel.edit(withEntry("west", { link: { max_rate: 1_000_000, compression: "off" } }));
     await Promise.all([other.stop(), tunnel.restart()]);
     await allConnected();
     const [senders, receiver] = [await clients("east"), await cluster.client("west")];

@@ -93,7 +93,7 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
     expect(text).toContain(`isthmus_gateway_connections{${link},direction="outbound"} 2`);
     expect(text).toContain(`isthmus_tunnel_connections{${link},direction="outbound",from="east-2",to="west-`);
     expect(text).toContain(`account_mode{${link},account="APP",direction="inbound",mode="InterestOnly"} 1`);
-    expect(text).toContain(`isthmus_gateway_lane_pending_bytes{${link},lane="raft"} 0`);
+    expect(text).toContain(`isthmus_gateway_lane_pending_bytes{${link},lane="default"} 0`);
     expect(text).toContain('isthmus_region_up{region="west",own_region="east"} 1');
     const bytes = (kind: string) =>
       countedAt([east], new RegExp(`^isthmus_gateway_sent_${kind}_bytes.*outbound`));
@@ -118,8 +118,8 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
     );
     const explained = async (query: string) => JSON.stringify(await monitor(east, `explainz?${query}`));
     expect(await explained("acc=APP&subject=secret.1")).toContain('"rule":"gateway.gateways[west].export"');
-    expect(await explained("acc=SYS&subject=secret.1")).toContain('"lane":"system"');
-    expect(await explained("acc=SYS&subject=$NRG.V.x")).toContain('"lane":"raft"');
+    expect(await explained("acc=SYS&subject=secret.1")).toContain('"lane":"default"');
+    expect(await explained("acc=SYS&subject=bulk.1")).toContain('"lane":"default"');
     expect(await explained("acc=APP&subject=secret.1&from=gateway")).toContain('"passed_from":["west"]');
   });
 
