@@ -57,7 +57,7 @@ describeWith("a slow link to a nats-server", ["isthmus", "2.15"], () => {
 
   async function gateways(tls: (name: string) => object): Promise<void> {
     const regions = await startRegions(
-      { name: "ISTHMUS", kind: "isthmus", gateway: tls("isthmus") },
+      { name: "ISTHMUS", kind: "isthmus", gateway: { ...tls("isthmus") } },
       { name: "PEER", kind: "2.15", gateway: { ...tls("peer") }, top: PINGS, tapped: true },
     );
     world = regions;
