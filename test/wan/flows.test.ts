@@ -58,6 +58,11 @@ describe("one publisher's messages keep their order", () => {
     ["a delivery, then the end of its batch", DELIVERY, ["ONE", "inbox.1", " 409 Batch Completed"]],
     ["a heartbeat, then a delivery", ["ONE", "inbox.1", " 100 Idle Heartbeat"], DELIVERY],
     ["responses to a direct get, then their end", ["ONE", "inbox.1"], ["ONE", "inbox.1", " 204 EOB"]],
+    [
+      "an event, then one with a status and a payload",
+      EVENT,
+      ["ONE", "orders.eu", " 100 Idle Heartbeat\r\nA: b"],
+    ],
     ["a catch-up, then its end", ["SYS", "$JSC.R.a $JSC.ACK.b.1000"], ["SYS", "$JSC.R.a"]],
     ["large and small responses to one subject", ["SYS", "_R_.a.b"], ["SYS", "_R_.a.b"]],
   ])("%s", (_, first, second) => {
@@ -67,6 +72,22 @@ describe("one publisher's messages keep their order", () => {
     send(link, second, [101], 0);
     link.takeAll();
     expect(link.ids).toEqual(range(102));
+  });
+
+  test.each<[string, Form, boolean]>([
+    ["CONSUMER.DELETE.ORDERS.worker", ["ONE", "$JS.ACK.ORDERS.worker.1.2.3.4.5"], true],
+    ["CONSUMER.DELETE.ORDERS.worker", EVENT, false],
+    ["STREAM.UPDATE.ORDERS", EVENT, true],
+    ["STREAM.UPDATE.ORDERS", API_CALL, false],
+    ["STREAM.INFO.ORDERS", EVENT, false],
+  ])("after %s, the meta group's log waits for the caller's %j: %p", (call, earlier, waits) => {
+    const link = slowLink();
+    send(link, earlier, range(200));
+    send(link, ["SYS", `$JS.API.${call} _R_.abcdef.1`, caller("ONE")], [200]);
+    link.takeBytes(SOON);
+    send(link, ["SYS", "$NRG.AE._meta_ $NRG.R.a"], [201]);
+    link.takeAll();
+    expect(link.ids.indexOf(201) > link.ids.indexOf(199)).toBe(waits);
   });
 
   test("calls without a reply between events, while the service's account has a backlog too", () => {

@@ -48,8 +48,10 @@ export class Link {
   /** Writes a message as for a gateway, with the number `id` before the payload. Returns its length.
    *  `words`: the subject, and the reply if there is one. `headers` follow `NATS/1.0`. */
   send(account: string, words: string, id: number, size = 0, headers = ""): number {
-    const payload = `${id} ${"\n".repeat(size)}`;
-    const head = headers === "" ? "" : `NATS/1.0${headers}\r\n\r\n`;
+    // A bare status has no payload, so its number is in a header.
+    const isStatus = /^ [^\r]*$/.test(headers);
+    const payload = isStatus ? "" : `${id} ${"\n".repeat(size)}`;
+    const head = headers === "" ? "" : `NATS/1.0${headers}${isStatus ? `\r\nId: ${id}` : ""}\r\n\r\n`;
     const [verb, sizes] =
       head === "" ? ["RMSG", payload.length] : ["HMSG", `${head.length} ${head.length + payload.length}`];
     const whole = bytes(`${verb} ${account} ${words} ${sizes}\r\n${head}${payload}\r\n`);
@@ -127,7 +129,8 @@ export function cameOf(stream: string): { messages: Came[]; lines: string[] } {
       continue;
     }
     const payloadAt = at + (verb === "HMSG" ? Number(rest.at(-2)) : 0);
-    messages.push({ account, subject, id: Number.parseInt(stream.slice(payloadAt, payloadAt + 12), 10) });
+    const id = /Id: (\d+)/.exec(stream.slice(at, payloadAt))?.[1] ?? stream.slice(payloadAt, payloadAt + 12);
+    messages.push({ account, subject, id: Number.parseInt(id, 10) });
     at += Number(rest.at(-1)) + 2;
     expect(stream.slice(at - 2, at)).toBe("\r\n");
   }

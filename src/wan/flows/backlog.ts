@@ -19,8 +19,13 @@ export class Backlog {
   /** The loss record to which this backlog's dropped messages were last added. */
   loss: Loss | null = null;
   readonly clients = new Flow(this, 0);
+  /** The numbers of the last message of `clients` outside the system account, and of its last `$JS.ACK`. */
+  lastPublished = 0;
+  lastAcknowledged = 0;
   /** The flow of the messages for which the limits leave no flow of their own. */
   readonly overflow = new Flow(this, 0);
+  /** The log of the meta group, in the system account. It outlasts its messages: see sorted-messages.ts. */
+  readonly metaLog = new Flow(this, 0);
   /** All other flows, by key. */
   readonly #flows = new Map<number, Flow>();
   /** By subject: the last message to it that was not a client's. A consumer's heartbeat does not name its
@@ -39,7 +44,9 @@ export class Backlog {
 
   /** The flows in which messages wait. */
   get flows(): Flow[] {
-    return [this.clients, this.overflow, ...this.#flows.values()].filter(({ count }) => count > 0);
+    return [this.clients, this.overflow, this.metaLog, ...this.#flows.values()].filter(
+      ({ count }) => count > 0,
+    );
   }
 
   /** Returns the arrival time of the oldest message; `now` if there is none. */
@@ -50,6 +57,7 @@ export class Backlog {
   /** Returns the flow for the message with this sequence number. */
   flowFor({ kind, flowKey, subjectKey }: Publisher, number: number): Flow {
     if (kind === FlowKind.Clients) return this.clients;
+    if (kind === FlowKind.MetaLog) return this.metaLog;
     const last = this.#subjects.get(subjectKey);
     const waits = last !== undefined && last.flow.oldestNumber <= last.number;
     const own = kind === FlowKind.Status && waits ? last.flow : this.#flows.get(flowKey);

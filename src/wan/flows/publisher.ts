@@ -13,7 +13,7 @@
 // docs/develop/decisions/0060-flows.md.
 
 import { SP } from "../../lib/ascii.ts";
-import { bytesOf, startsWith, textOf } from "../../lib/bytes.ts";
+import { bytesOf, rangeEquals, startsWith, textOf } from "../../lib/bytes.ts";
 import { hashBytes } from "../../lib/hash.ts";
 import { callerOf } from "../../protocol/caller.ts";
 import {
@@ -27,7 +27,15 @@ import {
 import type { FlowHost } from "./host.ts";
 import type { WrittenLine } from "./written-line.ts";
 
-export const FlowKind = { Clients: 0, Consumer: 1, Status: 2, Raft: 3, CatchUp: 4, Responses: 5 } as const;
+export const FlowKind = {
+  Clients: 0,
+  Consumer: 1,
+  Status: 2,
+  Raft: 3,
+  CatchUp: 4,
+  Responses: 5,
+  MetaLog: 6,
+} as const;
 export type FlowKind = (typeof FlowKind)[keyof typeof FlowKind];
 
 /** Length of `NATS/1.0`, with which headers begin. A status follows after a space. */
@@ -42,6 +50,8 @@ const CONSUMER_STATUSES = [
   " 423 ",
 ].map(bytesOf);
 
+const META_LOG = bytesOf("$NRG.AE._meta_");
+
 /** Responses of up to 2^this bytes share a flow. Each doubling of the size has another one. */
 const SMALL_RESPONSE_BITS = 11;
 
@@ -50,8 +60,9 @@ export class Publisher {
   /** The account in whose share the message waits; "" if its name is not known. */
   account = "";
   isSystem = false;
-  /** The account in which the message travels. */
+  /** The account in which the message travels, and whether that is the system account. */
   wireAccount = "";
+  isSystemOnWire = false;
   /** An account that the headers name as the caller, without proof; "" for none. */
   claimedCaller = "";
   /** Whether the message may be a call by `claimedCaller` all the same: one that wants no response. */
@@ -73,7 +84,7 @@ export class Publisher {
     const namesAccount = line.accountTo > line.accountFrom;
     const id = namesAccount ? accounts.find(buf, line.accountFrom, line.accountTo) : linkAccount;
     this.account = this.wireAccount = accounts.text(id);
-    this.isSystem = id !== 0 && this.host.isSystem(id);
+    this.isSystem = this.isSystemOnWire = id !== 0 && this.host.isSystem(id);
     this.claimedCaller = "";
     this.subjectFrom = behindPrefixes(buf, line.subjectFrom, line.subjectTo);
     this.subjectTo = line.subjectTo;
@@ -89,7 +100,8 @@ export class Publisher {
     const from = this.subjectFrom;
     const to = line.subjectTo;
     if (consumerTo > consumerFrom) this.kind = FlowKind.Consumer;
-    else if (isConsumerStatus(buf, line.headersFrom, line.headersTo)) this.kind = FlowKind.Status;
+    else if (isConsumerStatus(buf, line)) this.kind = FlowKind.Status;
+    else if (this.isSystem && rangeEquals(buf, from, to, META_LOG)) this.kind = FlowKind.MetaLog;
     else if (isRaftSubject(buf, from, to)) this.kind = FlowKind.Raft;
     else if (this.isSystem && isStreamReply(buf, from, to)) this.kind = FlowKind.CatchUp;
     else if (this.isSystem && isServiceReply(buf, from, to)) this.kind = FlowKind.Responses;
@@ -125,7 +137,7 @@ export class Publisher {
       return this.isSystem ? "the servers' messages" : "its clients' messages";
     if (this.kind === FlowKind.Responses) return "responses of JetStream's API";
     if (this.kind === FlowKind.Status) return "a consumer's heartbeats";
-    if (this.kind === FlowKind.Raft) return `Raft on ${subject}`;
+    if (this.kind === FlowKind.Raft || this.kind === FlowKind.MetaLog) return `Raft on ${subject}`;
     if (this.kind === FlowKind.CatchUp) return `a replica's catch-up on ${subject}`;
     const replyTo = line.replyEnd(buf);
     const from = serverReplyAt(buf, line.replyFrom, replyTo);
@@ -139,10 +151,10 @@ export class Publisher {
   }
 }
 
-/** @hot Whether the headers buf[from, to) begin with a status of a consumer. */
-function isConsumerStatus(buf: Uint8Array, from: number, to: number): boolean {
+/** @hot Whether the message consists of a consumer's status. */
+function isConsumerStatus(buf: Uint8Array, { headersFrom: from, headersTo: to, size }: WrittenLine): boolean {
   const at = from + VERSION_BYTES;
-  if (at >= to || buf[at] !== SP) return false;
+  if (at >= to || buf[at] !== SP || size > to - from) return false;
   for (let i = 0; i < CONSUMER_STATUSES.length; i++)
     if (startsWith(buf, at, to, CONSUMER_STATUSES[i]!)) return true;
   return false;

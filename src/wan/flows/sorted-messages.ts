@@ -1,14 +1,19 @@
 // The messages that wait for a link, by lane, account and flow. The queue starts with a new
 // instance when it gets new options, and whenever it has become empty.
 
+import { bytesOf, startsWith } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { printableName } from "../../lib/printable.ts";
+import { isJetStreamAck } from "../../protocol/subject/reserved.ts";
 import { Backlog, FLOWS_MAX } from "./backlog.ts";
 import type { Flow } from "./flow.ts";
 import type { Lane } from "./lane.ts";
 import type { LinkOptions } from "./options.ts";
 import { FlowKind, type Publisher } from "./publisher.ts";
 import { Scheduler, type WaitingAccount } from "./scheduler.ts";
+
+const CONSUMER_DELETE = bytesOf("$JS.API.CONSUMER.DELETE.");
+const STREAM_CHANGES = ["$JS.API.STREAM.UPDATE.", "$JS.API.STREAM.DELETE."].map(bytesOf);
 
 /** Logs a peculiarity of an account's messages. `text` is called only the first time for each `kind`. */
 export type Warn = (kind: "claim" | "flows", text: () => string) => void;
@@ -36,10 +41,35 @@ export class SortedMessages {
     flow.note(size, number, since);
     this.count(backlog, size);
     if (flow === backlog.overflow) this.warn("flows", () => tooManyFlows(account.name));
-    if (publisher.claimedCaller !== "") this.#claim(publisher, backlog, number);
-    else if (publisher.wireAccount !== account.name)
-      this.accounts.get(publisher.wireAccount)?.backlogs.get(lane)?.confirmClaims(backlog);
+    if (flow === backlog.clients) this.#keepOrderOfClients(publisher, buf, backlog, number);
     return flow;
+  }
+
+  /** Some of what clients cause waits outside their flow. This keeps it in order with that flow. */
+  #keepOrderOfClients(publisher: Publisher, buf: Uint8Array, backlog: Backlog, number: number): void {
+    if (publisher.isSystemOnWire) return this.#holdMetaLog(publisher, buf, backlog);
+    backlog.lastPublished = number;
+    if (isJetStreamAck(buf, publisher.subjectFrom, publisher.subjectTo)) backlog.lastAcknowledged = number;
+    if (publisher.claimedCaller !== "") this.#claim(publisher, backlog, number);
+    else if (publisher.wireAccount !== publisher.account)
+      this.accounts.get(publisher.wireAccount)?.backlogs.get(backlog.lane)?.confirmClaims(backlog);
+  }
+
+  /** If the caller's own nats-server is the meta leader, it decides a call at once, and sends its decision in
+   *  the meta group's log. A deletion or a seal would then destroy the messages that it has passed. So the
+   *  log waits for those, as it does on a gateway. On any other connection there is no such log. */
+  #holdMetaLog({ wireAccount, subjectFrom, subjectTo }: Publisher, buf: Uint8Array, caller: Backlog): void {
+    const is = (prefix: Uint8Array): boolean => startsWith(buf, subjectFrom, subjectTo, prefix);
+    const last = is(CONSUMER_DELETE)
+      ? caller.lastAcknowledged
+      : STREAM_CHANGES.some(is)
+        ? caller.lastPublished
+        : 0;
+    if (last === 0) return;
+    this.#backlogOf(this.#accountOf(wireAccount, true), this.lanes.at(-1)!).metaLog.follow(
+      caller.clients,
+      last,
+    );
   }
 
   /** Counts a message of this size that enters the backlog; a negative size for one that leaves it. */
