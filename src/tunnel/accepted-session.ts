@@ -170,7 +170,7 @@ class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, Accepte
     const { connection, transport, core } = session;
     const purpose = session.side === "wan" ? readPurpose(fields) : null;
     const login = { asked: connect(fields, true), certificate: transport.certificate, fields, purpose };
-    const refusal = refusalAt(connection, login, core.logins.passwords.checkFor(session));
+    const refusal = refusalAt(connection, login, core.logins.passwords.checkForGateway(session));
     if (refusal === "waits") return session.waitFor((later) => this.#authorize(fields, later));
     if (refusal !== null) return connection.refuse(refusal, login.asked.gateway, now);
     session.login = login;

@@ -26,7 +26,7 @@ export interface TunnelHost extends SessionCore {
   readonly logins: {
     readonly passwords: {
       /** After "waits", the session is resumed when the result is known. */
-      checkFor(session: Session): PasswordCheck;
+      checkForGateway(session: Session): PasswordCheck;
       /** Checks a login again after a reload: calls `decide`, and calls it again when a password check that
        *  it waits for has finished. `known` is the password that the session has already matched, so it is
        *  not checked again. */

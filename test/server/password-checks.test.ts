@@ -28,7 +28,12 @@ function checking(passwordThreads = 1) {
     const again = (): void => void told.push(`${given} ${checks.checkFor(from)(given, "hash")}`);
     again();
   };
-  return { ask, begun, told, names: () => begun.map(({ given }) => given) };
+  const askAsGateway = (given: string, wanted = "hash") => {
+    const again = (): void => void told.push(`${given} ${checks.checkForGateway(from)(given, wanted)}`);
+    const from = { name: given, remote: { ip: "10.0.0.1", port: 1 }, closing: null, resume: again };
+    again();
+  };
+  return { ask, askAsGateway, begun, told, names: () => begun.map(({ given }) => given) };
 }
 
 test("a login waits until its password is checked", async () => {
@@ -38,6 +43,20 @@ test("a login waits until its password is checked", async () => {
   await begun[0]!.finish(true);
   expect(told).toEqual(["one waits", "one true"]);
   expect(begun).toHaveLength(1);
+});
+
+test("a gateway's password that has matched before waits for no other check", async () => {
+  const { ask, askAsGateway, begun, told } = checking();
+  askAsGateway("right");
+  await begun[0]!.finish(true);
+  askAsGateway("wrong");
+  await begun[1]!.finish(false);
+  told.length = 0;
+  askAsGateway("wrong");
+  askAsGateway("right");
+  askAsGateway("right", "another hash");
+  ask("10.0.0.1", "right");
+  expect(told).toEqual(["wrong waits", "right true", "right waits", "right waits"]);
 });
 
 test("addresses take turns, however many logins wait from one of them", async () => {

@@ -2,6 +2,7 @@
 // check takes about 0.1 s.
 
 import type { Clock, Millis } from "../../lib/clock.ts";
+import { digest } from "../../lib/digest.ts";
 import { WAITING_LOGINS_MAX } from "../../lib/limits.ts";
 import type { Log } from "../../lib/log.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
@@ -53,6 +54,8 @@ export class PasswordChecks {
   #running = 0;
   /** Results, kept until the login that needs them is repeated. */
   readonly #answers = new WeakMap<Waiter, Answer>();
+  /** For each configured password of gateways, the digest of the password that has matched it last. */
+  readonly #matched = new Map<string, string>();
 
   constructor(private readonly world: PasswordWorld) {}
 
@@ -68,6 +71,19 @@ export class PasswordChecks {
       if (refused?.from === from) return false;
       this.#next();
       return "waits";
+    };
+  }
+
+  /** Like checkFor(), but a password that has matched before needs no further check. Otherwise wrong
+   *  passwords from a region's own address, such as that of a load balancer, would delay the region's logins
+   *  beyond their timeout. Not for clients: the quick answer lets a peer guess as fast as at a password in
+   *  plain text. */
+  checkForGateway(from: Waiter): AskPassword {
+    const check = this.checkFor(from);
+    return (given, wanted) => {
+      const isRight = this.#matched.get(wanted) === digest(given) || check(given, wanted);
+      if (isRight === true) this.#matched.set(wanted, digest(given));
+      return isRight;
     };
   }
 

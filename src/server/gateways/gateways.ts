@@ -242,7 +242,7 @@ export class Gateways implements GatewayHost {
   }
 
   refusalOf(login: GatewayLogin, from: GatewayInbound): GatewayRefusal | "waits" | null {
-    const refusal = refusalOf(this.options, login, this.core.logins.passwords.checkFor(from));
+    const refusal = refusalOf(this.options, login, this.core.logins.passwords.checkForGateway(from));
     if (refusal !== null) return refusal;
     const isAdmitted =
       from.login !== null || this.#limits.admitsConnection(login.asked.gateway, this.core.now());
