@@ -89,12 +89,6 @@ export const GATEWAY_NAME_LENGTH_MAX = 256;
  *  are refused. */
 export const REGION_CONNECTIONS_MAX = 200;
 
-/** Maximum number of pending logins on one port of a tunnel, in total and from one IP address. A login is
- *  pending from when the tunnel dials the other side until the login is accepted. Further connections
- *  wait. */
-export const TUNNEL_LOGINS_MAX = 256;
-export const TUNNEL_ADDRESS_LOGINS_MAX = 16;
-
 /** Maximum number of names, inbound connections and URLs in total over all regions that the configuration
  *  does not list. */
 export const IMPLICIT_REMOTE_MAX = 100;

@@ -26,9 +26,6 @@ import type { Tunnel } from "./tunnel.ts";
  *  a load balancer's health check time to disconnect. Neither should cause a connection to a nats-server. */
 export const DIAL_DELAY_MILLIS: Millis = 20;
 
-/** Maximum time for which a connection waits for one of the login slots. */
-const SLOT_WAIT_MILLIS: Millis = 5_000;
-
 /** When one socket has closed, the other has this time to send its pending output. Waiting longer is useless:
  *  the peer's PINGs are no longer answered, so it will have closed the connection. */
 const DRAIN_MILLIS: Millis = 60_000;
@@ -71,15 +68,14 @@ export class TunnelConnection {
 
   tick(now: Millis): void {
     if (now >= this.#closedAt + DRAIN_MILLIS) this.abort("Slow Consumer (Write Deadline)");
-    if (now < this.#dialsAt) return;
-    const why = "maximum connections exceeded: too many are logging in";
-    if (this.destination.loginSlots.take(this.accepted, now)) this.#dial(now);
-    else if (now >= this.#dialsAt + SLOT_WAIT_MILLIS)
-      this.accepted.refuse("Maximum Connections Exceeded", why);
+    if (now >= this.#dialsAt) this.#dial(now);
   }
 
   // ---- the handshake ----
 
+  /** Dials before the login, because the acceptor of a gateway connection speaks first. A limit on such dials
+   *  would let anyone who uses it up keep a region out. Each accepted socket holds one dialed socket, so a
+   *  peer gets as many connections to a nats-server as it would get without a tunnel. */
   #dial(now: Millis): void {
     const { tunnel, accepted, destination } = this;
     if (tunnel.hasDialedFrom(accepted.remote))
@@ -121,7 +117,7 @@ export class TunnelConnection {
     this.dialed = null;
     if (dialed === null) return;
     dialed.connection = null;
-    dialed.close("Client Closed");
+    dialed.reset("Client Closed");
   }
 
   refuse({ reason, why, answer, isUnlisted }: TunnelRefusal, gateway: string, now: Millis): void {
@@ -170,7 +166,6 @@ export class TunnelConnection {
     const { accepted, direction, region } = this;
     const dialed = this.dialed!;
     this.destination.refusal = null;
-    this.destination.loginSlots.release(accepted);
     const way = `${direction === "outbound" ? "Outbound" : "Inbound"} gateway connection`;
     const ends = `"${accepted.serverName || accepted.serverId}" to "${dialed.serverName || dialed.serverId}"`;
     accepted.log.info(`${accepted.name} - ${way} from ${ends} registered`, {
@@ -185,21 +180,26 @@ export class TunnelConnection {
   closing(first: TunnelSession): void {
     if (this.#closedAt !== NEVER) return;
     const now = this.tunnel.host.now();
-    const { accepted, dialed, relay } = this;
+    const { dialed, relay } = this;
     const { opposite, closing, lastError, peerError } = first;
     this.#closedAt = now;
     this.closedBy = first;
     this.#stopDialing();
+    if (relay === null) return this.#closeBeforeLogin(first);
     // Before the resumable link has begun, only an -ERR from the peer means that the login was refused.
-    const isRefused = dialed?.isOpen ? lastError !== "" : peerError !== null;
+    const isRefused = dialed!.isOpen ? lastError !== "" : peerError !== null;
     if (first === dialed && !dialed.confirmed && isRefused) this.destination.refused(dialed, now);
-    // Log the peer's error text but do not pass it on, because the peer has not logged in.
-    if (first === accepted && relay === null && peerError !== null) {
-      this.#logRejection(peerError);
-      return opposite?.close(closing!);
-    }
     const isOurs = closing === "Not Resumed" || closing === "Over Budget";
     opposite?.close(closing!, isOurs ? `tunnel: ${lastError || closing}` : peerError);
+  }
+
+  /** The dialer may be anyone, so its -ERR is not passed on, and the end of its connection says nothing about
+   *  the destination. */
+  #closeBeforeLogin({ closing, peerError }: TunnelSession): void {
+    const { accepted, dialed } = this;
+    if (accepted.peerError !== null) this.#logRejection(accepted.peerError);
+    accepted.close(closing!, peerError);
+    dialed?.reset(closing!);
   }
 
   /** Logs the -ERR with which a nats-server has answered our INFO. It does that if it expected a different

@@ -12,11 +12,13 @@ import { urlKey } from "../sessions/gateway/options.ts";
 import type { Side } from "./addresses.ts";
 import { Dial, type DialEvents } from "./dial.ts";
 import type { DialedSession } from "./dialed-session.ts";
-import { LoginSlots } from "./login-slots.ts";
 import type { Tunnel } from "./tunnel.ts";
 
 /** A URL that has failed is tried last for this long. */
 const AVOIDED_MILLIS: Millis = 30_000;
+
+/** Ranks such a URL behind any number of uses of another one. */
+const AVOIDED_RANK = 2 ** 32;
 
 /** A dial that fails within this time was refused, and costs little to repeat. Its URL is not tried last.
  *  During a rolling restart, the server at that URL is back soon. Avoiding it would move the connections to
@@ -30,12 +32,11 @@ export class Destination extends ResumableRemote<never> {
   urlsOfItsTunnels: readonly string[] = [];
   /** Why the last login at the destination was refused; null if it was accepted. */
   refusal: (DialFailure & { readonly since: Millis; readonly lastAt: Millis }) | null = null;
-  readonly loginSlots = new LoginSlots();
   #urls: readonly ServerUrl[] = [];
   /** When each URL last failed, by `urlKey`. */
   readonly #failedAt = new Map<string, Millis>();
-  /** The sockets that are being opened, or belong to a connection, and their URLs. */
-  readonly #uses = new Map<Dial, string>();
+  /** The sockets that are being opened, or belong to a connection, by `urlKey`. */
+  readonly #uses = new Map<string, Set<Dial>>();
   #cancelProbe: (() => void) | null = null;
 
   /** `name`: the gateway name that must answer. */
@@ -90,7 +91,7 @@ export class Destination extends ResumableRemote<never> {
     };
     const dialNext = (): void => {
       dial = new Dial(this, left.shift()!, { greeted, failed });
-      this.#uses.set(dial, urlKey(dial.url));
+      this.#uses.getOrInsertComputed(urlKey(dial.url), () => new Set()).add(dial);
     };
     dialNext();
     return () => {
@@ -100,18 +101,17 @@ export class Destination extends ResumableRemote<never> {
   }
 
   #inOrder(now: Millis): ServerUrl[] {
-    const uses = Map.groupBy(this.#uses.values(), (key) => key);
     const rank = (url: ServerUrl): number => {
       const failedAt = this.#failedAt.get(urlKey(url)) ?? Number.NEGATIVE_INFINITY;
       const isAvoided = now - failedAt < AVOIDED_MILLIS;
-      return isAvoided ? this.#uses.size + 1 + failedAt : (uses.get(urlKey(url))?.length ?? 0);
+      return isAvoided ? AVOIDED_RANK + failedAt : (this.#uses.get(urlKey(url))?.size ?? 0);
     };
     return shuffled(this.tunnel.host.random, [...this.#urls]).sort((a, b) => rank(a) - rank(b));
   }
 
   /** The socket of this dial no longer counts as a use of its URL. */
   release(dial: Dial): void {
-    this.#uses.delete(dial);
+    this.#uses.get(urlKey(dial.url))?.delete(dial);
   }
 
   avoid(url: ServerUrl, now: Millis): void {
@@ -119,7 +119,6 @@ export class Destination extends ResumableRemote<never> {
   }
 
   tick(now: Millis): void {
-    this.loginSlots.tick(now);
     if (now < this.nextAt || this.#cancelProbe !== null) return;
     this.nextAt = NEVER;
     const greeted = (session: DialedSession): void => {

@@ -43,13 +43,13 @@ export class Dial implements DialRequest {
   cancel(): void {
     if (this.#isOver) return;
     this.#isOver = true;
-    this.#session?.close("Client Closed");
+    this.#session?.reset("Client Closed");
   }
 
   /** The socket is open, TLS handshake included. */
   opened(session: DialedSession): void {
     this.#session = session;
-    if (this.#isOver) session.close("Client Closed");
+    if (this.#isOver) session.reset("Client Closed");
     else if (this.firstLine !== null) session.egress.text(this.firstLine);
   }
 

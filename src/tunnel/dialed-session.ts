@@ -124,6 +124,13 @@ export class DialedSession extends TunnelSession {
     return optionsOf(tunnel.options.resumable, name);
   }
 
+  /** Closes a socket on which no login was sent. Anyone can cause such sockets. After an orderly close each
+   *  would keep its local port in TIME_WAIT for a minute, so 500 a second would use up all ports. */
+  reset(reason: CloseReason): void {
+    this.close(reason);
+    this.abort = true;
+  }
+
   /** Never called: the reader reports a message on this socket as a fault. */
   protected onMessage(): void {}
 

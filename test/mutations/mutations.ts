@@ -170,11 +170,11 @@ export const MUTATIONS: readonly Mutation[] = [
     tests: ["test/interop/tunnel/restarts.test.ts", "max_rate"],
   },
   {
-    what: "a failed login frees its slot at once, so peers make a tunnel dial without bound",
-    file: "src/tunnel/login-slots.ts",
-    from: " && now - at >= HELD_MILLIS",
-    to: "",
-    tests: ["test/tunnel/bad-input.test.ts", "one address"],
+    what: "the timeout of a silent peer counts as a refusal by the tunnel's destination",
+    file: "src/tunnel/connection.ts",
+    from: "if (relay === null) return this.#closeBeforeLogin(first);",
+    to: "if (relay === null && first !== dialed) return this.#closeBeforeLogin(first);",
+    tests: ["test/tunnel/bad-input.test.ts", "say nothing about the destination"],
   },
   {
     what: "a tunnel changes one byte of each large message",

@@ -11,11 +11,18 @@ setDefaultTimeout(60_000);
 
 const EAST = { gateway: "east", ...LOGIN };
 
-/** Each of `count` connections to west's tunnel answers the greeting with this text, and is opened again
- *  50 ms later. */
-function flood(world: Tunneled, from: string, count: number, answer: string): void {
+/** Each of `count` connections, by default to west's tunnel, answers the greeting with this text, and is
+ *  opened again 50 ms later. */
+function flood(
+  world: Tunneled,
+  from: string,
+  count: number,
+  answer: string,
+  to = "gw.west",
+  port = GATEWAY_PORT,
+): void {
   const dial = (): void =>
-    world.dial(from, "gw.west", GATEWAY_PORT, (peer) => {
+    world.dial(from, to, port, (peer) => {
       peer.onLine = () => {
         if (peer.lines.length > 1 || answer === "") return;
         peer.send(answer);
@@ -37,29 +44,54 @@ describe("before the login", () => {
 
   test.each([
     ["silence", "", {}],
+    ["half a CONNECT", 'CONNECT {"gateway":', {}],
     ["a wrong password", connectLine(wrong), {}],
     ["a password that only the cluster checks", connectLine(wrong) + infoLine(wrong), unchecked],
     ["a request to resume", `CONNECT {"gateway":"east","isthmus_tunnel":"resume"}\r\n`, unchecked],
-  ])("one address causes 16 dials of the cluster a second, and others connect: %s", (_, answer, keys) => {
+  ])("400 connections from a region's own addresses do not delay its login: %s", (_, answer, keys) => {
     const world = new Tunneled({}, keys);
-    const before = world.accepted.west.length;
-    flood(world, "attacker", 100, answer);
-    world.pass(2_900);
-    expect(world.accepted.west.length - before).toBeWithin(16, 3 * 16 + 1);
+    flood(world, "gw.east", 400, answer);
+    flood(world, "east", 400, answer, "gw.east", TUNNEL_PORT);
+    world.pass(300);
     expect(world.connect().dialer.got("PING").length).toBe(1);
   });
 
-  test("many addresses cause 256 dials, and our own cluster still reaches other regions", () => {
+  test("each connection causes one dial, and both end at the login timeout", () => {
     const world = new Tunneled();
     const before = world.accepted.west.length;
-    for (let address = 0; address < 40; address++) flood(world, `attacker-${address}`, 16, "");
+    flood(world, "attacker", 1_000, "");
     world.pass(1_000);
-    expect(world.accepted.west.length - before).toBe(256);
-    const own = world.open("west", "gw.west", TUNNEL_PORT)!;
-    world.pass(300);
-    expect(own.got("INFO").length).toBe(1);
-    world.pass(10_000);
+    expect(world.accepted.west.length - before).toBe(1_000);
+    world.pass(2_000);
     expect(world.west.tunnel.connections.size).toBe(0);
+    expect(world.accepted.west.slice(before).map(({ isClosed }) => isClosed)).toEqual(
+      Array(1_000).fill(true),
+    );
+  });
+
+  test("silent connections that a nats-server times out say nothing about the destination", () => {
+    const world = new Tunneled();
+    const peer = world.open("attacker", "gw.east", TUNNEL_PORT)!;
+    world.pass(300);
+    world.accepted.west.at(-1)!.send("-ERR 'Authentication Timeout'\r\n");
+    world.pass(300);
+    expect(peer.got("-ERR")).toEqual(["'Authentication Timeout'"]);
+    const destinations = [world.west.tunnel.cluster, world.east.tunnel.regions.get("west")!];
+    expect(destinations.map(({ refusal }) => refusal)).toEqual([null, null]);
+    expect(world.log).not.toContain("Error connecting");
+  });
+
+  test("tunnels whose cluster URLs lead to each other dial a bounded chain", () => {
+    const leadingTo = (host: string) => ({
+      gateway: { tunnel: { urls: [`nats://${host}:${GATEWAY_PORT}`], system_account: "SYS" } },
+    });
+    const world = new Tunneled(leadingTo("gw.west"), leadingTo("gw.east"));
+    let most = 0;
+    for (let i = 0; i < 120; i++) {
+      world.pass(500);
+      most = Math.max(most, world.west.tunnel.connections.size);
+    }
+    expect(most).toBeWithin(10, 200);
   });
 
   test("a flood of connections does not cause a tick for each", () => {

@@ -151,7 +151,7 @@ export class Tunneled extends World {
 
   /** Dials without letting time pass. `opened` is not called if the port refuses. */
   dial(from: string, to: string, port: number, opened: (peer: Peer) => void): void {
-    this.path(from, to);
+    if (!from.startsWith("gw.")) this.path(from, to);
     this.network.dial({ from, to, port, opened: (end) => opened(new Peer(this, end)), failed() {} });
   }
 
