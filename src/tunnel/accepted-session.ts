@@ -6,7 +6,7 @@ import type { UnfinishedMessage } from "../border/budgets/unfinished-message.ts"
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { Count } from "../lib/counters.ts";
 import { HELD_BYTES_MAX, INPUT_BYTES, UNKNOWN_LINE_BYTES } from "../lib/limits.ts";
-import { connect, readConnect } from "../protocol/connect.ts";
+import { connect } from "../protocol/connect.ts";
 import { type Fields, gatewayInfo } from "../protocol/documents.ts";
 import { Op } from "../protocol/op.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
@@ -21,13 +21,14 @@ import {
   type HandshakeTable,
 } from "../sessions/inter-server/handshake.ts";
 import { carriedBy } from "../wan/resumable/line-owners.ts";
-import { lineOf } from "./addresses.ts";
 import { refusalAt } from "./admission.ts";
 import type { TunnelConnection } from "./connection.ts";
 import type { DialedSession } from "./dialed-session.ts";
 import { greetingField, type Purpose, readPurpose } from "./greeting.ts";
+import { lineOf, READERS } from "./known-fields.ts";
 import { redialAnnounced } from "./redial.ts";
 import { TunnelSession } from "./session.ts";
+import type { Sightings } from "./sightings.ts";
 
 export class AcceptedSession extends TunnelSession {
   readonly kind = Kind.GatewayInbound;
@@ -50,6 +51,10 @@ export class AcceptedSession extends TunnelSession {
 
   get opposite(): DialedSession | null {
     return this.connection.dialed;
+  }
+
+  protected get unknown(): Sightings {
+    return this.connection.tunnel.unknown;
   }
 
   /** This socket may buffer up to its full `pendingMax`, so that interest can wait here while the resumable
@@ -161,7 +166,7 @@ class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, Accepte
   }
 
   checkLogin(now: Millis): void {
-    const fields = this.session.readDocument(readConnect);
+    const fields = this.session.readDocument(READERS.CONNECT);
     if (fields !== null) this.#authorize(fields, now);
   }
 
@@ -181,6 +186,7 @@ class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, Accepte
     const { session } = this;
     const { connection, login, side } = session;
     const isOffered = side === "wan" && offersResumable(connection.tunnel.options.resumable);
+    session.logUnknown("CONNECT", login!.fields);
     connection.admitted();
     if (isOffered && login!.asked.resumableVersion > 0) this.#requestResumable();
     else this.on("Open", now);
@@ -228,7 +234,7 @@ class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, Accepte
 
   identify(now: Millis): void {
     const { session } = this;
-    const fields = session.readDocument();
+    const fields = session.readInfo("first");
     if (fields === null) return;
     const { gateway, serverId, serverName, version } = gatewayInfo(fields);
     const named = session.login!.asked.gateway;
@@ -243,7 +249,7 @@ class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, Accepte
 
   passInfo(now: Millis): void {
     const { session } = this;
-    const fields = session.readDocument();
+    const fields = session.readInfo("later");
     if (fields !== null) session.connection.relay!.passInfo(fields, session.opposite!, now);
   }
 }

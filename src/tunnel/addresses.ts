@@ -4,13 +4,11 @@
 import { authority } from "../lib/system-error.ts";
 import { type Fields, text } from "../protocol/documents.ts";
 import { urlKey } from "../sessions/gateway/options.ts";
+import { lineOf } from "./known-fields.ts";
 import type { TunnelOptions } from "./options.ts";
 
 /** The side of the tunnel that a line goes to. */
 export type Side = "cluster" | "wan";
-
-/** Fields with this prefix apply to one hop only, and are never passed on. */
-const OWN_PREFIX = "isthmus_";
 
 /** Returns the URLs of a region, as `host:port`, for an INFO that goes to our cluster or to the WAN. Our
  *  cluster gets the URLs of our tunnels. Returns null if the region has no entry in `gateway.gateways`.
@@ -23,9 +21,8 @@ export function urlsTowards(side: Side, region: string, options: TunnelOptions):
   return urls?.map(urlKey) ?? null;
 }
 
-/** Whether the INFO can pass as it is. */
-export function hasNoAddresses(info: Fields): boolean {
-  return !info.has("gateway_urls") && !info.has("gateway_url") && !info.keys().some(isOwnField);
+export function hasAddresses(info: Fields): boolean {
+  return info.has("gateway_urls") || info.has("gateway_url");
 }
 
 /** Returns the INFO with these URLs. The list must not be empty: only a non-empty list makes a nats-server
@@ -33,14 +30,4 @@ export function hasNoAddresses(info: Fields): boolean {
 export function infoWith(info: Fields, urls: readonly string[], more: object = {}): string {
   const own = text(info, "gateway_url") === "" ? {} : { gateway_url: urls[0] };
   return lineOf("INFO", info, { gateway_urls: urls, ...own, ...more });
-}
-
-/** Returns the INFO or CONNECT without the fields of the sender's tunnel, and with those of `changes`. */
-export function lineOf(verb: "INFO" | "CONNECT", fields: Fields, changes: object): string {
-  const kept = [...fields].filter(([name]) => !isOwnField(name));
-  return `${verb} ${JSON.stringify({ ...Object.fromEntries(kept), ...changes })}\r\n`;
-}
-
-function isOwnField(name: string): boolean {
-  return name.startsWith(OWN_PREFIX);
 }

@@ -11,10 +11,10 @@ import { printableName } from "../lib/printable.ts";
 import type { Connect } from "../protocol/connect.ts";
 import type { DialFailure } from "../sessions/common/close.ts";
 import type { ServerUrl } from "../sessions/dialing/server-url.ts";
-import { lineOf } from "./addresses.ts";
 import { Dial } from "./dial.ts";
 import type { DialedSession } from "./dialed-session.ts";
 import { TUNNEL_FIELD } from "./greeting.ts";
+import { lineOf } from "./known-fields.ts";
 import type { TunnelSession } from "./session.ts";
 import type { Tunnel } from "./tunnel.ts";
 

@@ -135,7 +135,7 @@ export class TunnelConnection {
     if (direction === "inbound") accepted.arriving = new UnfinishedMessage(budget);
   }
 
-  /** The dialer has sent its first INFO, which is in the frame. */
+  /** The dialer has sent its first INFO. */
   identified(info: Fields, now: Millis): void {
     const { tunnel, accepted, direction } = this;
     if (direction === "inbound" && accepted.login!.purpose === null && !this.#keepsDirectDialer(info)) return;

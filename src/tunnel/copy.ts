@@ -17,7 +17,6 @@ const VERBS: Readonly<Partial<Record<Op, Uint8Array>>> = {
   [Op.Ping]: bytesOf("PING"),
   [Op.Pong]: bytesOf("PONG"),
   [Op.Ok]: bytesOf("+OK"),
-  [Op.Info]: bytesOf("INFO"),
   [Op.Subscribe]: bytesOf("RS+"),
   [Op.Unsubscribe]: bytesOf("RS-"),
   [Op.AccountAdd]: bytesOf("A+"),
@@ -45,7 +44,7 @@ export function copyMessage(frame: Frame, egress: Egress): number {
   return at - from;
 }
 
-/** @hot Writes the protocol line in the frame. `op` is neither a message, a CONNECT nor an -ERR. */
+/** @hot Writes the protocol line in the frame. `op` is no message, INFO, CONNECT or -ERR. */
 export function copyLine(op: Op, { buf, lineFrom, lineTo }: Frame, egress: Egress): void {
   const verb = VERBS[op]!;
   const from = egress.reserve(verb.length + SEPARATOR_BYTES + lineTo - lineFrom);

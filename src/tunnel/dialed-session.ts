@@ -20,12 +20,13 @@ import { type ActionOf, Handshake, type HandshakeTable } from "../sessions/inter
 import { carriedBy } from "../wan/resumable/line-owners.ts";
 import { isPlain, type ResumableOptions } from "../wan/resumable/options.ts";
 import type { AcceptedSession } from "./accepted-session.ts";
-import { lineOf } from "./addresses.ts";
 import type { TunnelConnection } from "./connection.ts";
 import type { Dial } from "./dial.ts";
 import { type Purpose, readGreeting, TUNNEL_FIELD, type TunnelGreeting } from "./greeting.ts";
+import { lineOf } from "./known-fields.ts";
 import { Resumption } from "./resumption.ts";
 import { TunnelSession } from "./session.ts";
+import type { Sightings } from "./sightings.ts";
 
 /** Maximum time until the peer's first INFO. A nats-server sends it at once. A tunnel across the WAN gets
  *  more time, because it must first dial its own cluster, and may wait there for a server that does not
@@ -73,6 +74,10 @@ export class DialedSession extends TunnelSession {
 
   get opposite(): AcceptedSession | null {
     return this.connection?.accepted ?? null;
+  }
+
+  protected get unknown(): Sightings {
+    return this.dial.destination.tunnel.unknown;
   }
 
   /** Identifies the peer process: it is equal for all sockets that lead to that process. */
@@ -208,7 +213,7 @@ const STEPS: HandshakeTable<DialedStep, DialedResult, ActionOf<DialedHandshake>>
 class DialedHandshake extends Handshake<DialedSession, DialedStep, DialedResult> {
   greeted(now: Millis): void {
     const { session } = this;
-    const fields = session.readDocument();
+    const fields = session.readInfo("first");
     if (fields === null) return;
     const { serverId, serverName, version } = gatewayInfo(fields);
     Object.assign(session, { serverId, serverName, version });
@@ -232,7 +237,7 @@ class DialedHandshake extends Handshake<DialedSession, DialedStep, DialedResult>
 
   passInfo(now: Millis): void {
     const { session } = this;
-    const fields = session.readDocument();
+    const fields = session.readInfo("later");
     if (fields === null) return;
     if (!fields.has(REPORT_FIELD)) return session.connection!.relay!.passInfo(fields, session.opposite!, now);
     session.report = readReport(fields.get(REPORT_FIELD), session.dial.remote, session.report);

@@ -13,12 +13,13 @@ import { Op } from "../protocol/op.ts";
 import { denyWaiting } from "../sessions/gateway/waiting-denied.ts";
 import type { AcceptedSession } from "./accepted-session.ts";
 import { type AccountRules, type TunnelAccount, TunnelAccounts } from "./accounts.ts";
-import { hasNoAddresses, infoWith, urlsTowards } from "./addresses.ts";
+import { hasAddresses, infoWith, urlsTowards } from "./addresses.ts";
 import type { TunnelConnection } from "./connection.ts";
 import { copyLine, copyMessage } from "./copy.ts";
 import type { DialedSession } from "./dialed-session.ts";
 import type { TunnelHost } from "./host.ts";
 import { InterestFilter } from "./interest-filter.ts";
+import { isUnknownCommand, lineOf } from "./known-fields.ts";
 import type { TunnelSession } from "./session.ts";
 
 const CROSSINGS = {
@@ -124,15 +125,16 @@ export class Relay {
     this.passLine(op, this.accepted);
   }
 
-  /** Passes on the INFO in the frame; `fields` is its parsed content. Gossip about a region without an entry
-   *  is left out: the nats-server would dial that region directly. */
+  /** Passes on the known fields of an INFO. Gossip about a region without an entry is left out: the
+   *  nats-server would dial that region directly. */
   passInfo(fields: Fields, to: TunnelSession, now: Millis): void {
+    if (to.closing !== null || isUnknownCommand(fields)) return;
     const { tunnel } = this.connection;
     const { gateway, command, commandPayload } = gatewayInfo(fields);
     const name = to === this.accepted && command >= 2 ? commandAccount(commandPayload) : null;
     if (name !== null)
       this.accounts.heard(this.accounts.named(name), command === 2 ? "Start" : "Complete", now);
-    if (hasNoAddresses(fields)) return this.passLine(Op.Info, to);
+    if (!hasAddresses(fields)) return to.egress.text(lineOf("INFO", fields));
     const isOwn = gateway === tunnel.options.identity.gateway;
     const urls = (isOwn && this.redirection) || urlsTowards(to.side, gateway, tunnel.options);
     if (urls !== null) to.egress.text(infoWith(fields, urls));

@@ -1,6 +1,7 @@
 // One of the two sockets of a tunneled connection: what the accepted and the dialed one have in common.
 
 import type { Millis } from "../lib/clock.ts";
+import type { Fields } from "../protocol/documents.ts";
 import { Op } from "../protocol/op.ts";
 import { GATEWAY } from "../protocol/verbs.ts";
 import { reasonOfError } from "../sessions/common/close.ts";
@@ -9,7 +10,9 @@ import { ProtocolSession } from "../sessions/common/protocol-session.ts";
 import type { Connection } from "../sessions/common/session.ts";
 import type { Side } from "./addresses.ts";
 import type { TunnelHost } from "./host.ts";
+import { isUnknownCommand, type JsonVerb, READERS, unknownParts } from "./known-fields.ts";
 import type { TunnelOptions } from "./options.ts";
+import type { Sightings } from "./sightings.ts";
 
 /** This many messages or interest lines count as one line towards the limit of lines per event loop turn,
  *  because copying them is cheap. */
@@ -30,6 +33,8 @@ export abstract class TunnelSession extends ProtocolSession {
   peerError: string | null = null;
   /** The other socket of the connection; null while there is none. */
   abstract readonly opposite: TunnelSession | null;
+  /** The tunnel's list of what it has left out of INFO and CONNECT. */
+  protected abstract readonly unknown: Sightings;
   /** The opposite socket is paused while more bytes than this are pending for this socket outside its
    *  queue. */
   abstract readonly unsortedBytesMax: number;
@@ -81,6 +86,23 @@ export abstract class TunnelSession extends ProtocolSession {
   /** The time at which the connection is closed as stale, unless the peer sends something before. */
   protected get silentAt(): Millis {
     return aliveAt(this, this.core.now()) + SILENT_MILLIS;
+  }
+
+  /** Returns the fields of the INFO in the frame. If it is unreadable, closes the connection, as a
+   *  nats-server does, and returns null. The first INFO cannot be left out, because a nats-server would take
+   *  the peer's name from the next one. So it must not be an unknown command. */
+  readInfo(which: "first" | "later"): Fields | null {
+    const fields = this.readDocument(READERS.INFO);
+    if (fields === null) return null;
+    this.logUnknown("INFO", fields);
+    if (which === "later" || !isUnknownCommand(fields)) return fields;
+    this.closeForFault("verb-unknown");
+    return null;
+  }
+
+  /** Logs what will not be passed on, unless the tunnel has logged it before. */
+  logUnknown(verb: JsonVerb, fields: Fields): void {
+    for (const part of unknownParts(verb, fields)) this.unknown.note(part, this.name, this.core.now());
   }
 
   /** The peer has sent the -ERR in the frame. */

@@ -19,7 +19,7 @@ export class Sightings {
   readonly #all = new Map<string, Sighting>();
 
   /** `isNew` is called for each name that is not in the list. */
-  constructor(private readonly isNew: (name: string) => void) {}
+  constructor(private readonly isNew: (name: string, detail: string) => void) {}
 
   note(text: string, detail: string, now: Millis): void {
     const name = printableName(text);
@@ -27,7 +27,7 @@ export class Sightings {
     this.#all.delete(name);
     this.#all.set(name, { name, detail, since: since ?? now, lastAt: now });
     if (this.#all.size > NAMES_MAX) this.#all.delete(this.#all.keys().next().value!);
-    else if (since === undefined) this.isNew(name);
+    else if (since === undefined) this.isNew(name, detail);
   }
 
   forget(isOver: (sighting: Sighting) => boolean): void {

@@ -41,6 +41,10 @@ export class Tunnel {
   /** Regions without an entry in `gateway.gateways`. The detail is "refused" if the region tried to connect,
    *  and "" if only gossip named it. */
   readonly unlisted: Sightings;
+  /** What the tunnel has left out of INFO and CONNECT. The detail names the socket that received it. */
+  readonly unknown = new Sightings((part, peer) =>
+    this.host.world.log.warn(`${peer} - This version does not know ${part}, and leaves it out (logged once)`),
+  );
   readonly census: Census;
   readonly budgets: RegionBudgets;
   /** Called for each connection that was ready and has ended, while it still has its counts. */
