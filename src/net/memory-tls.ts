@@ -152,6 +152,7 @@ function secureSocketOf(secure: TLSSocket): SecureSocket {
   return {
     authorized: secure.authorized,
     getPeerX509Certificate: () => secure.getPeerX509Certificate() as X509Certificate | undefined,
+    getPeerCertificate: () => secure.getPeerCertificate(true),
     getCipher: () => secure.getCipher(),
     getTLSVersion: () => secure.getProtocol(),
   };

@@ -15,13 +15,15 @@ export class Authority {
   readonly #dir: string;
   readonly #name: string;
 
-  constructor(dir: string, name: string, signer?: Authority) {
+  /** `digest`: the hash in the signature of the authority's own certificate. */
+  constructor(dir: string, name: string, signer?: Authority, digest = "sha256") {
     this.#dir = dir;
     this.#name = name;
     const subject = ["-subj", `/CN=${name}`];
     openssl([
       "req",
       "-x509",
+      `-${digest}`,
       ...FRESH_KEY,
       ...subject,
       ...(signer === undefined ? [] : ["-CA", signer.certificate, "-CAkey", signer.#key]),
@@ -43,7 +45,8 @@ export class Authority {
   }
 
   /** A tls block for a server at 127.0.0.1, with a certificate for both server and client use. */
-  tls(holder: string, { subject = `/CN=${holder}`, names = HERE, days = 30 }: Certified = {}): JsonObject {
+  tls(holder: string, certified: Certified = {}): JsonObject {
+    const { subject = `/CN=${holder}`, names = HERE, days = 30, digest = "sha256" } = certified;
     const file = (suffix: string) => join(this.#dir, `${this.#name}-${holder}.${suffix}`);
     openssl(["req", ...FRESH_KEY, "-subj", subject, "-keyout", file("key"), "-out", file("csr")]);
     const extensions = `subjectAltName=${names}\nextendedKeyUsage=serverAuth,clientAuth\n`;
@@ -52,6 +55,7 @@ export class Authority {
       [
         "x509",
         "-req",
+        `-${digest}`,
         "-in",
         file("csr"),
         ...signer,
@@ -65,6 +69,15 @@ export class Authority {
       extensions,
     );
     return { cert_file: file("pem"), key_file: file("key"), ca_file: this.certificate, timeout: 5 };
+  }
+
+  /** The same from a new intermediate authority, whose certificate is signed with `digest` and follows the
+   *  holder's in cert_file. */
+  chained(holder: string, digest: string): JsonObject {
+    const intermediate = new Authority(this.#dir, `${this.#name}-${holder}`, this, digest);
+    const block = intermediate.tls(holder);
+    appendFileSync(block["cert_file"] as string, readFileSync(intermediate.certificate));
+    return { ...block, ca_file: this.certificate };
   }
 
   /** The same with a ca_file that no other holder has. */
@@ -92,6 +105,8 @@ export interface Certified {
   readonly names?: string;
   /** Period of validity; negative for a certificate that has already expired. */
   readonly days?: number;
+  /** The hash in its signature, as openssl names it. */
+  readonly digest?: string;
 }
 
 const FRESH_KEY = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"];

@@ -1,6 +1,7 @@
 // Reads certificates: the names in them, their validity and their key.
 
 import { createHash, X509Certificate } from "node:crypto";
+import { getCACertificates } from "node:tls";
 import type { Millis } from "../../lib/clock.ts";
 import type { CertificateNames } from "../../sessions/common/transport.ts";
 import type { TlsFiles } from "./options.ts";
@@ -45,6 +46,28 @@ export function leadsToAuthority({ cert, ca }: TlsFiles): boolean {
     for (const issuer of intermediates) if (hasSigned(issuer, certificate)) chain.add(issuer);
   }
   return false;
+}
+
+/** The OIDs of the signature algorithms that nats-server accepts in certificates: RSA and ECDSA with SHA-256,
+ *  SHA-384 or SHA-512, RSA-PSS, and Ed25519. Bun's TLS library also accepts SHA-1. */
+const SECURE_SIGNATURE = /^1\.(2\.840\.113549\.1\.1\.1[0-3]|2\.840\.10045\.4\.3\.[2-4]|3\.101\.112)$/;
+
+/** Returns why a verified chain, which begins with the peer's certificate, must still be refused; null if it
+ *  has no insecure signature. A signature does not count if its certificate is trusted itself, or comes after
+ *  one that a trusted authority has signed. `authorities` is in PEM; null: those of the system. */
+export function refusalOfChain(chain: readonly X509Certificate[], authorities: string | null): string | null {
+  const at = chain.findIndex(
+    (each) => !SECURE_SIGNATURE.test(each.signatureAlgorithmOid) && !each.verify(each.publicKey),
+  );
+  const insecure = chain[at];
+  if (insecure === undefined) return null;
+  const isNeedless = certificatesIn(authorities ?? getCACertificates().join("\n")).some(
+    (authority) =>
+      authority.fingerprint256 === insecure.fingerprint256 ||
+      chain.slice(0, at).some((each) => hasSigned(authority, each)),
+  );
+  const algorithm = insecure.signatureAlgorithm ?? insecure.signatureAlgorithmOid;
+  return isNeedless ? null : `certificate "${subjectOf(insecure)}" has an insecure signature (${algorithm})`;
 }
 
 function certificatesIn(pem: string | null): X509Certificate[] {

@@ -8,7 +8,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { TLSOptions } from "bun";
 import type { Millis } from "../../lib/clock.ts";
 import type { CertificateNames } from "../../sessions/common/transport.ts";
-import { isIssuedBy, keyDigestOf, namesOf, validityOf } from "./certificate.ts";
+import { isIssuedBy, keyDigestOf, namesOf, refusalOfChain, validityOf } from "./certificate.ts";
 import { bunOptions, checkOptions, nodeOptions, type TlsFiles, type TlsOptions } from "./options.ts";
 
 /** TLS details of a connection, as monitoring shows them: "1.3", "TLS_AES_128_GCM_SHA256". */
@@ -32,8 +32,16 @@ export type ServerNames = readonly [name: string] | readonly [name: string, host
 export interface SecureSocket {
   readonly authorized: boolean;
   getPeerX509Certificate?(): X509Certificate | undefined;
+  /** With false, Bun's sockets return the whole chain: the opposite of node:tls. */
+  getPeerCertificate?(isAbbreviated: false): ChainLink | null | undefined;
   getCipher(): { readonly name?: string | null; readonly standardName?: string | null } | undefined;
   getTLSVersion(): string | null;
+}
+
+/** A certificate in DER, and its issuer. The issuer of a root is the root itself. */
+interface ChainLink {
+  readonly raw?: Buffer;
+  readonly issuerCertificate?: ChainLink;
 }
 
 /** One tls block. Its certificate can be renewed: new handshakes use the new one, and open connections stay
@@ -124,11 +132,11 @@ export class TlsContext {
    *  the call we cannot compare pins, so the peer is then refused if any are configured. Call `refusal` once
    *  the connection is open: it returns the reason to close it, or null. */
   webSocketClient(names: ServerNames): { readonly tls: TLSOptions; refusal(): string | null } {
-    const { pinned, insecure } = this.#options;
+    const { pinned, insecure, ca } = this.#options;
     let refusal = pinned.length === 0 ? null : NOT_PINNED;
     const checkServerIdentity = (_host: string, { raw }: { readonly raw: Buffer }): Error | undefined => {
       const certificate = new X509Certificate(raw);
-      refusal = insecure || isFor(certificate, names) ? this.#refusalByPins(certificate) : OTHER_NAME;
+      refusal = (insecure ? null : refusalOfLone(certificate, names, ca)) ?? this.#refusalByPins(certificate);
       return refusal === null ? undefined : new Error(refusal);
     };
     return {
@@ -174,7 +182,7 @@ export class TlsContext {
     if (!success) return reasonOf(error);
     if (verify && socket.getPeerX509Certificate?.() === undefined) return "client sent no certificate";
     if (verify && !socket.authorized) return reasonOf(error);
-    return this.#unpinned(socket);
+    return (verify ? this.#insecurelySigned(socket) : null) ?? this.#unpinned(socket);
   }
 
   /** The reason to refuse a server that we connected to; null if it is accepted. */
@@ -188,11 +196,24 @@ export class TlsContext {
     // Bun checks the name last, so this error code means that the authority and the dates are valid.
     const hasOtherName = (error as { code?: string } | null)?.code === "ERR_TLS_CERT_ALTNAME_INVALID";
     if (hasOtherName && isFor(socket.getPeerX509Certificate?.(), [name, other]))
-      return this.#unpinned(socket);
+      return this.#refusalOfNamedServer(socket);
     if (!success && !(insecure && isUnverifiedOnly(socket, error))) return reasonOf(error);
     if (!insecure && !socket.authorized) return error?.message ?? "certificate not verified";
     if (!insecure && !isFor(socket.getPeerX509Certificate?.(), [name, other])) return OTHER_NAME;
-    return this.#unpinned(socket);
+    return this.#refusalOfNamedServer(socket);
+  }
+
+  #refusalOfNamedServer(socket: SecureSocket): string | null {
+    return (this.#options.insecure ? null : this.#insecurelySigned(socket)) ?? this.#unpinned(socket);
+  }
+
+  #insecurelySigned(socket: SecureSocket): string | null {
+    const links = new Set([socket.getPeerCertificate?.(false)]);
+    for (const link of links) links.add(link?.issuerCertificate);
+    const chain = [...links].flatMap((link) =>
+      link?.raw === undefined ? [] : new X509Certificate(link.raw),
+    );
+    return refusalOfChain(chain, this.#options.ca);
   }
 
   /** The reason to refuse a certificate that verifies but is not pinned; null if it is accepted. */
@@ -222,7 +243,14 @@ const TWO_LABELS = /^[^.]+\.[^.]+\.?$/;
 
 /** For `checkServerIdentity` of fetch, which replaces Bun's own check of the name. */
 export function checkServerName(host: string, { raw }: { readonly raw: Buffer }): Error | undefined {
-  return isFor(new X509Certificate(raw), [host]) ? undefined : new Error(OTHER_NAME);
+  const refusal = refusalOfLone(new X509Certificate(raw), [host], null);
+  return refusal === null ? undefined : new Error(refusal);
+}
+
+/** The reason to refuse a verified server of a fetch or a WebSocket. There Bun shows no intermediate
+ *  certificates, so their signatures cannot be checked. */
+function refusalOfLone(certificate: X509Certificate, names: ServerNames, ca: string | null): string | null {
+  return isFor(certificate, names) ? refusalOfChain([certificate], ca) : OTHER_NAME;
 }
 
 /** Whether the certificate is valid for one of the names. As in nats-server, a wildcard matches the first

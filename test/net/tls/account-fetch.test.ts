@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { fetchAccount } from "../../../src/net/account-fetch.ts";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import { describeUnless } from "../../lab/skip.ts";
+import { tlsOf } from "../scripts.ts";
 
 const why = whyNoCertificates();
 
@@ -34,4 +35,13 @@ describeUnless(why, "the certificate of a resolver", () => {
       expect(fetched.jwt).toBe(jwt);
     },
   );
+
+  test("a certificate that is signed with SHA-1 is refused", async () => {
+    const { cert, key, ca } = await tlsOf(new Authority(dir, "old").tls("resolver", { digest: "sha1" }));
+    const tls = { cert: cert!, key: key! };
+    await using server = Bun.serve({ hostname: "127.0.0.1", port: 0, tls, fetch: () => new Response("jwt") });
+    const own = { cert: null, key: null, ca, insecure: false };
+    const fetched = await fetchAccount(`https://127.0.0.1:${server.port}/`, "KEY", () => own);
+    expect(fetched).toEqual({ jwt: null, why: expect.stringContaining("insecure signature") });
+  });
 });

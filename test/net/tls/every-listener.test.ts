@@ -75,6 +75,8 @@ describeUnless(why, "TLS of every listener", () => {
   let own: TlsOptions;
   let ours: JsonObject;
   let theirs: JsonObject;
+  let sha1: JsonObject;
+  let sha1Issuer: JsonObject;
   let theirAuthority: string;
   let pin: string;
   const ends: (() => unknown)[] = [];
@@ -83,6 +85,8 @@ describeUnless(why, "TLS of every listener", () => {
     const authority = new Authority(dir, "ours");
     own = await tlsOf(authority.tls("own"));
     ours = authority.tls("peer");
+    sha1 = authority.tls("old", { digest: "sha1" });
+    sha1Issuer = authority.chained("chained", "sha1");
     theirs = new Authority(dir, "theirs").tls("peer");
     theirAuthority = (await tlsOf(theirs)).ca!;
     pin = keyDigestOf(new X509Certificate((await tlsOf(ours)).cert!));
@@ -140,6 +144,8 @@ describeUnless(why, "TLS of every listener", () => {
       "no certificate where one is required": await isAccepted({ verify }, { certificate: null }),
       "our authority": await isAccepted({ verify }, { certificate: ours }),
       "another authority": await isAccepted({ verify }, { certificate: theirs }),
+      "signed with SHA-1": await isAccepted({ verify }, { certificate: sha1 }),
+      "its issuer signed with SHA-1": await isAccepted({ verify }, { certificate: sha1Issuer }),
       pinned: await isAccepted({ verify, pinned: [pin] }, { certificate: ours }),
       "not pinned": await isAccepted({ verify, pinned: ["00"] }, { certificate: ours }),
       "the authority before a renewal": await isAccepted(
@@ -162,6 +168,8 @@ describeUnless(why, "TLS of every listener", () => {
       "no certificate where one is required": !asks,
       "our authority": true,
       "another authority": !asks,
+      "signed with SHA-1": !asks,
+      "its issuer signed with SHA-1": !asks,
       pinned: true,
       "not pinned": !asks,
       "the authority before a renewal": !asks,
