@@ -4,6 +4,7 @@ import { writeFileSync } from "node:fs";
 import { withoutSecrets } from "../config/schema/secrets.ts";
 import { PRODUCT_VERSION } from "../lib/version.ts";
 import type { Invocation } from "./command.ts";
+import { hideSubjects, withoutSubjects } from "./diag-subjects.ts";
 import type { Out } from "./output.ts";
 import type { ServerClient } from "./server-client.ts";
 
@@ -72,8 +73,9 @@ async function collect(server: ServerClient): Promise<{ files: Map<string, strin
     const { status, body } = await server.request(path);
     const isProbe = name === "healthz.json" || name === "readyz.json";
     if (status !== 200 && !isProbe) missing.push(name);
-    if (name === "log.txt" && status === 200) files.set(name, (body as { lines: string[] }).lines.join(""));
-    else files.set(name, typeof body === "string" ? body : pretty(body));
+    const content =
+      name === "log.txt" && status === 200 ? (body as { lines: string[] }).lines.join("") : body;
+    files.set(name, typeof content === "string" ? withoutSubjects(content) : pretty(content));
   }
   return { files, missing };
 }
@@ -85,7 +87,7 @@ function about(server: ServerClient, missing: readonly string[]): object {
     system: { platform: process.platform, arch: process.arch, node_api: process.versions.node },
     asked: server.address,
     missing,
-    secrets: "removed: passwords, tokens, seeds, JWTs, and users and passwords in URLs",
+    secrets: "removed: passwords, tokens, seeds, JWTs, users and passwords in URLs, and subjects of traffic",
   };
 }
 
@@ -99,5 +101,5 @@ function summary(file: string, count: number, missing: readonly string[], server
 }
 
 function pretty(value: unknown): string {
-  return `${JSON.stringify(value, null, 2)}\n`;
+  return `${JSON.stringify(value, hideSubjects, 2)}\n`;
 }

@@ -9,7 +9,11 @@ import { createUser } from "@nats-io/nkeys";
 import { connect } from "@nats-io/transport-node";
 import { IsthmusProcess, isthmus } from "../lab/admin.ts";
 import { ISTHMUS_COMMAND } from "../lab/member.ts";
+import { freePort } from "../lab/ports.ts";
 import { guardProcesses } from "../lab/process.ts";
+import { dialAsGateway } from "../lab/raw/raw-gateway.ts";
+import { RawLink } from "../lab/raw/raw-link.ts";
+import { until } from "../lab/wait.ts";
 
 setDefaultTimeout(30_000);
 guardProcesses();
@@ -127,6 +131,36 @@ test("the archive from the admin socket is complete and has no secrets", async (
   for (const secret of ["sesame-1", SEED, HASH]) expect(readFileSync(server.file, "utf8")).toContain(secret);
   raw.end();
   await client.close();
+});
+
+test("the archive has no subjects of messages or subscriptions", async () => {
+  const port = freePort();
+  const deny = { deny: ["denied.>"] };
+  server = await IsthmusProcess.start(dir, {
+    trace: true,
+    authorization: { users: [{ user: "u", password: "p", permissions: { publish: deny, subscribe: deny } }] },
+    gateway: { name: "HERE", listen: `127.0.0.1:${port}` },
+  });
+  const client = await RawLink.dial(Number(server.ports.nats[0]!.split(":").at(-1)));
+  client.send('CONNECT {"user":"u","pass":"p"}\r\nSUB > 1\r\nSUB denied.sesame 2\r\n');
+  client.send('PUB denied."sesame 0\r\n\r\nPING\r\n');
+  await client.next("PONG");
+  const gateway = await dialAsGateway(port, { gateway: "THERE" });
+  for (const subject of ["reset.sesame", "sesame", "invalid.ses\rame.sesame"])
+    gateway.send(`RMSG $G ${subject} 0\r\n\r\n`);
+  gateway.send("RMSG $G reset.sesame\r\n");
+  const log = await server.process.logged(/near .*sesame/).then(() => server!.process.log);
+  for (const source of [/Publish to .*sesame/, /Subscription to .*sesame/, /<<- .*sesame/, /name: .*sesame/])
+    expect(log).toMatch(source);
+  const traffic = async () => (await fetch(`${server!.ports.monitoring[0]}/trafficz?period=hour`)).text();
+  await until("the traffic is counted", async () => (await traffic()).includes("reset.sesame"));
+  const file = join(dir, "report.tar.gz");
+  await isthmus("diag", "-o", file, "--admin", server.socket);
+  const files = await filesOf(file);
+  expect([...files].filter(([, text]) => text.includes("sesame"))).toEqual([]);
+  expect(files.get("trafficz.json")).toContain('"pattern": "reset.***"');
+  expect(files.get("config.json")).toContain("denied.>");
+  for (const link of [client, gateway]) link.close();
 });
 
 test("the archive from the monitoring port lists missing parts, and no file is overwritten", async () => {
