@@ -72,11 +72,12 @@ export class Authority {
   }
 
   /** The same from a new intermediate authority, whose certificate is signed with `digest` and follows the
-   *  holder's in cert_file. */
-  chained(holder: string, digest: string): JsonObject {
+   *  holder's in cert_file. `before`: certificate files to put between the two. */
+  chained(holder: string, digest: string, ...before: string[]): JsonObject {
     const intermediate = new Authority(this.#dir, `${this.#name}-${holder}`, this, digest);
     const block = intermediate.tls(holder);
-    appendFileSync(block["cert_file"] as string, readFileSync(intermediate.certificate));
+    for (const file of [...before, intermediate.certificate])
+      appendFileSync(block["cert_file"] as string, readFileSync(file));
     return { ...block, ca_file: this.certificate };
   }
 

@@ -52,22 +52,26 @@ export function leadsToAuthority({ cert, ca }: TlsFiles): boolean {
  *  SHA-384 or SHA-512, RSA-PSS, and Ed25519. Bun's TLS library also accepts SHA-1. */
 const SECURE_SIGNATURE = /^1\.(2\.840\.113549\.1\.1\.1[0-3]|2\.840\.10045\.4\.3\.[2-4]|3\.101\.112)$/;
 
-/** Returns why a verified chain, which begins with the peer's certificate, must still be refused; null if it
- *  has no insecure signature. A signature does not count if its certificate is trusted itself, or comes after
- *  one that a trusted authority has signed. `authorities` is in PEM; null: those of the system. */
-export function refusalOfChain(chain: readonly X509Certificate[], authorities: string | null): string | null {
-  const at = chain.findIndex(
-    (each) => !SECURE_SIGNATURE.test(each.signatureAlgorithmOid) && !each.verify(each.publicKey),
-  );
-  const insecure = chain[at];
+/** Returns why the certificates that a peer has sent must be refused, although they verify; null if they need
+ *  no insecure signature. The peer's own comes first, and the others are in any order. The signature of a
+ *  trusted certificate does not count. `authorities` is in PEM; null: those of the system. */
+export function refusalOfChain(sent: readonly X509Certificate[], authorities: string | null): string | null {
+  const insecure = sent.find((each) => !isSecurelySigned(each) && !each.verify(each.publicKey));
   if (insecure === undefined) return null;
-  const isNeedless = certificatesIn(authorities ?? getCACertificates().join("\n")).some(
-    (authority) =>
-      authority.fingerprint256 === insecure.fingerprint256 ||
-      chain.slice(0, at).some((each) => hasSigned(authority, each)),
-  );
+  const trusted = certificatesIn(authorities ?? getCACertificates().join("\n"));
+  const reached = new Set(sent.slice(0, 1));
+  for (const certificate of reached) {
+    if (trusted.some(({ raw }) => raw.equals(certificate.raw))) return null;
+    if (!isSecurelySigned(certificate)) continue;
+    for (const issuer of [...trusted, ...sent.filter(({ ca }) => ca)])
+      if (hasSigned(issuer, certificate)) reached.add(issuer);
+  }
   const algorithm = insecure.signatureAlgorithm ?? insecure.signatureAlgorithmOid;
-  return isNeedless ? null : `certificate "${subjectOf(insecure)}" has an insecure signature (${algorithm})`;
+  return `certificate "${subjectOf(insecure)}" has an insecure signature (${algorithm})`;
+}
+
+function isSecurelySigned({ signatureAlgorithmOid }: X509Certificate): boolean {
+  return SECURE_SIGNATURE.test(signatureAlgorithmOid);
 }
 
 function certificatesIn(pem: string | null): X509Certificate[] {

@@ -38,7 +38,7 @@ export interface SecureSocket {
   getTLSVersion(): string | null;
 }
 
-/** A certificate in DER, and its issuer. The issuer of a root is the root itself. */
+/** A certificate in DER, and the next one that the peer has sent. The last one may point to itself. */
 interface ChainLink {
   readonly raw?: Buffer;
   readonly issuerCertificate?: ChainLink;

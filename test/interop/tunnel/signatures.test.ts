@@ -19,18 +19,22 @@ guardProcesses();
 
 const read = (block: JsonObject, key: string): Buffer => readFileSync(block[key] as string);
 
-function withRoot(block: JsonObject): JsonObject {
-  appendFileSync(block["cert_file"] as string, read(block, "ca_file"));
+/** A valid certificate, followed by an authority that is signed with SHA-1 and that it does not need. */
+function withNeedless(root: Authority): JsonObject {
+  const block = root.tls("west");
+  appendFileSync(block["cert_file"] as string, read(root.chained("other", "sha1"), "cert_file"));
   return block;
 }
 
 /** The root itself is signed with SHA-1, which does not count. */
 const CASES: readonly [string, (root: Authority) => JsonObject, boolean][] = [
   ["SHA-256", (root) => root.tls("west"), true],
-  ["SHA-512, with the root in the chain", (root) => withRoot(root.chained("west", "sha512")), true],
+  ["SHA-512, with the root in the chain", (root) => root.chained("west", "sha512", root.certificate), true],
+  ["SHA-1 in a certificate that is not needed", withNeedless, true],
   ["SHA-1", (root) => root.tls("west", { digest: "sha1" }), false],
   ["SHA-224", (root) => root.tls("west", { digest: "sha224" }), false],
   ["SHA-1 in the intermediate certificate", (root) => root.chained("west", "sha1"), false],
+  ["the same behind the root", (root) => root.chained("west", "sha1", root.certificate), false],
 ];
 
 /** Plays west with this certificate. Returns whether east accepts it as dialer and as acceptor. */

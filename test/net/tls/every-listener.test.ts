@@ -77,6 +77,7 @@ describeUnless(why, "TLS of every listener", () => {
   let theirs: JsonObject;
   let sha1: JsonObject;
   let sha1Issuer: JsonObject;
+  let misordered: JsonObject;
   let theirAuthority: string;
   let pin: string;
   const ends: (() => unknown)[] = [];
@@ -87,6 +88,7 @@ describeUnless(why, "TLS of every listener", () => {
     ours = authority.tls("peer");
     sha1 = authority.tls("old", { digest: "sha1" });
     sha1Issuer = authority.chained("chained", "sha1");
+    misordered = authority.chained("misordered", "sha1", authority.certificate);
     theirs = new Authority(dir, "theirs").tls("peer");
     theirAuthority = (await tlsOf(theirs)).ca!;
     pin = keyDigestOf(new X509Certificate((await tlsOf(ours)).cert!));
@@ -146,6 +148,7 @@ describeUnless(why, "TLS of every listener", () => {
       "another authority": await isAccepted({ verify }, { certificate: theirs }),
       "signed with SHA-1": await isAccepted({ verify }, { certificate: sha1 }),
       "its issuer signed with SHA-1": await isAccepted({ verify }, { certificate: sha1Issuer }),
+      "that issuer behind the root": await isAccepted({ verify }, { certificate: misordered }),
       pinned: await isAccepted({ verify, pinned: [pin] }, { certificate: ours }),
       "not pinned": await isAccepted({ verify, pinned: ["00"] }, { certificate: ours }),
       "the authority before a renewal": await isAccepted(
@@ -170,6 +173,7 @@ describeUnless(why, "TLS of every listener", () => {
       "another authority": !asks,
       "signed with SHA-1": !asks,
       "its issuer signed with SHA-1": !asks,
+      "that issuer behind the root": !asks,
       pinned: true,
       "not pinned": !asks,
       "the authority before a renewal": !asks,
