@@ -1,5 +1,5 @@
-// Divides `link.max_rate` between all connections to one region. The kernel paces each socket by itself, so
-// each gets a share, and the shares add up to the limit.
+// Divides `link.max_rate` between this tunnel's connections to one region. The kernel paces each socket by
+// itself, so each gets a share, and the shares add up to the limit.
 
 import type { Millis } from "../lib/clock.ts";
 import type { Egress } from "../sessions/common/egress.ts";
