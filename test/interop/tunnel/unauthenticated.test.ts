@@ -16,7 +16,7 @@ guardProcesses();
 
 const LOGIN = { user: "gateway", password: "gateway-pass" };
 const GUESS = connectLine({ gateway: "east", user: LOGIN.user, pass: "guess" });
-const REDIAL_MILLIS = 500;
+const REDIAL_MILLIS = 1_000;
 
 /** A nats-server that has lost a connection dials again after a second, so one run may need an attempt more
  *  than another. */
