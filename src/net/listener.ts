@@ -219,8 +219,9 @@ export class Listener implements PortOwner {
     const { core, clock } = this.driver;
     const now = clock.now();
     if (this.kind === "client") return core.acceptClient(address, now, transport);
-    if (this.kind === "gateway")
-      return (core.tunnel ?? core).acceptGateway(address, now, transport.certificate);
+    if (this.kind === "gateway" && core.tunnel)
+      return core.tunnel.acceptGateway(address, now, transport.certificate, this.port);
+    if (this.kind === "gateway") return core.acceptGateway(address, now, transport.certificate);
     if (this.kind === "route") return core.routes.opened(null, address, now);
     return core.acceptLeaf(address, now, transport);
   }

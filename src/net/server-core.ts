@@ -36,12 +36,13 @@ interface RouteCore {
 }
 
 interface GatewayCore {
-  /** `tunnelPort`: absent for `gateway.listen`. */
+  /** `port`: that of the listener. Only a tunnel needs it. */
   acceptGateway(
     remote: Address,
     now: Millis,
     certificate: CertificateNames | null,
-    tunnelPort?: number,
+    port?: number,
+    isTunnelPort?: boolean,
   ): Session;
   /** `local`: our end of the connection. */
   dialed(request: DialRequest, remote: Address, now: Millis, local: Address): Session;

@@ -10,7 +10,7 @@ import type { ListenerTls } from "./tls/settings.ts";
 class TunnelListener extends Listener {
   protected override session(address: Address, { certificate }: SessionTransport): Session {
     const { core, clock } = this.driver;
-    return core.tunnel!.acceptGateway(address, clock.now(), certificate, this.port);
+    return core.tunnel!.acceptGateway(address, clock.now(), certificate, this.port, true);
   }
 }
 

@@ -51,6 +51,7 @@ export class TunnelConnection {
     readonly direction: "outbound" | "inbound",
     readonly destination: Destination,
     socket: Connection,
+    private readonly localPort: number,
   ) {
     this.region = direction === "outbound" ? destination.name : "";
     this.accepted = new AcceptedSession(socket, this);
@@ -78,7 +79,7 @@ export class TunnelConnection {
    *  peer gets as many connections to a nats-server as it would get without a tunnel. */
   #dial(now: Millis): void {
     const { tunnel, accepted, destination } = this;
-    if (tunnel.hasDialedFrom(accepted.remote))
+    if (tunnel.hasDialed(accepted.remote, this.localPort))
       return accepted.close("Wrong Gateway", "it is this tunnel itself");
     this.#dialsAt = NEVER;
     const greeted = (session: DialedSession, at: Millis): void => this.#greeted(session, at);

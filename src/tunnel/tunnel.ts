@@ -76,17 +76,23 @@ export class Tunnel {
 
   // ---- called by the network driver ----
 
-  /** A peer has connected to `gateway.listen`, or to this `tunnel_port`. */
-  acceptGateway(remote: Address, now: Millis, certificate: CertificateNames | null, port?: number): Session {
+  /** A peer has connected to `port`, which is that of `gateway.listen` or a `tunnel_port`. */
+  acceptGateway(
+    remote: Address,
+    now: Millis,
+    certificate: CertificateNames | null,
+    port: number,
+    isTunnelPort = false,
+  ): Session {
     const { host, options } = this;
-    const region = this.regions.values().find(({ name }) => options.ports.get(name) === port);
+    const region = this.regions.values().find(({ name }) => isTunnelPort && options.ports.get(name) === port);
     const socket = host.connection({ remote, now, transport: { ...CLEAR, certificate } }, options.pendingMax);
-    const direction = port === undefined ? "inbound" : "outbound";
-    const connection = new TunnelConnection(this, direction, region ?? this.cluster, socket);
+    const direction = isTunnelPort ? "outbound" : "inbound";
+    const connection = new TunnelConnection(this, direction, region ?? this.cluster, socket, port);
     this.connections.add(connection);
     this.#planTick(now);
     // A reload has removed the port during the TLS handshake.
-    if (port !== undefined && region === undefined) connection.accepted.close("Configuration Changed");
+    if (isTunnelPort && region === undefined) connection.accepted.close("Configuration Changed");
     return host.opened(connection.accepted);
   }
 
@@ -247,10 +253,15 @@ export class Tunnel {
     if (port !== undefined) this.host.world.setAccepting?.(port, outage.attempts === 0);
   }
 
-  /** Whether this is the local address of a socket that we have dialed, which means that the tunnel has
-   *  dialed itself. The dials of a census do not count, because a census asks this tunnel too. */
-  hasDialedFrom({ ip, port }: Address): boolean {
-    const own = this.#dialed.values().find(({ local }) => local.port === port && local.ip === ip);
+  /** Whether we have dialed from this address to this port, which means that the tunnel has dialed itself.
+   *  The address alone is not enough, because the system gives it to several sockets with different
+   *  destinations. The dials of a census do not count, because a census asks this tunnel too. */
+  hasDialed(from: Address, toPort: number): boolean {
+    const own = this.#dialed
+      .values()
+      .find(
+        ({ local, remote }) => local.port === from.port && local.ip === from.ip && remote.port === toPort,
+      );
     return own?.dial.firstLine === null;
   }
 

@@ -1,8 +1,9 @@
 // Which URL a tunnel dials for a new connection.
 
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { infoLine } from "../lab/raw/raw-gateway.ts";
-import { Peer, Tunneled } from "./tunneled.ts";
+import { GATEWAY_PORT } from "../simulation/server.ts";
+import { Peer, TUNNEL_PORT, Tunneled } from "./tunneled.ts";
 
 test("a server that has refused a dial while it restarted gets connections as soon as it is back", () => {
   const urls = ["nats://west:7223", "nats://west:7224"];
@@ -16,4 +17,17 @@ test("a server that has refused a dial while it restarted gets connections as so
   });
   world.connect({ serverId: "E3" });
   expect(accepted.flatMap((peer) => peer.got("CONNECT"))).toHaveLength(1);
+});
+
+test("a peer on the same host that has the local port of a dial is not taken for the tunnel itself", () => {
+  const world = new Tunneled();
+  const { tunnel } = world.east;
+  const dialed = spyOn(tunnel, "dialed");
+  world.open("east", "gw.east", TUNNEL_PORT);
+  while (dialed.mock.calls.length === 0) world.pass(1);
+  const [, , , local] = dialed.mock.calls[0]!;
+  expect([tunnel.hasDialed(local, TUNNEL_PORT), tunnel.hasDialed(local, GATEWAY_PORT)]).toEqual([
+    false,
+    true,
+  ]);
 });
