@@ -15,7 +15,7 @@ import { GATEWAY_PORT, SimulatedServer } from "../simulation/server.ts";
 import { World } from "../simulation/world.ts";
 
 export const TUNNEL_PORT = 7301;
-const CLUSTER_PORT = 7223;
+export const CLUSTER_PORT = 7223;
 export const LOGIN = { user: "gateway", pass: "s3cr3t-word" } as const;
 
 type Keys = Readonly<Record<string, unknown>>;
@@ -70,7 +70,7 @@ export class Peer {
   }
 }
 
-class SimulatedTunnel extends SimulatedServer {
+export class SimulatedTunnel extends SimulatedServer {
   constructor(
     world: World,
     host: string,

@@ -1,8 +1,9 @@
-// `bun run sim`: the election of a region, and the border between regions, in the simulated world.
+// `bun run sim`: the election of a region, the border between regions, and tunnels, in the simulated world.
 
 import { inCopy, mutate } from "../../mutations/copy.ts";
 import { RULE_MUTATIONS } from "../../mutations/region-rules.ts";
 import { replayBorder, searchBorder } from "../border/search.ts";
+import { replayTunnel, searchTunnel } from "../tunnel/search.ts";
 import { describeTrial, holdsRoutes, readTrial, trialOf, violationsOf } from "./seeds.ts";
 import { FAILURE_TABLE, trialOfRow } from "./table.ts";
 import { runTrial, type Trial, type TrialOutcome } from "./trial.ts";
@@ -15,7 +16,9 @@ const USAGE = `bun run sim COMMAND
   first [count]            stops at the first seed that fails
   rules [count] [rule…]    leaves out each rule, and prints the first seed that notices
   border [count] [first]   runs a hostile region, and prints the seeds that fail for each kind of violation
-  border-replay SEED       prints the fewest lines of the hostile region that cause each violation of a seed`;
+  border-replay SEED       prints the fewest lines of the hostile region that cause each violation of a seed
+  tunnel [count] [first]   runs tunnels on a full link, and prints the seeds that fail
+  tunnel-replay SEED       prints the faults, log lines and arrivals of one seed`;
 
 const TABLE_PERIOD_MILLIS = 20;
 const DISORDERS = { twiceMillis: "twice", lateMillis: "old behind new" } as const;
@@ -29,6 +32,8 @@ const COMMANDS: Record<string, (...numbers: number[]) => boolean | Promise<boole
   rules,
   border: searchBorder,
   "border-replay": replayBorder,
+  tunnel: searchTunnel,
+  "tunnel-replay": replayTunnel,
 };
 
 function table(runs = 20): boolean {

@@ -1,0 +1,102 @@
+// Every message that a nats-server has written to a gateway connection, and what became of it.
+
+import { type Line, messageLine } from "../frames.ts";
+import type { World } from "../world.ts";
+import { noiseOf, type Publication } from "./workload.ts";
+
+/** One outbound gateway connection, as its nats-server knows it. */
+export interface Outbound {
+  readonly server: string;
+  readonly tunnel: string;
+  /** The nats-server has closed it, so the end of what it has written may be lost. */
+  isGivenUp: boolean;
+  /** Bytes that its socket has taken, and whose messages have not arrived. */
+  underWayBytes: number;
+}
+
+interface Entry extends Publication {
+  readonly id: number;
+  readonly outbound: Outbound;
+  hasArrived: boolean;
+}
+
+export class Ledger {
+  /** Messages that have arrived before an earlier one of their nats-server, as those of other publishers may. */
+  overtakenCount = 0;
+  readonly #entries: Entry[] = [];
+  /** By order, and by nats-server: the newest message that has arrived. */
+  readonly #newest = new Map<string, Entry>();
+
+  constructor(private readonly world: World) {}
+
+  /** Records a message, and returns its bytes. */
+  published(publication: Publication, outbound: Outbound): string {
+    const orders = publication.orders.map((order) => `${order} at ${outbound.server}`);
+    const entry = { ...publication, orders, id: this.#entries.length, outbound, hasArrived: false };
+    this.#entries.push(entry);
+    return messageLine("RMSG", "HMSG", entry.words, ...contentOf(entry));
+  }
+
+  arrived({ args, header, body, wireBytes }: Line): void {
+    const { world } = this;
+    const entry = this.#entries[Number(/#(\d+) /.exec(header + body.slice(0, 12))?.[1])];
+    const words = args.slice(0, header === "" ? -1 : -2).join(" ");
+    if (entry === undefined) return world.fail(`changed: nobody has published ${words}`);
+    world.trace.add(`arrived ${nameOf(entry)}`);
+    if (entry.hasArrived) return world.fail(`duplicated: ${nameOf(entry)}`);
+    const [ownHeader, ownBody] = contentOf(entry);
+    if (words !== entry.words || header !== ownHeader || body !== ownBody)
+      world.fail(`changed: ${nameOf(entry)}`);
+    entry.hasArrived = true;
+    entry.outbound.underWayBytes -= wireBytes;
+    if (this.#newerThan(entry, entry.outbound.server) !== null) this.overtakenCount++;
+    for (const order of entry.orders) {
+      const newer = this.#newerThan(entry, order);
+      if (newer === null) continue;
+      const kind = newer.outbound === entry.outbound ? "reordered" : "reordered by a new dial";
+      world.fail(`${kind}: ${order}: ${nameOf(entry)} arrived behind ${nameOf(newer)}`);
+    }
+  }
+
+  /** Notes the arrival, and returns a newer message with this key that has arrived before. */
+  #newerThan(entry: Entry, key: string): Entry | null {
+    const newest = this.#newest.get(key);
+    if (newest !== undefined && newest.id > entry.id) return newest;
+    this.#newest.set(key, entry);
+    return null;
+  }
+
+  get arrivedCount(): number {
+    return this.#entries.filter(({ hasArrived }) => hasArrived).length;
+  }
+
+  /** The first message that must still arrive. */
+  get owed(): Entry | undefined {
+    return this.#entries.find(({ hasArrived, outbound }) => !hasArrived && !outbound.isGivenUp);
+  }
+
+  /** Call it when nothing arrives any more. A connection that was given up loses each publisher's last
+   *  messages, as a socket does, and none before one that has arrived. */
+  checkLosses(): void {
+    if (this.owed !== undefined) this.world.fail(`lost: ${nameOf(this.owed)}`);
+    const lost = new Map<string, Entry>();
+    for (const entry of this.#entries)
+      for (const order of entry.orders) {
+        const gap = lost.get(order);
+        if (!entry.hasArrived) lost.set(order, entry);
+        else if (gap?.outbound === entry.outbound)
+          this.world.fail(`gap: ${order}: ${nameOf(gap)} is lost, but ${nameOf(entry)} has arrived`);
+      }
+  }
+}
+
+/** The id is in the body, or in the headers of a status, which has no body. */
+function contentOf({ id, header, bodyBytes }: Entry): [header: string, body: string] {
+  if (header?.startsWith(" ")) return [`NATS/1.0${header}\r\nId: #${id} .\r\n\r\n`, ""];
+  return [header === undefined ? "" : `NATS/1.0${header}\r\n\r\n`, `#${id} ${noiseOf(id, bodyBytes)}`];
+}
+
+function nameOf({ id, words, header, bodyBytes, outbound }: Entry): string {
+  const status = header?.startsWith(" ") ? `status${header.slice(0, 4)}` : `${bodyBytes} bytes`;
+  return `#${id} (${words}, ${status}, through ${outbound.tunnel})`;
+}

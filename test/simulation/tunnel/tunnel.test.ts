@@ -1,0 +1,39 @@
+// Tunnels on a full link. `SIM_SEEDS=50` adds new seeds; `bun run sim tunnel-replay SEED` shows one.
+
+import { expect, test } from "bun:test";
+import { seeds } from "../support.ts";
+import { TunnelDeployment } from "./deployment.ts";
+import { type TunnelTrial, tunnelTrialOf } from "./trial.ts";
+
+const FIRST_SEEDS = Array.from({ length: 30 }, (_, i) => i + 1);
+
+test.each(seeds(FIRST_SEEDS))("a full link changes nothing but the waiting in seed %d", (seed) => {
+  expect([...new TunnelDeployment(tunnelTrialOf(seed)).run().violations.values()]).toEqual([]);
+});
+
+/** The nats-servers of east reach their write deadline several times. */
+const OVERLOADED: TunnelTrial = {
+  ...tunnelTrialOf(1),
+  tunnels: { east: 2, west: 2 },
+  servers: { east: 2, west: 1 },
+  rate: 200,
+  load: { east: 6, west: 0.1 },
+  backlogBytes: 2 ** 20,
+  writeDeadlineMillis: 1_000,
+  faults: [{ kind: "cut", at: 500, millis: 0 }],
+};
+
+test("the trials reach what they are for: queues, resumptions, and new dials at both tunnels", () => {
+  const { servers, ledger, trace } = new TunnelDeployment(OVERLOADED).run();
+  const isSameTunnel = servers.flatMap(({ history }) =>
+    history.slice(1).map(({ tunnel }, i) => tunnel === history[i]!.tunnel),
+  );
+  expect(new Set(isSameTunnel)).toEqual(new Set([true, false]));
+  expect(ledger.overtakenCount).toBeGreaterThan(100);
+  expect(trace.tail(1, ["resumed after"])).not.toBeEmpty();
+});
+
+test("a seed always runs the same way", () => {
+  const run = (): string => new TunnelDeployment(tunnelTrialOf(3)).run().trace.tail(Number.POSITIVE_INFINITY);
+  expect(run()).toBe(run());
+});
