@@ -1,5 +1,5 @@
-// The differential test: apart from the addresses in INFO and the order between lanes, each nats-server reads
-// the bytes that the other one wrote.
+// The differential test: apart from the addresses in INFO and the order between publishers, each nats-server
+// reads the bytes that the other one wrote.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { whyNoCertificates } from "../../lab/certificates.ts";
@@ -13,7 +13,7 @@ import { loginOf } from "../../lab/topology/description.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { allReach, reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
-import { expectSameBytes, laneOf } from "./same/comparison.ts";
+import { expectSameBytes, publisherOf, READER } from "./same/comparison.ts";
 import { hasMetaLeader, REGIONS, WAIT_MILLIS } from "./same/deployment.ts";
 import { addStream, read, store } from "./same/jetstream.ts";
 import { BULK, LARGE_SIZES, noise, oddOperations, publication } from "./same/odd-traffic.ts";
@@ -93,7 +93,7 @@ function coreCases(): void {
 }
 
 function linkCases(): void {
-  test("on a full link, where the lanes change the order", async () => {
+  test("on a full link, where one account overtakes another", async () => {
     const tap = recorded.cluster.taps("west")[0]!;
     const { dialer, acceptor } = recorded.connection("east", "west");
     const [bulk, other] = links[0]!;
@@ -131,14 +131,17 @@ function linkCases(): void {
     await addStream(east!, "north", { name: "MIRROR", mirror: { name: "ORIGIN" } });
     const bodies = Array.from({ length: 50 }, (_, i) => seededBytes(i * 1_000));
     await store(east!, "ORIGIN.x", bodies);
-    expect(await read(west!, "MIRROR", bodies.length)).toEqual(bodies);
+    const reader = await cluster.client("west", { more: { inboxPrefix: READER } });
+    expect(await read(reader, "MIRROR", bodies.length)).toEqual(bodies);
     await allReach(east!, west!, north!);
     await expectAllSame();
-    const lanes = new Set(
-      recorded.connections().flatMap(({ acceptor }) => acceptor.forth.frames.map(laneOf)),
+    const frames = recorded.connections().flatMap(({ acceptor }) => acceptor.forth.frames);
+    const publishers = [...new Set(frames.map(publisherOf))].join();
+    for (const name of ["SYS to $NRG.", "SYS to _R_.", "for $JS.M.", `for ${READER}.`])
+      expect(publishers).toContain(name);
+    expect(frames.filter((frame) => frame.startsWith("HMSG SYS $JS.API.")).map(publisherOf)).toContain(
+      "clients of APP",
     );
-    for (const lane of ["raft", "jetstream-api", "system"])
-      expect(lanes).toContain(`account SYS, lane ${lane}`);
   });
 }
 
@@ -149,8 +152,8 @@ async function start(kind: Kind): Promise<void> {
     accounts: ACCOUNTS,
     jetstream: true,
     top: () => ({ max_payload: 8_000_000 }),
-    // `auto` would not compress at this round trip. On a busy machine, events could exceed `max_age`.
-    entry: (region) => ({ link: { compression: region === "north" ? "off" : 3, max_age: 0 } }),
+    // `auto` would not compress at this round trip.
+    entry: (region) => ({ link: { compression: region === "north" ? "off" : 3 } }),
   });
   const { cluster } = recorded;
   // Its connections get the small buffers of such a link, and keep them.

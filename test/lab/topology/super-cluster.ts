@@ -40,12 +40,14 @@ export interface SuperClusterLayout {
   /** Added to the gateway block of the tunnels, and to their entry of another region. */
   readonly gateway?: JsonObject;
   readonly entry?: (region: string, other: string) => JsonObject;
-  /** Puts a tap before the `listen` of each tunnel. */
+  /** Puts a tap before the `listen` of each tunnel, or of each nats-server of a region without tunnels. */
   readonly isTapped?: boolean;
   /** The regions run in these sites of a packet network. */
   readonly sites?: Readonly<Record<string, Site>>;
   /** Or all regions run in this network, and reach each other across it. */
   readonly network?: Network;
+  /** Added to the top level of the tunnels. */
+  readonly tunnelTop?: JsonObject;
   /** Runs the tunnels, in place of the lab's Isthmus. */
   readonly tunnelCommand?: readonly string[];
 }
@@ -55,7 +57,6 @@ interface TunnelPlace {
   readonly ports: Ports;
   /** By other region. */
   readonly tunnelPorts: ReadonlyMap<string, number>;
-  readonly tap: LinkTap | null;
 }
 
 export class SuperCluster {
@@ -65,6 +66,7 @@ export class SuperCluster {
   readonly authority: Authority | null;
   readonly #servers = new Map<string, readonly Ports[]>();
   readonly #tunnels = new Map<string, readonly TunnelPlace[]>();
+  readonly #taps = new Map<string, readonly LinkTap[]>();
   readonly #security = new Map<string, JsonObject>();
   /** By gateway port: its `host:port` across the network. */
   readonly #across = new Map<number, string>();
@@ -90,6 +92,11 @@ export class SuperCluster {
     for (const region of regions) {
       this.#servers.set(region, Array.from({ length: servers }, freePorts));
       this.#tunnels.set(region, this.#placesOf(region));
+      const entrances = layout.isTapped ? this.#entrancesOf(region) : [];
+      this.#taps.set(
+        region,
+        entrances.map(({ ports }) => new LinkTap(ports.gateway)),
+      );
       const outer = this.#addressesOf(region).map((address) => address.split(":")[0]!);
       const hosts = ["127.0.0.1", "127.0.0.2", "127.0.0.3", "localhost", this.#hostOf(region), ...outer];
       const names = [...new Set(hosts)].map((host) => `${isIP(host) ? "IP" : "DNS"}:${host}`).join();
@@ -136,10 +143,10 @@ export class SuperCluster {
     return this.#tunnels.get(region)!.map((_, at) => this.world.member(`gw-${at + 1}.${region}`));
   }
 
-  /** The taps before the tunnels of a region, or all. */
+  /** The taps before a region, or all. */
   taps(region?: string): LinkTap[] {
     if (region === undefined) return this.regions.flatMap((each) => this.taps(each));
-    return this.#tunnels.get(region)!.flatMap(({ tap }) => tap ?? []);
+    return [...this.#taps.get(region)!];
   }
 
   /** The port on which the first tunnel of a region takes the connections to another one. */
@@ -185,16 +192,19 @@ export class SuperCluster {
     return Array.from({ length: typeof tunnels === "number" ? tunnels : tunnels(region) }, (_, at) => {
       const ports = freePorts();
       const host = shared === null ? this.#hostOf(region) : `127.0.0.${at + 1}`;
-      return {
-        host,
-        ports,
-        tunnelPorts: shared ?? newPorts(),
-        tap: isTapped ? new LinkTap(ports.gateway) : null,
-      };
+      return { host, ports, tunnelPorts: shared ?? newPorts() };
     });
   }
 
-  /** Where other regions reach a region, as `host:port`: at its tunnels, or else at its nats-servers. */
+  /** The servers that other regions dial: the region's tunnels, or else its nats-servers. */
+  #entrancesOf(region: string): readonly Pick<TunnelPlace, "host" | "ports">[] {
+    const tunnels = this.#tunnels.get(region)!;
+    return tunnels.length > 0
+      ? tunnels
+      : this.#servers.get(region)!.map((ports) => ({ host: "127.0.0.1", ports }));
+  }
+
+  /** Where other regions reach a region, as `host:port`. */
   #addressesOf(region: string): string[] {
     const { sites, network } = this.layout;
     const outer = (host: string, port: number): string => {
@@ -204,10 +214,10 @@ export class SuperCluster {
         return `${address.host}:${address.port}`;
       });
     };
-    const tunnels = this.#tunnels.get(region)!;
-    if (tunnels.length === 0)
-      return this.#servers.get(region)!.map(({ gateway }) => outer("127.0.0.1", gateway));
-    return tunnels.map(({ host, ports, tap }) => outer(host, tap?.port ?? ports.gateway));
+    const taps = this.#taps.get(region)!;
+    return this.#entrancesOf(region).map(({ host, ports }, at) =>
+      outer(host, taps[at]?.port ?? ports.gateway),
+    );
   }
 
   #serverKeys(region: string, index: number): JsonObject {
@@ -259,6 +269,7 @@ export class SuperCluster {
     });
     return {
       admin: join(this.world.dir, `${ports.monitor}.sock`),
+      ...this.layout.tunnelTop,
       gateway: {
         name: region,
         listen: `${host}:${ports.gateway}`,

@@ -1,5 +1,6 @@
-// Compares what one nats-server wrote to a gateway connection with what the other one read. The differences
-// that it accepts are the addresses in INFO and the order between lanes: docs/develop/protocol/tunnel.md §1.
+// Compares what one nats-server wrote to a gateway connection with what the other one read. A plain gateway
+// is one socket, so the written bytes are what it would deliver. The only differences that are accepted are
+// the addresses in INFO, and the order between different publishers.
 
 import { expect } from "bun:test";
 import { until } from "../../../lab/wait.ts";
@@ -7,44 +8,59 @@ import { WAIT_MILLIS } from "./deployment.ts";
 import type { BothEnds } from "./recorded-cluster.ts";
 import type { Recording } from "./recorder.ts";
 
+/** The prefix of the inboxes of a client that reads from consumers. */
+export const READER = "_READER";
+
 const ADDRESSES = /(?<="gateway_urls":)\[[^\]]+\]|(?<="gateway_url":)"[^"]+"/g;
+/** Where the consumers of the tests deliver, and send their heartbeats: to mirrors, and to READER's inboxes. */
+const DELIVERY_SUBJECTS = RegExp(`^(\\$JS\\.M|${READER})\\.`);
 /** How many characters of a differing frame a failure shows. */
 const SHOWN_MAX = 300;
 
 /** Waits until each end has read what the other has written so far, and expects the same bytes. */
 export async function expectSameBytes({ title, dialer, acceptor }: BothEnds): Promise<void> {
-  await expectSameLanes(`${title}, from the dialer`, dialer.forth, acceptor.forth);
-  await expectSameLanes(`${title}, from the acceptor`, acceptor.back, dialer.back);
+  await expectSameFrames(`${title}, from the dialer`, dialer.forth, acceptor.forth);
+  await expectSameFrames(`${title}, from the acceptor`, acceptor.back, dialer.back);
 }
 
-/** The servers never stop sending. So each lane must have been read up to where it was written at the start,
- *  and all that was read must be the beginning of what was written. */
-async function expectSameLanes(title: string, writer: Recording, reader: Recording): Promise<void> {
-  const due = byLane(writer);
-  const missing = (read = byLane(reader)): string[] =>
-    [...due].flatMap(([lane, { length }]) => ((read.get(lane)?.length ?? 0) < length ? [lane] : []));
+/** The servers never stop sending. So each publisher's frames must have been read up to where they were
+ *  written at the start, and all that was read must be the beginning of what was written. */
+async function expectSameFrames(title: string, writer: Recording, reader: Recording): Promise<void> {
+  const due = byPublisher(writer);
+  const missing = (read = byPublisher(reader)): string[] =>
+    [...due].flatMap(([name, { length }]) => ((read.get(name)?.length ?? 0) < length ? [name] : []));
   await until("all has arrived", () => missing().length === 0, WAIT_MILLIS).catch(() => {});
-  const written = byLane(writer);
-  for (const [lane, frames] of byLane(reader)) {
-    const originals = written.get(lane) ?? [];
+  const written = byPublisher(writer);
+  for (const [name, frames] of byPublisher(reader)) {
+    const originals = written.get(name) ?? [];
     const at = frames.findIndex(
       (frame, i) => withoutAddresses(frame) !== withoutAddresses(originals[i] ?? ""),
     );
     if (at >= 0)
       throw new Error(
-        `${title}, ${lane}: frame ${at} was ${shown(originals[at])}, and is ${shown(frames[at])}`,
+        `${title}, ${name}: frame ${at} was ${shown(originals[at])}, and is ${shown(frames[at])}`,
       );
   }
-  expect(missing(), `${title}: lanes that lack frames`).toEqual([]);
+  expect(missing(), `${title}: publishers that lack frames`).toEqual([]);
 }
 
-function byLane({ frames }: Recording): Map<string, string[]> {
-  return Map.groupBy(frames, laneOf);
+function byPublisher({ frames }: Recording): Map<string, string[]> {
+  return Map.groupBy(frames, publisherOf);
 }
 
-/** Protocol lines keep their order, and so do the messages to one subject. */
-export function laneOf(frame: string): string {
-  return /^[RH]MSG ([^ ]+ [^ ]+)/.exec(frame)?.[1] ?? "protocol lines";
+/** Who has published a frame. All clients of an account count as one, which is stricter than NATS's promise.
+ *  So do all senders of the system account, except those that have a queue of their own in a nats-server. */
+export function publisherOf(frame: string): string {
+  const line = /^[RH]MSG ([^ ]+) (?:_GR_\.[^.]{6}\.[^.]{6}\.)?([^ ]+)/.exec(frame);
+  if (line === null) return "protocol lines";
+  const [, account, subject = ""] = line;
+  const caller = /^HMSG .*\r\n(?:.+\r\n)*?Nats-Request-Info: .*?"acc":"([^"]+)"/.exec(frame)?.[1];
+  if (caller !== undefined) return `clients of ${caller}`;
+  if (account === "SYS")
+    return /^(\$NRG|\$JSC\.R|_R_)\./.test(subject) ? `SYS to ${subject}` : "clients of SYS";
+  return DELIVERY_SUBJECTS.test(subject)
+    ? `the consumer of ${account} for ${subject}`
+    : `clients of ${account}`;
 }
 
 function withoutAddresses(frame: string): string {

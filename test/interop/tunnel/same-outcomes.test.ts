@@ -1,0 +1,165 @@
+// The differential test of a full link: a program of clients sees through tunnels what it sees through plain
+// gateways. The second expectation of each test only shows that the program has reached its situation.
+
+import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import type { JsonObject } from "../../lab/member.ts";
+import { monitor } from "../../lab/monitoring/endpoints.ts";
+import { outbound } from "../../lab/monitoring/gatewayz.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { seededBytes } from "../../lab/seed.ts";
+import { describeUnless, whyNoLinux } from "../../lab/skip.ts";
+import { accountsOf } from "../../lab/topology/description.ts";
+import type { SuperCluster } from "../../lab/topology/super-cluster.ts";
+import { reaches } from "../../lab/traffic/messages.ts";
+import { until } from "../../lab/wait.ts";
+import { gatewayOf, whyNoTunnels, withEntry } from "./checks.ts";
+import * as programs from "./same/behind-backlog.ts";
+import { hasMetaLeader, WAIT_MILLIS } from "./same/deployment.ts";
+import { Twins } from "./same/twins.ts";
+
+setDefaultTimeout(3 * WAIT_MILLIS);
+guardProcesses();
+
+const account = (name: string, keys: JsonObject) => ({
+  [name]: { ...(accountsOf([name])[name] as JsonObject), ...keys },
+});
+
+const ACCOUNTS = {
+  ...accountsOf(["SYS"]),
+  ...account("SHOP", {
+    jetstream: "enabled",
+    exports: [{ stream: "order.item" }],
+    imports: [{ service: { account: "PAY", subject: "order.commit" } }],
+  }),
+  ...account("PAY", {
+    exports: [{ service: "order.commit" }],
+    imports: [{ stream: { account: "SHOP", subject: "order.item" } }],
+  }),
+};
+
+/** A nats-server takes one of two tunnels by chance, so it has taken both after about three new dials. */
+const DIALS_MAX = 16;
+
+describeUnless(whyNoTunnels() ?? whyNoLinux(), "tunnels do what plain gateways do", () => {
+  describe("behind a backlog", backlogCases);
+
+  test.each([1, 2])("when a nats-server gives up a full connection, with %d tunnels", async (count) => {
+    const layout = {
+      isSecure: true,
+      tunnels: (region: string) => (region === "east" ? count : 1),
+      top: () => ({ write_deadline: "1s" }),
+      tunnelTop: { max_backlog: "8MB" },
+    };
+    await using twins = new Twins(layout, 1_000_000);
+    await twins.inBoth(listAllTunnels);
+    await twins.start();
+    const outcome = await twins.expectSame(async (cluster) => {
+      const seen = { behindNewer: 0, hasLost: true };
+      const kinds = new Set<boolean>();
+      for (let dials = 0; kinds.size < Math.max(1, cluster.tunnels("east").length); dials++) {
+        if (dials === DIALS_MAX) throw new Error("the nats-server does not change between the tunnels");
+        const { behindNewer, lost, isSamePort } = await overflow(cluster);
+        seen.behindNewer += behindNewer;
+        seen.hasLost &&= lost > 0;
+        kinds.add(isSamePort);
+      }
+      return seen;
+    });
+    expect(outcome.hasLost).toBe(true);
+  });
+});
+
+function backlogCases(): void {
+  let twins: Twins;
+  beforeAll(async () => {
+    const layout = { jetstream: true, accounts: ["SHOP"], top: () => ({ accounts: ACCOUNTS }) };
+    twins = new Twins(layout, programs.BYTES_PER_SECOND);
+    await twins.start();
+  });
+  afterAll(() => twins?.[Symbol.asyncDispose]());
+  const same = async <T>(program: (cluster: SuperCluster) => Promise<T>): Promise<T> => {
+    await twins.inBoth(leadFromWest);
+    return twins.expectSame(program);
+  };
+
+  test("a worker acknowledges its jobs, and deletes its consumer", async () => {
+    expect(await same(programs.acknowledgeThenDelete)).toMatchObject({ acknowledged: 100 });
+  });
+
+  test.each(["purge", "seal"] as const)("a client publishes to a stream, and calls %s", async (call) => {
+    expect(await same(programs.publishThen(call))).toMatchObject({ isSealed: call === "seal" });
+  });
+
+  test("a client mixes exported events with calls of an imported service", async () => {
+    expect(await same(programs.itemsAndCommits)).toHaveLength(6);
+  });
+
+  test("an ordered consumer has heartbeats and flow control", async () => {
+    expect((await same(programs.orderedConsumer)).flowControlAt).not.toBeEmpty();
+  });
+
+  test("fetches end with a status", async () => {
+    expect((await same(programs.fetches)).join()).toMatch(/^[1-9]\d* before 409,[1-9]\d* before 408,0 /);
+  });
+
+  test("an account publishes events while its mirror catches up", async () => {
+    expect(await same(programs.eventsBesideMirror)).not.toBeEmpty();
+  });
+}
+
+/** Makes west's server the meta leader, so that the calls of east's clients cross the link themselves. */
+async function leadFromWest(cluster: SuperCluster): Promise<void> {
+  const system = await cluster.client("west", { account: "SYS" });
+  const leads = async (): Promise<boolean> => {
+    await hasMetaLeader(cluster.servers());
+    const jsz = await monitor<{ meta_cluster: { leader?: string } }>(cluster.servers("west")[0]!, "jsz");
+    if (jsz.meta_cluster.leader === "west-1") return true;
+    await system.request("$JS.API.META.LEADER.STEPDOWN", JSON.stringify({ placement: { cluster: "west" } }));
+    return false;
+  };
+  await until("west has the meta leader", leads, WAIT_MILLIS);
+}
+
+/** Tapped tunnels have different ports, which a nats-server does not learn by itself. */
+async function listAllTunnels(cluster: SuperCluster): Promise<void> {
+  const ports = cluster.tunnels("east").map((tunnel) => gatewayOf(tunnel).gateways[1]!["tunnel_port"]);
+  const urls = ports.map((port) => `nats://127.0.0.1:${port}`);
+  if (urls.length > 0) await cluster.servers("east")[0]!.edit(withEntry("west", { urls }));
+}
+
+/** One client publishes numbered messages: large ones until its nats-server has reached the write deadline,
+ *  and then small ones until these have arrived over the new connection for a while. */
+async function overflow(cluster: SuperCluster) {
+  const [east, west] = await Promise.all([cluster.client("east"), cluster.client("west")]);
+  const arrived: number[] = [];
+  const callback = (_: unknown, { data }: { data: Uint8Array }) =>
+    void arrived.push(Number(Buffer.from(data.subarray(0, 10))));
+  const subscription = west.subscribe("uploads", { callback });
+  await reaches(east, west, WAIT_MILLIS);
+  const connection = () => outbound(cluster.servers("east")[0]!, "west");
+  const old = (await connection())!;
+  let sent = 0;
+  const publish = (body: Buffer): void =>
+    east.publish("uploads", Buffer.concat([Buffer.from(`${sent++}`.padEnd(10)), body]), { reply: "done" });
+  while (sent < 400) publish(seededBytes(64_000));
+  const isNew = async () => {
+    const now = await connection();
+    return now?.cid !== old.cid && now;
+  };
+  const { port } = await until("the nats-server has dialed anew", isNew, WAIT_MILLIS);
+  const flows = async (): Promise<boolean> => {
+    publish(Buffer.alloc(0));
+    await Bun.sleep(50);
+    return arrived.filter((number) => number >= 400).length >= 10;
+  };
+  await until("new messages arrive", flows, WAIT_MILLIS);
+  subscription.unsubscribe();
+  const behindNewer = arrived.filter((number, i) =>
+    arrived.slice(0, i).some((each) => each >= number),
+  ).length;
+  return {
+    behindNewer,
+    lost: 400 - arrived.filter((each) => each < 400).length,
+    isSamePort: port === old.port,
+  };
+}
