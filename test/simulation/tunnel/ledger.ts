@@ -21,7 +21,7 @@ interface Entry extends Publication {
 }
 
 export class Ledger {
-  /** Messages that have arrived before an earlier one of their nats-server, as those of other publishers may. */
+  /** Messages that have arrived before an earlier one of their nats-server, by any publisher. */
   overtakenCount = 0;
   readonly #entries: Entry[] = [];
   /** By order, and by nats-server: the newest message that has arrived. */

@@ -124,8 +124,8 @@ export async function orderedConsumer(cluster: SuperCluster) {
   return seen;
 }
 
-/** Three fetches of one consumer, each with its own inbox. Returns how many deliveries each has got before its
- *  status: a client ends the fetch there, and would lose the others. */
+/** Three fetches of one consumer, each with its own inbox. Returns how many deliveries each has got before
+ *  its status: a client ends the fetch there, and would lose the others. */
 export async function fetches(cluster: SuperCluster): Promise<string[]> {
   const { east, west, near } = await withStream(cluster, "QUEUE");
   await store(west, "QUEUE.x", noise(A_SECOND));

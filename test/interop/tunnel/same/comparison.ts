@@ -12,7 +12,7 @@ import type { Recording } from "./recorder.ts";
 export const READER = "_READER";
 
 const ADDRESSES = /(?<="gateway_urls":)\[[^\]]+\]|(?<="gateway_url":)"[^"]+"/g;
-/** Where the consumers of the tests deliver, and send their heartbeats: to mirrors, and to READER's inboxes. */
+/** Where the tests' consumers send deliveries and heartbeats: to mirrors, and to READER's inboxes. */
 const DELIVERY_SUBJECTS = RegExp(`^(\\$JS\\.M|${READER})\\.`);
 /** How many characters of a differing frame a failure shows. */
 const SHOWN_MAX = 300;

@@ -1,4 +1,4 @@
-// The same two regions twice: with plain gateways, and with tunnels. Both have the same slow link, so that one
+// The same two regions twice: with plain gateways, and with tunnels. Both have the same slow link, so one
 // program of clients can run in both, and what it sees through plain gateways is the expectation.
 
 import { expect } from "bun:test";
