@@ -36,7 +36,7 @@ const SLOW_MILLIS = 1_000;
  * - "lossless": nothing, as long as no other fault has one of its parts.
  * - "delay": by SLOW_MILLIS.
  * - "wait": any delay. What depends on new interest may be lost, and without tunnels also a request or a
- *   message for a queue group.
+ *   message for a queue group. With tunnels, a fault of a link excuses that only if plain gateways lose too.
  * - "loss".
  * - A number: a loss, for so many milliseconds from its beginning.
  */
@@ -79,6 +79,8 @@ export interface Circumstances {
   readonly changed: readonly Part[];
   /** What the machine may have added to each time. */
   readonly machineMillis: number;
+  /** With tunnels: how many messages of this flow plain gateways have lost in the same round. */
+  readonly gatewaysLost?: number | undefined;
 }
 
 type Span = readonly [from: number, to: number];
@@ -118,9 +120,7 @@ export function judge(
       const isBrief = lags[i]! < REORDERED_MILLIS_MAX + machineMillis;
       const wasUnderWay = gaps.some(([from]) => sentAt <= from + machineMillis && from <= undelayedAt);
       const isExcused = isSwitchedOver && (isBrief || wasUnderWay || dueAt > undelayedAt);
-      // What is left in a connection that a nats-server has replaced may arrive after newer messages.
-      const wasReplaced = path.connections !== undefined && mayBeLost;
-      if (!isExcused && !wasReplaced) note("were reordered", fate);
+      if (!isExcused) note("were reordered", fate);
     }
   }
   const second = ({ sentAt }: Fate): string => ((sentAt - begunAt) / 1_000).toFixed(2);
@@ -171,7 +171,7 @@ function noticeableAt(event: Event, path: Path, events: readonly Event[]): numbe
 /** When messages of the path may be delayed, and lost. Delays are in the order in which they begin. */
 function exceptionsOf(
   path: Path,
-  { events, machineMillis }: Circumstances,
+  { events, machineMillis, gatewaysLost }: Circumstances,
 ): { delays: Delay[]; losses: Span[] } {
   const [delays, losses]: [Delay[], Span[]] = [[], []];
   const recovered = (at: number): number => at + RECOVERY_MILLIS + machineMillis;
@@ -183,8 +183,11 @@ function exceptionsOf(
     if (effect === "delay") delays.push([from, recovered(to), SLOW_MILLIS]);
     if (effect === "wait") delays.push([from, recovered(to), Number.POSITIVE_INFINITY]);
     const isMisled = effect === SILENT_MILLIS && path.followsDistance === true;
+    const gatewaysDeliver = event.connections === undefined && gatewaysLost === 0;
     const canWait =
-      path.connections === undefined ? path.kind === "messages" : path.kind !== "new subscriptions";
+      path.connections === undefined
+        ? path.kind === "messages"
+        : path.kind !== "new subscriptions" || gatewaysDeliver;
     if (effect === "loss" || isMisled || (effect === "wait" && !canWait)) losses.push([from, recovered(to)]);
   }
   for (const part of path.parts) {

@@ -31,6 +31,7 @@ export type Route = readonly [FlowKind, from: Place, ...to: Place[]];
 export const ACCOUNTS = ["APP", "BULK"] as const;
 /** The rate of a full link. */
 export const FULL_BYTES_PER_SECOND = 200_000;
+/** Only sidecars have it. Tunnels run with their defaults, and must deliver all bulk messages. */
 export const LANES = [{ name: "bulk", subjects: ["bulk.>"], priority: -10, max_age: "1s" }];
 export const START_MILLIS = 90_000;
 /** Problems that do not count against a recovery. A link is listed as too slow for ten seconds after its last

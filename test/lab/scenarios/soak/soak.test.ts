@@ -150,6 +150,18 @@ test("a cut between tunnels excuses no lost request or job, and no other order",
   expect(broken(4, { arrivedAt: 4_150 }, cut, TUNNELED)).toBe("were reordered");
 });
 
+test("with tunnels, no fault excuses another order", () => {
+  expect(broken(3, { arrivedAt: 3_150 }, { events: [killed("east-1 to west")] }, TUNNELED)).toBe(
+    "were reordered",
+  );
+});
+
+test("a cut between tunnels excuses a loss only if plain gateways have one in the same round", () => {
+  const path = { ...TUNNELED, kind: "new subscriptions" } as const;
+  expect(broken(4, LOST, { events: [fault("wait")], gatewaysLost: 3 }, path)).toBe("");
+  expect(broken(4, LOST, { events: [fault("wait")], gatewaysLost: 0 }, path)).toBe("were lost");
+});
+
 test.each(["sidecars", "tunnels"] as const)(
   "a seed decides its faults and the next seed, and a run with %s comes to each fault",
   (setup) => {

@@ -7,8 +7,9 @@ import { compileForTests } from "../../../runner/executable.ts";
 import { type Holding, Holdings, withProbe } from "./holdings.ts";
 import { type MemorySample, sampleMemory } from "./memory.ts";
 import { hasTls, planOf } from "./plan.ts";
+import { Reference } from "./reference.ts";
 import { roundLine } from "./report.ts";
-import { type Round, recover, runRound } from "./round.ts";
+import { type Round, runRound, warmUp } from "./round.ts";
 import type { Setup, SetupName } from "./setup.ts";
 import { Topology } from "./topology.ts";
 import { Traffic } from "./traffic.ts";
@@ -77,15 +78,13 @@ export async function soak(options: SoakOptions, print: (line: string) => void):
     run.broken.push(...broken);
     for (const text of broken) print(`  BROKEN ${text}`);
   };
-  traffic.start();
-  const [, stuck] = await recover(topology, traffic);
-  if (stuck.length > 0) throw new Error(stuck.join("\n"));
-  for (const [, flow] of traffic.flows) flow.take();
+  await using reference = setup === "tunnels" ? await Reference.start(hasTls(seed)) : null;
+  await warmUp(topology, traffic);
   await look();
   const [begunAt, secondsBefore] = [performance.now(), traffic.seconds];
   for (let isOver = false; !isOver; ) {
     const { planned, next } = planOf(setup, seed, only);
-    const [round, story] = await runRound(topology, traffic, planned);
+    const [round, story] = await runRound(topology, traffic, planned, reference?.run(planned));
     run.rounds.push({ ...round, seed });
     print(roundLine(seed, round));
     if (round.broken.length + round.explained.length > 0 || hours === 0)

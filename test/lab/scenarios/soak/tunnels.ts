@@ -1,5 +1,6 @@
 // The servers of the soak with tunnels: a super-cluster with one JetStream. Each of the regions east, west
 // and north has two nats-servers and two tunnels, and all connections between tunnels pass taps.
+// reference.ts starts the same regions without tunnels.
 //
 //   east-1, east-2 ── gw-1.east, gw-2.east ═══ gw-1.west, gw-2.west ── west-1, west-2
 
@@ -18,7 +19,6 @@ import {
   bothWays,
   FULL_BYTES_PER_SECOND,
   IGNORED_PROBLEMS,
-  LANES,
   type Part,
   PLACES,
   type Place,
@@ -64,22 +64,22 @@ export class Tunnels implements Setup {
     this.isthmuses = cluster.tunnels();
   }
 
-  /** Starts all servers, the tunnels by this command, and waits until all are connected. */
-  static async start(tunnelCommand: readonly string[], isSecure: boolean): Promise<Tunnels> {
+  /** Starts all servers, the tunnels by this command, and waits until all are connected. Without a command,
+   *  the regions have plain gateways. */
+  static async start(tunnelCommand: readonly string[] | null, isSecure: boolean): Promise<Tunnels> {
     const cluster = new SuperCluster({
       regions: REGIONS,
       servers: 2,
-      tunnels: 2,
+      ...(tunnelCommand === null ? { tunnels: 0 } : { tunnels: 2, tunnelCommand }),
       jetstream: true,
       accounts: ACCOUNTS,
-      gateway: { link: { lanes: LANES } },
       isTapped: true,
       isSecure,
-      tunnelCommand,
     });
     const tunnels = new Tunnels(cluster);
+    const dialers = REGIONS.flatMap((region) => tunnels.#dialersOf(region));
     for (const tap of cluster.taps()) {
-      tap.dialerAt = (port) => ownerOfPort(tunnels.isthmuses, port, tap.port)?.name ?? "";
+      tap.dialerAt = (port) => ownerOfPort(dialers, port, tap.port)?.name ?? "";
       // Connections get the small buffers of a link when they open.
       throttle([tap], FULL_BYTES_PER_SECOND)();
     }
@@ -115,6 +115,7 @@ export class Tunnels implements Setup {
 
   /** `isCalm`: and until no tunnel lists a problem. A tunnel looks for the others only every 5 seconds. */
   async whole(withinMillis: number, isCalm = false): Promise<void> {
+    if (this.isthmuses.length === 0) return this.cluster.linked(withinMillis);
     const isRecovered = async (): Promise<boolean> => {
       await Bun.sleep(POLL_MILLIS);
       await this.#traceConnections(isCalm);
@@ -153,12 +154,17 @@ export class Tunnels implements Setup {
     return [...this.#passed].flatMap(([connection, servers]) => (servers.includes(name) ? [connection] : []));
   }
 
-  /** The connections between the tunnels of two regions, in both dial directions. */
+  /** The connections between two regions, in both dial directions. */
   cablesBetween(one: Part, other: Part): Cable[] {
     const { cluster } = this;
     const dialed = (to: Part, from: Part): Cable[] =>
-      cluster.taps(to).flatMap((tap) => cluster.tunnels(from).map(({ name }): Cable => [tap, name]));
+      cluster.taps(to).flatMap((tap) => this.#dialersOf(from).map(({ name }): Cable => [tap, name]));
     return [...dialed(one, other), ...dialed(other, one)];
+  }
+
+  /** The servers that dial across the WAN. */
+  #dialersOf(region: Part): Member[] {
+    return this.isthmuses.length === 0 ? this.cluster.servers(region) : this.cluster.tunnels(region);
   }
 
   /** The servers of a region share these files. The subject stays, since a resumable link belongs to it. */
