@@ -18,9 +18,9 @@ const DRAIN_MILLIS: Millis = 90_000;
 /** Time for a late copy, or for a rest of an old connection, to show. */
 const AFTER_MILLIS: Millis = 3_000;
 const WINDOW_BYTES = 32_768;
-/** What one connection has under way outside the backlog: three sockets, and an unfinished message in each
- *  tunnel. */
-const UNDER_WAY_BYTES = 3 * WINDOW_BYTES + 2 * BODY_BYTES_MAX;
+/** What one connection has under way outside the backlog: three sockets, a message that the near tunnel
+ *  is reading, and the parts that the far one has of several others. */
+const UNDER_WAY_BYTES = 3 * WINDOW_BYTES + 5 * BODY_BYTES_MAX;
 
 export class TunnelDeployment extends World {
   /** The first violation of each kind. */

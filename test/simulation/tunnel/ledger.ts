@@ -20,6 +20,8 @@ interface Entry extends Publication {
   hasArrived: boolean;
 }
 
+const CALL_OVERTAKEN = "call without a reply overtaken";
+
 export class Ledger {
   /** Messages that have arrived before an earlier one of their nats-server, by any publisher. */
   overtakenCount = 0;
@@ -53,8 +55,7 @@ export class Ledger {
     for (const order of entry.orders) {
       const newer = this.#newerThan(entry, order);
       if (newer === null) continue;
-      const kind = newer.outbound === entry.outbound ? "reordered" : "reordered by a new dial";
-      world.fail(`${kind}: ${order}: ${nameOf(entry)} arrived behind ${nameOf(newer)}`);
+      world.fail(`${disorderOf(entry, newer)}: ${order}: ${nameOf(entry)} arrived behind ${nameOf(newer)}`);
     }
   }
 
@@ -84,10 +85,22 @@ export class Ledger {
       for (const order of entry.orders) {
         const gap = lost.get(order);
         if (!entry.hasArrived) lost.set(order, entry);
-        else if (gap?.outbound === entry.outbound)
-          this.world.fail(`gap: ${order}: ${nameOf(gap)} is lost, but ${nameOf(entry)} has arrived`);
+        else if (gap?.outbound === entry.outbound) {
+          const kind = isCallWithoutReply(gap) ? CALL_OVERTAKEN : "gap";
+          this.world.fail(`${kind}: ${order}: ${nameOf(gap)} is lost, but ${nameOf(entry)} has arrived`);
+        }
       }
   }
+}
+
+/** The kinds have different causes, so a search must not let one hide another. */
+function disorderOf(late: Entry, newer: Entry): string {
+  if (late.outbound !== newer.outbound) return "reordered by a new dial";
+  return isCallWithoutReply(late) ? CALL_OVERTAKEN : "reordered";
+}
+
+function isCallWithoutReply({ words, header = "" }: Entry): boolean {
+  return header.includes("Nats-Request-Info") && words.split(" ").length === 2;
 }
 
 /** The id is in the body, or in the headers of a status, which has no body. */

@@ -10,10 +10,12 @@ import type { End } from "../network.ts";
 import type { World } from "../world.ts";
 import type { Ledger, Outbound } from "./ledger.ts";
 import { pick, type Region } from "./trial.ts";
-import { Workload } from "./workload.ts";
+import { ACCOUNTS, Workload } from "./workload.ts";
 
 /** Source: gatewayReconnectDelay of nats-server. */
 const REDIAL_MILLIS: Millis = 1_000;
+
+const INTEREST = ["SYS", ...ACCOUNTS].map((account) => `RS+ ${account} >\r\n`).join("");
 
 interface Sending extends Outbound {
   readonly end: End;
@@ -113,7 +115,7 @@ export class PlayedServer {
       if (verb === "INFO" && peer.lines.length === 1)
         peer.send(connectLine(this.#identity) + infoLine(this.#identity));
       // A nats-server sends nothing until it has heard of interest.
-      if (verb !== "RS+") return;
+      if (peer.got("RS+").length <= ACCOUNTS.length || verb !== "RS+") return;
       world.trace.add(`${place.name} is connected through ${tunnel}`);
       this.outbound = sending;
       this.history.push(sending);
@@ -133,7 +135,7 @@ export class PlayedServer {
     this.world.clock.at(this.#pausedUntil, () => peer.send(infoLine(this.#identity)));
     peer.onLine = (line) => {
       peer.lines.length = 0;
-      if (line.verb === "CONNECT") peer.send("PING\r\nRS+ SYS >\r\n");
+      if (line.verb === "CONNECT") peer.send(`PING\r\n${INTEREST}`);
       if (line.size >= 0) this.ledger.arrived(line);
     };
   }

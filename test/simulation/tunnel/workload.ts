@@ -16,7 +16,7 @@ export interface Publication {
 
 type Publisher = () => Publication;
 
-const ACCOUNTS = ["SHOP", "PAY", "LOGS"] as const;
+export const ACCOUNTS = ["SHOP", "PAY", "LOGS"] as const;
 /** Routes a response to the server that has asked. */
 const ROUTED = "_GR_.c1uStr.s3rVer.";
 export const BODY_BYTES_MAX = 200_000;
