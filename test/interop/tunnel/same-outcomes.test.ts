@@ -39,6 +39,7 @@ const ACCOUNTS = {
 
 /** A nats-server takes one of two tunnels by chance, so it has taken both after about three new dials. */
 const DIALS_MAX = 16;
+const UPLOADS_MAX = 2_000;
 
 describeUnless(whyNoTunnels() ?? whyNoLinux(), "tunnels do what plain gateways do", () => {
   describe("behind a backlog", backlogCases);
@@ -53,7 +54,7 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "tunnels do what plain gateways d
     await using twins = new Twins(layout, 1_000_000);
     await twins.inBoth(listAllTunnels);
     await twins.start();
-    const outcome = await twins.expectSame(async (cluster) => {
+    const [plain, tunneled] = await twins.inBoth(async (cluster) => {
       const seen = { behindNewer: 0, hasLost: true };
       const kinds = new Set<boolean>();
       for (let dials = 0; kinds.size < Math.max(1, cluster.tunnels("east").length); dials++) {
@@ -65,7 +66,9 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "tunnels do what plain gateways d
       }
       return seen;
     });
-    expect(outcome.hasLost).toBe(true);
+    // The closed socket of a plain gateway still sends its buffer, so a few messages may be late there.
+    expect(tunneled).toEqual({ ...plain!, behindNewer: 0 });
+    expect(plain!.hasLost).toBe(true);
   });
 });
 
@@ -107,7 +110,9 @@ function backlogCases(): void {
   });
 }
 
-/** Makes west's server the meta leader, so that the calls of east's clients cross the link themselves. */
+/** Makes west's server the meta leader, so that the calls of east's clients cross the link themselves. A meta
+ *  leader in east sends its decision by Raft, which passes the client's backlog in a tunnel. Plain gateways
+ *  keep that order only if the client is connected to the meta leader. */
 async function leadFromWest(cluster: SuperCluster): Promise<void> {
   const system = await cluster.client("west", { account: "SYS" });
   const leads = async (): Promise<boolean> => {
@@ -141,7 +146,12 @@ async function overflow(cluster: SuperCluster) {
   let sent = 0;
   const publish = (body: Buffer): void =>
     east.publish("uploads", Buffer.concat([Buffer.from(`${sent++}`.padEnd(10)), body]), { reply: "done" });
-  while (sent < 400) publish(seededBytes(64_000));
+  // The sockets alone may take over 30 MB.
+  while (sent < UPLOADS_MAX && (await connection())?.cid === old.cid) {
+    for (let i = 0; i < 25; i++) publish(seededBytes(64_000));
+    await Bun.sleep(100);
+  }
+  const large = sent;
   const isNew = async () => {
     const now = await connection();
     return now?.cid !== old.cid && now;
@@ -150,7 +160,7 @@ async function overflow(cluster: SuperCluster) {
   const flows = async (): Promise<boolean> => {
     publish(Buffer.alloc(0));
     await Bun.sleep(50);
-    return arrived.filter((number) => number >= 400).length >= 10;
+    return arrived.filter((number) => number >= large).length >= 10;
   };
   await until("new messages arrive", flows, WAIT_MILLIS);
   subscription.unsubscribe();
@@ -159,7 +169,7 @@ async function overflow(cluster: SuperCluster) {
   ).length;
   return {
     behindNewer,
-    lost: 400 - arrived.filter((each) => each < 400).length,
+    lost: large - arrived.filter((each) => each < large).length,
     isSamePort: port === old.port,
   };
 }
