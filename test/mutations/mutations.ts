@@ -18,6 +18,15 @@ export interface Mutation {
 
 const DELIVERY = "test/interop/delivery/delivery.test.ts";
 const SAME_BYTES = "test/interop/tunnel/same-bytes.test.ts";
+const SAME_OUTCOMES = "test/interop/tunnel/same-outcomes.test.ts";
+
+/** The simulation of tunnels must find it, and so must these tests of the comparison with plain gateways. */
+function onFullLink(mutation: Omit<Mutation, "tests">, namePattern: string): Mutation[] {
+  return [
+    { ...mutation, tests: ["test/simulation/tunnel/tunnel.test.ts", "in seed [1-7]$"] },
+    { ...mutation, tests: [SAME_OUTCOMES, namePattern] },
+  ];
+}
 
 export const MUTATIONS: readonly Mutation[] = [
   {
@@ -197,6 +206,42 @@ export const MUTATIONS: readonly Mutation[] = [
     to: 'name.startsWith(OWN_PREFIX) || name === "proto"',
     tests: [SAME_BYTES, "handshake"],
   },
+  ...onFullLink(
+    {
+      what: "a call waits in the account on the wire instead of the caller's, and passes its client's messages",
+      file: "src/wan/flows/publisher.ts",
+      from: 'if (caller === "" || caller === this.account) return;',
+      to: "return;",
+    },
+    "acknowledges its jobs",
+  ),
+  ...onFullLink(
+    {
+      what: "a consumer's heartbeats and statuses pass its deliveries",
+      file: "src/wan/flows/backlog.ts",
+      from: "const waits = last !== undefined &&",
+      to: "const waits = false &&",
+    },
+    "ordered consumer|fetches",
+  ),
+  ...onFullLink(
+    {
+      what: "the old backlog is still sent after a nats-server has dialed anew",
+      file: "src/tunnel/tunnel.ts",
+      from: "endEarlierConnections(connection);",
+      to: "",
+    },
+    "with 1 tunnels",
+  ),
+  ...onFullLink(
+    {
+      what: "the old backlog is still sent after a nats-server has dialed another tunnel",
+      file: "src/tunnel/redial.ts",
+      from: "tunnel.census.notify({ [REDIAL_FIELD]: redial }, asked);",
+      to: "",
+    },
+    "with 2 tunnels",
+  ),
 ];
 
 /** How often the mutation's text stands in its file: it can be applied if that is once. */
