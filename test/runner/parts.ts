@@ -36,6 +36,7 @@ const SLOWEST = [
   "test/interop/delivery/delivery.test.ts",
   "test/interop/failover/switchover.test.ts",
   "test/interop/tunnel/migration.test.ts",
+  "test/interop/tunnel/same-outcomes.test.ts",
   "test/interop/reload/password-change.test.ts",
   "test/interop/delivery/last-release.test.ts",
   "test/interop/scenarios/failures.test.ts",
