@@ -47,12 +47,12 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "tunnels do what plain gateways d
   test.each([1, 2])("when a nats-server gives up a full connection, with %d tunnels", async (count) => {
     const layout = {
       isSecure: true,
-      tunnels: (region: string) => (region === "east" ? count : 1),
+      tunnels: count,
       top: () => ({ write_deadline: "1s" }),
       tunnelTop: { max_backlog: "8MB" },
     };
     await using twins = new Twins(layout, 1_000_000);
-    await twins.inBoth(listAllTunnels);
+    await twins.inBoth(separatePaths);
     await twins.start();
     const [plain, tunneled] = await twins.inBoth(async (cluster) => {
       const seen = { behindNewer: 0, hasLost: true };
@@ -125,8 +125,11 @@ async function leadFromWest(cluster: SuperCluster): Promise<void> {
   await until("west has the meta leader", leads, WAIT_MILLIS);
 }
 
-/** Tapped tunnels have different ports, which a nats-server does not learn by itself. */
-async function listAllTunnels(cluster: SuperCluster): Promise<void> {
+/** Gives each tunnel of east its own tunnel in west, so that no single one sees the old and the new
+ *  connection. Lists all at the nats-server, which does not learn the ports of tapped tunnels by itself. */
+async function separatePaths(cluster: SuperCluster): Promise<void> {
+  for (const [at, tunnel] of cluster.tunnels("east").entries())
+    await tunnel.edit(withEntry("west", { urls: [`nats://127.0.0.1:${cluster.taps("west")[at]!.port}`] }));
   const ports = cluster.tunnels("east").map((tunnel) => gatewayOf(tunnel).gateways[1]!["tunnel_port"]);
   const urls = ports.map((port) => `nats://127.0.0.1:${port}`);
   if (urls.length > 0) await cluster.servers("east")[0]!.edit(withEntry("west", { urls }));
