@@ -97,6 +97,10 @@ function backlogCases(): void {
     expect(await same(programs.itemsAndCommits)).toHaveLength(6);
   });
 
+  test("a client publishes a message with a consumer's status", async () => {
+    expect(await same(programs.statusOfClient)).toHaveLength(2);
+  });
+
   test("an ordered consumer has heartbeats and flow control", async () => {
     expect((await same(programs.orderedConsumer)).flowControlAt).not.toBeEmpty();
   });

@@ -2,7 +2,7 @@
 // clients have seen. The streams are in west.
 
 import { jetstream, jetstreamManager, type StreamConfig } from "@nats-io/jetstream";
-import { createInbox, type Msg, type NatsConnection } from "@nats-io/transport-node";
+import { createInbox, headers, type Msg, type NatsConnection } from "@nats-io/transport-node";
 import { seededBytes } from "../../../lab/seed.ts";
 import type { SuperCluster } from "../../../lab/topology/super-cluster.ts";
 import { collect, reaches, unique } from "../../../lab/traffic/messages.ts";
@@ -90,6 +90,16 @@ export async function itemsAndCommits(cluster: SuperCluster): Promise<string[]> 
   shop.publish("order.item");
   await order.has(6, WAIT_MILLIS);
   return order.messages.map(({ subject }) => subject);
+}
+
+/** A client publishes a message with the status of a consumer, as a program does that forwards headers. */
+export async function statusOfClient(cluster: SuperCluster): Promise<string[]> {
+  const [east, west] = await Promise.all([cluster.client("east"), cluster.client("west")]);
+  const forwarded = await collect(west, "forwarded");
+  await behindBacklog(east, west, () => east.publish("forwarded", "first"));
+  east.publish("forwarded", "second", { headers: headers(100, "Idle Heartbeat") });
+  await forwarded.has(2, WAIT_MILLIS);
+  return forwarded.texts;
 }
 
 /** A push consumer as clients use it for an ordered one. They create it anew if a heartbeat names another

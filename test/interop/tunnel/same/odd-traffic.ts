@@ -45,7 +45,7 @@ const INVALID_SUBJECTS = ["a..b", ".a", "a.", "*", ">", "a.*.b", "a.>.b"];
 const HEADERS = [
   "NATS/1.0\r\n\r\n",
   "NATS/1.0 503\r\n\r\n",
-  "NATS/1.0 100 Idle Heartbeat\r\nNats-Last-Consumer: 1\r\n\r\n",
+  "NATS/1.0 204 EOB\r\nNats-Num-Pending: 1\r\n\r\n",
   "NATS/1.0\r\nA: 1\r\nA: 2\r\nb:\t \xff\r\nEmpty:\r\n\r\n",
   "NATS/1.0\r\nNats-Msg-Id: 1\r\nNats-Rollup: all\r\nNats-Schedule-Target: a\r\n\r\n",
   `NATS/1.0\r\nLong: ${"h".repeat(80_000)}\r\n\r\n`,
