@@ -55,6 +55,8 @@ function coreCases(): void {
   });
 
   test("with odd subjects, replies, queue groups and headers, while subscriptions come and go", async () => {
+    // Some seeds have no message without a body, a reply and a queue group.
+    await send(links[0]![0]!, `PUB ${BULK} 0\r\n\r\n`);
     for (let round = 0; round < 4; round++) {
       await Promise.all(links.flat().map((link) => send(link, oddOperations(100))));
       await expectAllSame();
