@@ -37,6 +37,8 @@ export interface SuperClusterLayout {
   readonly top?: (region: string, index: number, ports: Ports) => JsonObject;
   /** As the lines of gateways name it; SYS if absent. */
   readonly systemAccount?: string;
+  /** Added to the top level of the tunnels. */
+  readonly tunnelTop?: JsonObject;
   /** Added to the gateway block of the tunnels, and to their entry of another region. */
   readonly gateway?: JsonObject;
   readonly entry?: (region: string, other: string) => JsonObject;
@@ -282,6 +284,7 @@ export class SuperCluster {
         ...this.#security.get(region),
         ...gateway,
       },
+      ...this.layout.tunnelTop,
     };
   }
 }
