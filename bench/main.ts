@@ -32,6 +32,10 @@ options
 
 ${SIDECAR_HELP}
 
+options of tunnel
+  --seconds N       the duration of the loads that have one
+  --isthmus PATH    a second one is the baseline for the bytes on the WAN
+
 Progress goes to stderr. The exit code is 1 if Isthmus lost, duplicated or changed a message, or a case failed.`;
 
 const FLAG = { type: "boolean", default: false } as const;

@@ -18,10 +18,16 @@ export function variantsOf(content: Content, size: number): number {
   return content === "text" ? 1 : Math.ceil(CONTENT_BYTES / size);
 }
 
-/** The payload of message number `at`, as latin1 text of `size` characters. */
-export function payloadOf(content: Content, size: number, at: number): string {
+/** The payload of message number `at`, as latin1 text of `size` characters. Payloads repeat after
+ *  `variantCount` messages. */
+export function payloadOf(
+  content: Content,
+  size: number,
+  at: number,
+  variantCount = variantsOf(content, size),
+): string {
   if (content === "text") return textOf(size);
-  const variant = at % variantsOf(content, size);
+  const variant = at % variantCount;
   const next = seeded(variant);
   return content === "json" ? jsonOf(size, variant, next) : randomOf(size, next);
 }

@@ -1,7 +1,9 @@
 // What a case of the tunnel suite gets, and the rows of the table that it returns.
 
+import type { Delivery } from "../../test/lab/traffic/delivery.ts";
 import type { Section, Series, SuiteOptions } from "../lib/report.ts";
-import type { Both } from "../lib/systems.ts";
+import { type Both, both } from "../lib/systems.ts";
+import { grouped } from "../lib/table.ts";
 
 export interface Case {
   readonly name: string;
@@ -35,6 +37,27 @@ export interface Goal {
 /** The goal for a count that must be 0. */
 export function none(count: number): Goal {
   return { wanted: "0", holds: count === 0 };
+}
+
+export type Loss = Pick<Delivery, "sent" | "lost">;
+
+export function lostCells(losses: Both<Loss>): Both<string> {
+  return both((system) => `${grouped(losses[system].lost)} of ${grouped(losses[system].sent)}`);
+}
+
+export function orderRows(deliveries: Both<Delivery>): Row[] {
+  const row = (name: string, key: "reordered" | "duplicated"): Row => ({
+    name,
+    ...both((system) => grouped(deliveries[system][key])),
+    goal: none(deliveries.isthmus[key]),
+  });
+  return [row("out of order", "reordered"), row("duplicated", "duplicated")];
+}
+
+/** The failures of a case in which the tunnels must deliver each message once and in order. */
+export function faultsOf({ lost, duplicated, reordered }: Delivery): string[] {
+  const faults = `the tunnels lost ${lost}, duplicated ${duplicated} and reordered ${reordered} messages`;
+  return lost + duplicated + reordered === 0 ? [] : [faults];
 }
 
 const MEMORY_MIB_MAX = 160;

@@ -1,101 +1,167 @@
-// One tenant fills the link of a super-cluster with one JetStream. What happens to the other tenant, and to
-// the meta group?
+// One tenant fills the link of a super-cluster with one JetStream. What happens to an application of the same
+// or of another tenant, to the meta group, and to the messages of the tenant itself?
 
 import type { Member } from "../../test/lab/member.ts";
-import { countedAt, monitor } from "../../test/lab/monitoring/endpoints.ts";
-import type { SuperCluster, SuperClusterLayout } from "../../test/lab/topology/super-cluster.ts";
+import { countedAt } from "../../test/lab/monitoring/endpoints.ts";
+import type { SuperCluster } from "../../test/lab/topology/super-cluster.ts";
+import { type Delivery, totalOf } from "../../test/lab/traffic/delivery.ts";
 import { memoryOf } from "../../test/lab/usage.ts";
-import { until } from "../../test/lab/wait.ts";
 import { whyNoWan } from "../../test/lab/wan/wan.ts";
-import type { Content } from "../lib/payloads.ts";
 import { figureText } from "../lib/ratios.ts";
 import type { Section, Series, SuiteOptions } from "../lib/report.ts";
 import { type Both, both } from "../lib/systems.ts";
-import { grouped } from "../lib/table.ts";
-import { type Case, memoryRow, none, type Outcome, type Row, together } from "./case.ts";
-import { events, type Filler, mirrors } from "./fillers.ts";
-import { type Calls, otherTenant, TIMEOUT_MILLIS } from "./other-tenant.ts";
-import { ROUND_TRIP_MILLIS, startRegions } from "./regions.ts";
+import { application, type CallKind, type Calls, TIMEOUT_MILLIS } from "./application.ts";
+import {
+  type Case,
+  faultsOf,
+  type Loss,
+  lostCells,
+  memoryRow,
+  none,
+  type Outcome,
+  orderRows,
+  type Row,
+  together,
+} from "./case.ts";
+import {
+  events,
+  type Filler,
+  largeCalls,
+  largeEvents,
+  largeResponses,
+  mirrors,
+  movingStreams,
+  orderedConsumers,
+  pullConsumers,
+} from "./fillers.ts";
+import { drained, Numbered, paced } from "./numbered.ts";
+import {
+  LINK_BYTES_PER_SECOND,
+  leaderAt,
+  ROUND_TRIP_MILLIS,
+  receivedBytes,
+  startJetStream,
+} from "./regions.ts";
 
 const [SECONDS, QUICK_SECONDS] = [30, 10];
 const P99_MILLIS_MAX = 1_000;
 const JSON_SPEEDUP_MIN = 4;
 const POLL_MILLIS = 500;
-const ELECTION_MILLIS = 60_000;
+const SMALL_EVENTS_PER_SECOND = 20;
 
-const LAYOUT: SuperClusterLayout = {
-  jetstream: true,
-  accounts: ["SHOP", "PAY"],
-  top: (region, index) => ({ server_tags: [`${region}-${index + 1}`] }),
+/** The application that works beside the load of SHOP. */
+interface Beside {
+  readonly account: string;
+  readonly whose: string;
+  /** The first screen shows the first kind. */
+  readonly kinds: readonly CallKind[];
+}
+
+const TENANTS: Beside = { account: "PAY", whose: "the other tenant's", kinds: ["requests", "new consumers"] };
+const LARGE: Beside = { ...TENANTS, kinds: ["requests", "stream infos", "new consumers"] };
+const ONE_ACCOUNT: Beside = {
+  account: "SHOP",
+  whose: "the same account's",
+  kinds: ["requests", "publishes", "new consumers"],
 };
 
+const CONTENTS = [
+  ["JSON", "json"],
+  ["noise", "random"],
+] as const;
+const READERS = [
+  ["mirrors", mirrors],
+  ["pull consumers", pullConsumers],
+  ["ordered consumers", orderedConsumers],
+] as const;
+
 export const FULL_LINK_CASES: readonly Case[] = [
-  caseOf("mirrors, JSON", "Three mirrors of JSON catch up", mirrors, "json"),
-  caseOf("mirrors, noise", "Three mirrors of noise catch up", mirrors, "random"),
-  caseOf("events, JSON", "Events in JSON at twice the link's rate", events, "json"),
-  caseOf("events, noise", "Events of noise at twice the link's rate", events, "random"),
+  caseOf("tenants: mirrors, JSON", "Three mirrors of JSON catch up", mirrors("json"), TENANTS, true),
+  caseOf("tenants: mirrors, noise", "Three mirrors of noise catch up", mirrors("random"), TENANTS),
+  caseOf("tenants: events, JSON", "Events in JSON at twice the link's rate", events("json"), TENANTS),
+  caseOf("tenants: events, noise", "Events of noise at twice the link's rate", events("random"), TENANTS),
+  ...READERS.flatMap(([readers, filler]) =>
+    CONTENTS.map(([text, content]) =>
+      caseOf(
+        `one account: ${readers}, ${text}`,
+        `One account: three ${readers} of ${text}`,
+        filler(content),
+        ONE_ACCOUNT,
+      ),
+    ),
+  ),
+  caseOf("large: API calls", "API calls of 500 KB at twice the link's rate", largeCalls, LARGE),
+  caseOf("large: API responses", "100 API responses with a message of 700 KB", largeResponses, LARGE),
+  caseOf("large: moving streams", "Three streams move while they are written to", movingStreams, LARGE),
+  caseOf("large: messages", "Messages of 8 MB at twice the link's rate", largeEvents, LARGE),
 ];
 
 interface Measured {
-  readonly requests: Calls;
-  readonly consumers: Calls;
+  /** In the order of `Beside.kinds`. */
+  readonly calls: readonly Calls[];
   /** The messages of the tenant that fills the link. */
   readonly arrivedPerSecond: number;
+  /** Of the link's rate, from west to east. Null if the WAN is a proxy. */
+  readonly usedShare: number | null;
   readonly leaderlessCount: number;
   /** Of the tunnel that needed most; 0 without tunnels. */
   readonly besideBacklogBytes: number;
 }
 
-function caseOf(name: string, says: string, filler: Filler, content: Content): Case {
+/** What has become of the messages of the tenant that fills the link, once the backlog has drained. */
+interface Fared {
+  readonly small: Delivery;
+  readonly events: Delivery | undefined;
+  readonly calls: Loss | undefined;
+}
+
+function caseOf(name: string, says: string, filler: Filler, beside: Beside, isHeadline = false): Case {
   const measure = async (options: SuiteOptions): Promise<Outcome> => {
-    const seconds = options.quick ? QUICK_SECONDS : SECONDS;
+    const seconds = Number(options.seconds ?? (options.quick ? QUICK_SECONDS : SECONDS));
     await using stack = new AsyncDisposableStack();
     // Both systems are prepared first, so that no start delays a message.
     const prepared = await together(async (system) => {
-      const { cluster } = await startRegions(stack, system, options, LAYOUT);
-      const leader = await leaderInWest(cluster);
+      const regions = await startJetStream(stack, system, options);
       return {
-        cluster,
-        leader,
-        fill: await filler(cluster, content, seconds),
-        pay: await otherTenant(cluster),
+        ...regions,
+        load: await filler(regions.cluster, seconds),
+        work: await application(regions.cluster, beside.account),
+        small: await Numbered.fromWest(regions.cluster, "small"),
       };
     });
     const measured = await together(async (system): Promise<Measured> => {
-      const { cluster, leader, fill, pay } = prepared[system];
-      const load = fill();
-      const [calls, watched, count] = await Promise.all([
-        pay.during(load),
-        watch(cluster, leader, load),
-        load,
+      const { cluster, sites, leader, load, work, small } = prepared[system];
+      const linkSeconds = () => (sites === null ? 0 : receivedBytes(sites.east) / LINK_BYTES_PER_SECOND);
+      const before = linkSeconds();
+      const running = load.run();
+      const [calls, watched, count, usedShare] = await Promise.all([
+        Promise.all(beside.kinds.map((kind) => work(kind, running))),
+        watch(cluster, leader, running),
+        running,
+        Bun.sleep(seconds * 1_000).then(() => (sites === null ? null : (linkSeconds() - before) / seconds)),
+        paced(SMALL_EVENTS_PER_SECOND, seconds, (at) => small[at % small.length]!.publish()),
       ]);
-      return { ...calls, ...watched, arrivedPerSecond: count / seconds };
+      return { calls, ...watched, usedShare, arrivedPerSecond: count / seconds };
     });
-    const isJsonMirror = filler === mirrors && content === "json";
+    const outcome = {
+      rows: rowsOf(measured, beside, isHeadline),
+      ...(isHeadline ? { summary: summaryOf(measured), series: seriesOf(measured) } : {}),
+    };
+    // The backlog of gateways can take longer to drain than a quick run takes.
+    if (options.quick) return outcome;
+    const fared = await together(async (system): Promise<Fared> => {
+      const { small, load } = prepared[system];
+      const all = await Promise.all([drained(small), load.events && drained(load.events), load.calls?.()]);
+      return { small: all[0], events: all[1], calls: all[2] };
+    });
+    const total = both((system) => totalOf([fared[system].small, fared[system].events ?? []].flat()));
     return {
-      rows: rowsOf(measured, isJsonMirror),
-      ...(isJsonMirror ? { summary: summaryOf(measured), series: seriesOf(measured) } : {}),
+      ...outcome,
+      rows: [...outcome.rows, ...lossRows(fared), ...orderRows(total)],
+      failures: faultsOf(total.isthmus),
     };
   };
   return { name, says, measure };
-}
-
-/** Moves the meta leader to west, and returns its name when all servers follow it. */
-async function leaderInWest(cluster: SuperCluster): Promise<string> {
-  const admin = await cluster.client("west", { account: "SYS" });
-  const settled = async (): Promise<string | false> => {
-    const leaders = new Set(await Promise.all(cluster.servers().map(leaderAt)));
-    const [leader = ""] = leaders;
-    if (leaders.size > 1 || leader === "") return false;
-    if (leader.startsWith("west")) return leader;
-    await admin.request("$JS.API.META.LEADER.STEPDOWN", JSON.stringify({ placement: { cluster: "west" } }));
-    return false;
-  };
-  return await until("the meta leader is in west", settled, ELECTION_MILLIS);
-}
-
-async function leaderAt(server: Member): Promise<string> {
-  return (await monitor<{ meta_cluster?: { leader?: string } }>(server, "jsz")).meta_cluster?.leader ?? "";
 }
 
 /** Polls the nats-servers for their meta leader, and the tunnels for their backlog, until `load` settles. */
@@ -112,23 +178,26 @@ async function watch(cluster: SuperCluster, leader: string, load: Promise<unknow
   return { leaderlessCount: leaderless.size, besideBacklogBytes: Math.max(0, ...besides) };
 }
 
-function rowsOf(measured: Both<Measured>, isJsonMirror: boolean): Row[] {
+function rowsOf(measured: Both<Measured>, { whose, kinds }: Beside, isHeadline: boolean): Row[] {
   const { nats, isthmus } = measured;
   const cells = (of: (one: Measured) => string): Both<string> => both((system) => of(measured[system]));
-  const callRows = (name: string, key: "requests" | "consumers"): Row[] => [
-    { name: `${name} that fail`, ...cells((one) => failedText(one[key])), goal: none(isthmus[key].failed) },
+  const callRows = (kind: CallKind, at: number): Row[] => [
+    {
+      name: `${whose} ${kind} that fail`,
+      ...cells(({ calls }) => failedText(calls[at]!)),
+      goal: none(isthmus.calls[at]!.failed),
+    },
     {
       name: "their p99, s",
-      ...cells(({ [key]: { p99Millis } }) =>
-        p99Millis < TIMEOUT_MILLIS ? figureText(p99Millis / 1e3) : "timeout",
+      ...cells(({ calls }) =>
+        calls[at]!.p99Millis < TIMEOUT_MILLIS ? figureText(calls[at]!.p99Millis / 1e3) : "timeout",
       ),
-      goal: { wanted: `< ${P99_MILLIS_MAX / 1e3}`, holds: isthmus[key].p99Millis < P99_MILLIS_MAX },
+      goal: { wanted: `< ${P99_MILLIS_MAX / 1e3}`, holds: isthmus.calls[at]!.p99Millis < P99_MILLIS_MAX },
     },
   ];
   const speedup = isthmus.arrivedPerSecond / nats.arrivedPerSecond;
   return [
-    ...callRows("the other tenant's requests", "requests"),
-    ...callRows("its new consumers", "consumers"),
+    ...kinds.flatMap(callRows),
     {
       name: "servers that lose the meta leader",
       ...cells((one) => `${one.leaderlessCount}`),
@@ -136,20 +205,39 @@ function rowsOf(measured: Both<Measured>, isJsonMirror: boolean): Row[] {
     },
     {
       name: "messages that arrive, a second",
-      nats: grouped(nats.arrivedPerSecond),
-      isthmus: `${grouped(isthmus.arrivedPerSecond)} (${figureText(speedup)}×)`,
-      ...(isJsonMirror
+      nats: figureText(nats.arrivedPerSecond),
+      isthmus: `${figureText(isthmus.arrivedPerSecond)} (${figureText(speedup)}×)`,
+      ...(isHeadline
         ? { goal: { wanted: `≥ ${JSON_SPEEDUP_MIN}×`, holds: speedup >= JSON_SPEEDUP_MIN } }
         : {}),
+    },
+    {
+      name: "use of the link from west, %",
+      ...cells(({ usedShare }) => figureText(usedShare && usedShare * 100)),
     },
     memoryRow(isthmus.besideBacklogBytes),
   ];
 }
 
+function lossRows(fared: Both<Fared>): Row[] {
+  const row = (name: string, key: keyof Fared): Row[] => {
+    const loss = fared.isthmus[key];
+    if (loss === undefined) return [];
+    // JetStream itself may refuse a write to a stream that changes its leader.
+    const goal = key === "calls" ? {} : { goal: none(loss.lost) };
+    return [{ name, ...lostCells(both((system) => fared[system][key]!)), ...goal }];
+  };
+  return [
+    ...row("the load's calls or writes that fail", "calls"),
+    ...row("the load's events that are lost", "events"),
+    ...row("small events of its tenant that are lost", "small"),
+  ];
+}
+
 function summaryOf(measured: Both<Measured>): Section {
   const perSecond = both((system) => measured[system].arrivedPerSecond);
-  const p99Micros = both((system) => measured[system].requests.p99Millis * 1e3);
-  const failed = both((system) => failedText(measured[system].requests));
+  const p99Micros = both((system) => measured[system].calls[0]!.p99Millis * 1e3);
+  const failed = both((system) => failedText(measured[system].calls[0]!));
   const wan = whyNoWan() === undefined ? "" : " (a proxy)";
   return {
     title: `Super-cluster, tunnels or its own gateways: TLS, a full link of 20 Mbit/s, ${ROUND_TRIP_MILLIS} ms${wan}`,
@@ -181,7 +269,7 @@ function seriesOf(measured: Both<Measured>): Series[] {
     unit: "seconds",
     xUnit: "seconds since the link is full",
     linear: true,
-    points: measured[system].requests.times,
+    points: measured[system].calls[0]!.times,
   }));
 }
 

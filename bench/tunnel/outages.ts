@@ -6,8 +6,7 @@ import { totalOf } from "../../test/lab/traffic/delivery.ts";
 import type { Site } from "../../test/lab/wan/wan.ts";
 import type { SuiteOptions } from "../lib/report.ts";
 import { both } from "../lib/systems.ts";
-import { grouped } from "../lib/table.ts";
-import { type Case, none, type Outcome, together } from "./case.ts";
+import { type Case, faultsOf, lostCells, none, type Outcome, together } from "./case.ts";
 import { gapText, Watched } from "./connections.ts";
 import { requirePacketNetwork, startRegions } from "./regions.ts";
 
@@ -36,15 +35,9 @@ function caseOf(name: string, says: string, outage: (west: Site) => Promise<void
     });
     const total = both((system) => totalOf(fared[system]));
     const closed = both((system) => fared[system].filter(({ wasClosed }) => wasClosed).length);
-    const { lost, duplicated, reordered } = total.isthmus;
-    const faults = `the tunnels lost ${lost}, duplicated ${duplicated} and reordered ${reordered} messages`;
     return {
       rows: [
-        {
-          name: "messages lost",
-          ...both((system) => `${grouped(total[system].lost)} of ${grouped(total[system].sent)}`),
-          goal: none(lost),
-        },
+        { name: "messages lost", ...lostCells(total), goal: none(total.isthmus.lost) },
         {
           name: "gateway connections closed",
           ...both((system) => `${closed[system]} of ${fared[system].length}`),
@@ -52,7 +45,7 @@ function caseOf(name: string, says: string, outage: (west: Site) => Promise<void
         },
         { name: "longest time without a message, s", ...both((system) => gapText(fared[system])) },
       ],
-      failures: lost + duplicated + reordered === 0 ? [] : [faults],
+      failures: faultsOf(total.isthmus),
     };
   };
   return { name, says, group: "outages", measure };

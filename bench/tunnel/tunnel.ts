@@ -10,12 +10,23 @@ import { tableFor } from "../lib/table.ts";
 import type { Case, Outcome } from "./case.ts";
 import { COST_CASE } from "./cost.ts";
 import { FAILURE_CASES } from "./failures.ts";
+import { FLOOD_CASES } from "./flood.ts";
 import { FULL_LINK_CASES } from "./full-link.ts";
 import { OUTAGE_CASES } from "./outages.ts";
 import { ROUND_TRIP_MILLIS, SERVER_COUNT, TUNNEL_COUNT } from "./regions.ts";
+import { TRANSFER_CASES } from "./transfers.ts";
+import { WAN_BYTES_CASES } from "./wan-bytes.ts";
 
 /** The first one is that of a quick run. */
-const CASES: readonly Case[] = [...FULL_LINK_CASES, ...OUTAGE_CASES, ...FAILURE_CASES, COST_CASE];
+const CASES: readonly Case[] = [
+  ...FULL_LINK_CASES,
+  ...TRANSFER_CASES,
+  ...FLOOD_CASES,
+  ...WAN_BYTES_CASES,
+  ...OUTAGE_CASES,
+  ...FAILURE_CASES,
+  COST_CASE,
+];
 
 type Result = Outcome & Pick<Case, "name" | "says">;
 

@@ -1,14 +1,15 @@
-// The tenant PAY, which goes on with its work in east: requests to west, and new consumers of a stream in its
-// own region. Those need the meta leader, which is in west.
+// An application that goes on with its work in east while the link is full. Its service and one stream
+// are in west. Its new consumers are in its own region, but need the meta leader, which is in west.
 
 import { AckPolicy, jetstreamManager } from "@nats-io/jetstream";
 import type { SuperCluster } from "../../test/lab/topology/super-cluster.ts";
 import { reaches } from "../../test/lab/traffic/messages.ts";
-import { placedOn } from "./fillers.ts";
+import { placedOn } from "./regions.ts";
 
 export const TIMEOUT_MILLIS = 5_000;
-const REQUEST_EVERY_MILLIS = 100;
-const CONSUMER_EVERY_MILLIS = 500;
+const EVERY_MILLIS = { requests: 100, publishes: 100, "stream infos": 100, "new consumers": 500 };
+
+export type CallKind = keyof typeof EVERY_MILLIS;
 
 export interface Calls {
   readonly count: number;
@@ -19,30 +20,26 @@ export interface Calls {
   readonly times: readonly (readonly [at: number, seconds: number])[];
 }
 
-export interface OtherTenant {
-  /** Works until `load` settles, and waits for the calls that are under way. */
-  during(load: Promise<unknown>): Promise<{ requests: Calls; consumers: Calls }>;
-}
+/** Repeats a call until `load` settles, and waits for the calls that are under way. */
+export type Application = (kind: CallKind, load: Promise<unknown>) => Promise<Calls>;
 
-export async function otherTenant(cluster: SuperCluster): Promise<OtherTenant> {
-  const east = await cluster.client("east", { account: "PAY" });
-  const west = await cluster.client("west", { account: "PAY" });
+export async function application(cluster: SuperCluster, account: string): Promise<Application> {
+  const east = await cluster.client("east", { account });
+  const west = await cluster.client("west", { account });
   west.subscribe("pay", { callback: (_, message) => void message.respond("paid") });
   await reaches(east, west);
   const manager = await jetstreamManager(east, { timeout: TIMEOUT_MILLIS });
   await manager.streams.add({ name: "PAYMENTS", ...placedOn("east-1") });
-  const request = () => east.request("pay", "", { timeout: TIMEOUT_MILLIS });
-  const addConsumer = (number: number) =>
-    manager.consumers.add("PAYMENTS", { durable_name: `worker${number}`, ack_policy: AckPolicy.Explicit });
-  return {
-    async during(load) {
-      const [requests, consumers] = await Promise.all([
-        repeated(request, REQUEST_EVERY_MILLIS, load),
-        repeated(addConsumer, CONSUMER_EVERY_MILLIS, load),
-      ]);
-      return { requests, consumers };
-    },
+  await manager.streams.add({ name: "LEDGER", subjects: ["ledger"], ...placedOn("west-2") });
+  const publisher = manager.jetstream();
+  const calls: Record<CallKind, (number: number) => Promise<unknown>> = {
+    requests: () => east.request("pay", "", { timeout: TIMEOUT_MILLIS }),
+    publishes: () => publisher.publish("ledger", "paid"),
+    "stream infos": () => manager.streams.info("LEDGER"),
+    "new consumers": (number) =>
+      manager.consumers.add("PAYMENTS", { durable_name: `worker${number}`, ack_policy: AckPolicy.Explicit }),
   };
+  return (kind, load) => repeated(calls[kind], EVERY_MILLIS[kind], load);
 }
 
 async function repeated(
@@ -51,8 +48,10 @@ async function repeated(
   load: Promise<unknown>,
 ): Promise<Calls> {
   const calls: Promise<number | null>[] = [];
+  const [begunAt, seconds] = [performance.now(), [] as number[]];
   const timer = setInterval(() => {
     const sentAt = performance.now();
+    seconds.push((sentAt - begunAt) / 1e3);
     calls.push(
       call(calls.length).then(
         () => performance.now() - sentAt,
@@ -65,7 +64,7 @@ async function repeated(
   const results = await Promise.all(calls);
   const millis = results.map((each) => each ?? TIMEOUT_MILLIS).sort((a, b) => a - b);
   return {
-    times: results.map((each, at) => [((at + 1) * everyMillis) / 1e3, (each ?? TIMEOUT_MILLIS) / 1e3]),
+    times: results.map((each, at) => [seconds[at]!, (each ?? TIMEOUT_MILLIS) / 1e3]),
     count: results.length,
     failed: results.filter((each) => each === null).length,
     p99Millis: millis[Math.ceil(millis.length * 0.99) - 1]!,
