@@ -280,13 +280,15 @@ export class FlowQueue {
     transport.writePart!({ channel, message, from, to });
     begun.sentBytes = to;
     this.#batch.followRate(to - from, this.#movedAt);
-    this.#count(0, from - to);
+    this.bytes -= to - from;
     if (!isLeftOver) this.#sorted.scheduler.sent(flow, to - from);
     if (to < message.length) return to - from;
     this.begun.end(begun);
     if (isLeftOver) this.#leftOver.shift();
     else this.#sorted.scheduler.removed(flow);
-    this.#finished(0);
+    // Its memory was held until now.
+    this.bytes += to;
+    this.#finished(to);
     return to - from;
   }
 
@@ -357,9 +359,9 @@ export class FlowQueue {
       this.begun.end(begun);
     }
     // Release the messages now: cached receivers may keep this session alive for a long time.
-    this.#count(-this.#messages, this.lineBytes - this.bytes);
     this.#lines.dropAll();
-    this.bytes = 0;
+    this.host.backlogBound.usedBytes -= this.heldBytes;
+    this.bytes = this.heldBytes = this.#messages = 0;
     this.#leftOver = [];
     this.#lanes = this.#lanes.map((lane) => new Lane(lane.options));
     this.#reset();
