@@ -236,7 +236,7 @@ describe("bad input", () => {
     const link = slowLink();
     send(link, ["TWO", words, caller("ONE")], range(4_000, 1));
     send(link, EVENT, [0]);
-    link.takeBytes(150 * KB);
+    link.takeBytes(300 * KB);
     expect(link.ids).toContain(0);
     expect(link.warnings).toEqual([expect.stringMatching(/"TWO" .* names "ONE" without proof/)]);
   });

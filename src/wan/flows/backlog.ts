@@ -11,8 +11,9 @@ import type { Share, WaitingAccount } from "./scheduler.ts";
 export const FLOWS_MAX = 1_024;
 const SUBJECTS_MAX = 4_096;
 
-/** See claim(). */
-const CLAIMED_BYTES_MAX = 64 * 1024;
+/** The most that a forged header can make an account wait for, beyond doubling its own backlog: a tenth of a
+ *  second at 20 Mbit/s. See claim(). */
+const CLAIMED_BYTES_MAX = 256 * 1024;
 
 export class Backlog {
   bytes = 0;
