@@ -80,17 +80,19 @@ function backlogCases(): void {
     await twins.start();
   });
   afterAll(() => twins?.[Symbol.asyncDispose]());
-  const same = async <T>(program: (cluster: SuperCluster) => Promise<T>): Promise<T> => {
-    await twins.inBoth(leadFromWest);
-    return twins.expectSame(program);
-  };
+  const same = <T>(program: (cluster: SuperCluster) => Promise<T>): Promise<T> => twins.expectSame(program);
 
-  test("a worker acknowledges its jobs, and deletes its consumer", async () => {
-    expect(await same(programs.acknowledgeThenDelete)).toMatchObject({ acknowledged: 100 });
-  });
+  // A leader in east decides the call of its client there, and the decision crosses the link in Raft.
+  describe.each(["east", "west"])("with the meta leader in %s", (region) => {
+    beforeAll(() => twins.inBoth((cluster) => leadFrom(cluster, region)));
 
-  test.each(["purge", "seal"] as const)("a client publishes to a stream, and calls %s", async (call) => {
-    expect(await same(programs.publishThen(call))).toMatchObject({ isSealed: call === "seal" });
+    test("a worker acknowledges its jobs, and deletes its consumer", async () => {
+      expect(await same(programs.acknowledgeThenDelete)).toMatchObject({ acknowledged: 100 });
+    });
+
+    test.each(["purge", "seal"] as const)("a client publishes to a stream, and calls %s", async (call) => {
+      expect(await same(programs.publishThen(call))).toMatchObject({ isSealed: call === "seal" });
+    });
   });
 
   test("a client mixes exported events with calls of an imported service", async () => {
@@ -114,19 +116,16 @@ function backlogCases(): void {
   });
 }
 
-/** Makes west's server the meta leader, so that the calls of east's clients cross the link themselves. A meta
- *  leader in east sends its decision by Raft, which passes the client's backlog in a tunnel. Plain gateways
- *  keep that order only if the client is connected to the meta leader. */
-async function leadFromWest(cluster: SuperCluster): Promise<void> {
-  const system = await cluster.client("west", { account: "SYS" });
+async function leadFrom(cluster: SuperCluster, region: string): Promise<void> {
+  const system = await cluster.client(region, { account: "SYS" });
   const leads = async (): Promise<boolean> => {
     await hasMetaLeader(cluster.servers());
-    const jsz = await monitor<{ meta_cluster: { leader?: string } }>(cluster.servers("west")[0]!, "jsz");
-    if (jsz.meta_cluster.leader === "west-1") return true;
-    await system.request("$JS.API.META.LEADER.STEPDOWN", JSON.stringify({ placement: { cluster: "west" } }));
+    const jsz = await monitor<{ meta_cluster: { leader?: string } }>(cluster.servers(region)[0]!, "jsz");
+    if (jsz.meta_cluster.leader === `${region}-1`) return true;
+    await system.request("$JS.API.META.LEADER.STEPDOWN", JSON.stringify({ placement: { cluster: region } }));
     return false;
   };
-  await until("west has the meta leader", leads, WAIT_MILLIS);
+  await until(`${region} has the meta leader`, leads, WAIT_MILLIS);
 }
 
 /** Gives each tunnel of east its own tunnel in west, so that no single one sees the old and the new

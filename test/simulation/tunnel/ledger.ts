@@ -20,8 +20,6 @@ interface Entry extends Publication {
   hasArrived: boolean;
 }
 
-const CALL_OVERTAKEN = "call without a reply overtaken";
-
 export class Ledger {
   /** Messages that have arrived before an earlier one of their nats-server, by any publisher. */
   overtakenCount = 0;
@@ -33,7 +31,11 @@ export class Ledger {
 
   /** Records a message, and returns its bytes. */
   published(publication: Publication, outbound: Outbound): string {
-    const orders = publication.orders.map((order) => `${order} at ${outbound.server}`);
+    // The order within one account on the wire has no exception.
+    const account = publication.words.split(" ")[0];
+    const orders = publication.orders.flatMap((order) =>
+      ["", ` in ${account}`].map((scope) => `${order}${scope} at ${outbound.server}`),
+    );
     const entry = { ...publication, orders, id: this.#entries.length, outbound, hasArrived: false };
     this.#entries.push(entry);
     return messageLine("RMSG", "HMSG", entry.words, ...contentOf(entry));
@@ -54,7 +56,7 @@ export class Ledger {
     if (this.#newerThan(entry, entry.outbound.server) !== null) this.overtakenCount++;
     for (const order of entry.orders) {
       const newer = this.#newerThan(entry, order);
-      if (newer === null) continue;
+      if (newer === null || mayPass(newer, entry)) continue;
       world.fail(`${disorderOf(entry, newer)}: ${order}: ${nameOf(entry)} arrived behind ${nameOf(newer)}`);
     }
   }
@@ -84,19 +86,26 @@ export class Ledger {
     for (const entry of this.#entries)
       for (const order of entry.orders) {
         const gap = lost.get(order);
-        if (!entry.hasArrived) lost.set(order, entry);
-        else if (gap?.outbound === entry.outbound) {
-          const kind = isCallWithoutReply(gap) ? CALL_OVERTAKEN : "gap";
-          this.world.fail(`${kind}: ${order}: ${nameOf(gap)} is lost, but ${nameOf(entry)} has arrived`);
-        }
+        if (!entry.hasArrived)
+          lost.set(order, gap?.outbound === entry.outbound && !isCallWithoutReply(gap) ? gap : entry);
+        else if (gap?.outbound === entry.outbound && !mayPass(entry, gap))
+          this.world.fail(`gap: ${order}: ${nameOf(gap)} is lost, but ${nameOf(entry)} has arrived`);
       }
   }
 }
 
 /** The kinds have different causes, so a search must not let one hide another. */
 function disorderOf(late: Entry, newer: Entry): string {
-  if (late.outbound !== newer.outbound) return "reordered by a new dial";
-  return isCallWithoutReply(late) ? CALL_OVERTAKEN : "reordered";
+  return late.outbound === newer.outbound ? "reordered" : "reordered by a new dial";
+}
+
+/** The one exception, of docs/guide/slow-links.md: a call without a reply looks like a forged one, so it
+ *  cannot always hold up what its caller sends in other accounts. */
+function mayPass(newer: Entry, older: Entry): boolean {
+  const accountOf = ({ words }: Entry) => words.split(" ")[0];
+  return (
+    isCallWithoutReply(older) && newer.outbound === older.outbound && accountOf(newer) !== accountOf(older)
+  );
 }
 
 function isCallWithoutReply({ words, header = "" }: Entry): boolean {

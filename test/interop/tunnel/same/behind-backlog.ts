@@ -42,35 +42,37 @@ async function behindBacklog(from: NatsConnection, to: NatsConnection, publish =
 }
 
 export async function acknowledgeThenDelete(cluster: SuperCluster) {
-  const { east, west, far, near, stored } = await withStream(cluster, "JOBS", { retention: "workqueue" });
-  await store(west, "JOBS.x", Array(100).fill(Buffer.from("job")));
-  await near.consumers.add("JOBS", { durable_name: "worker", ack_policy: "explicit" });
+  const name = unique("JOBS").replaceAll(".", "_");
+  const { east, west, far, near, stored } = await withStream(cluster, name, { retention: "workqueue" });
+  await store(west, `${name}.x`, Array(100).fill(Buffer.from("job")));
+  await near.consumers.add(name, { durable_name: "worker", ack_policy: "explicit" });
   await reaches(east, west);
-  const worker = await jetstream(east, PATIENT).consumers.get("JOBS", "worker");
+  const worker = await jetstream(east, PATIENT).consumers.get(name, "worker");
   const jobs = await Array.fromAsync(await worker.fetch({ max_messages: 100 }));
   await behindBacklog(east, west, () => {
     for (const job of jobs) job.ack();
   });
-  await far.consumers.delete("JOBS", "worker");
+  await far.consumers.delete(name, "worker");
   await reaches(east, west, WAIT_MILLIS);
   return { acknowledged: jobs.length, left: await stored() };
 }
 
 export function publishThen(call: "purge" | "seal") {
   return async (cluster: SuperCluster) => {
-    const { east, west, far, near, stored } = await withStream(cluster, call);
-    const { config } = await near.streams.info(call);
+    const name = unique(call).replaceAll(".", "_");
+    const { east, west, far, near, stored } = await withStream(cluster, name);
+    const { config } = await near.streams.info(name);
     const acknowledgements: Promise<unknown>[] = [];
     await behindBacklog(east, west, () => {
       const streams = jetstream(east, PATIENT);
-      for (let i = 0; i < 100; i++) acknowledgements.push(streams.publish(`${call}.x`).catch(() => null));
+      for (let i = 0; i < 100; i++) acknowledgements.push(streams.publish(`${name}.x`).catch(() => null));
     });
     // The client's `update` would first ask for the configuration, and so wait for the backlog.
     const seal = JSON.stringify({ ...config, sealed: true });
-    if (call === "purge") await far.streams.purge(call);
-    else await east.request(`$JS.API.STREAM.UPDATE.${call}`, seal, PATIENT);
+    if (call === "purge") await far.streams.purge(name);
+    else await east.request(`$JS.API.STREAM.UPDATE.${name}`, seal, PATIENT);
     const refused = (await Promise.all(acknowledgements)).filter((each) => each === null).length;
-    return { refused, stored: await stored(), isSealed: (await near.streams.info(call)).config.sealed };
+    return { refused, stored: await stored(), isSealed: (await near.streams.info(name)).config.sealed };
   };
 }
 
