@@ -28,8 +28,9 @@ import { resultLine, summaryLines, totalsOf } from "./runner/summary.ts";
 const UNIT_LANES = 2;
 const REAL_LANES = 4;
 
-/** These run alone, because they load both cores while they compare round trips or boot machines. */
-const ALONE = /^test\/(?:interop\/attacks\/exhaustion\.|kubernetes\/tunnel\.|systemd\/)/;
+/** These run alone, because they load both cores while they compare times or boot machines. */
+const ALONE =
+  /^test\/(?:interop\/(?:attacks\/exhaustion|tunnel\/unauthenticated)\.|kubernetes\/tunnel\.|systemd\/)/;
 
 /** A job that takes longer hangs. The timeout of a test cannot end an endless loop. */
 const JOB_MILLIS = 30 * 60_000;

@@ -146,7 +146,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     what: "a tunnel passes the addresses in a later INFO, so nats-servers learn a way around it",
     file: "src/tunnel/relay.ts",
-    from: "if (hasNoAddresses(fields))",
+    from: "if (!hasAddresses(fields))",
     to: "if (true)",
     tests: ["test/interop/tunnel/restarts.test.ts", "knows only the tunnels"],
   },
@@ -201,9 +201,9 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     what: "a tunnel removes the protocol level from INFO",
-    file: "src/tunnel/addresses.ts",
-    from: "name.startsWith(OWN_PREFIX)",
-    to: 'name.startsWith(OWN_PREFIX) || name === "proto"',
+    file: "src/tunnel/known-fields.ts",
+    from: 'int32: "proto port',
+    to: 'int32: "port',
     tests: [SAME_BYTES, "handshake"],
   },
   ...onFullLink(

@@ -48,8 +48,6 @@ export interface SuperClusterLayout {
   readonly sites?: Readonly<Record<string, Site>>;
   /** Or all regions run in this network, and reach each other across it. */
   readonly network?: Network;
-  /** Added to the top level of the tunnels. */
-  readonly tunnelTop?: JsonObject;
   /** Runs the tunnels, in place of the lab's Isthmus. */
   readonly tunnelCommand?: readonly string[];
 }
@@ -284,7 +282,6 @@ export class SuperCluster {
         ...this.#security.get(region),
         ...gateway,
       },
-      ...this.layout.tunnelTop,
     };
   }
 }
