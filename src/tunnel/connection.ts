@@ -26,9 +26,11 @@ import type { Tunnel } from "./tunnel.ts";
  *  a load balancer's health check time to disconnect. Neither should cause a connection to a nats-server. */
 export const DIAL_DELAY_MILLIS: Millis = 20;
 
-/** When one socket has closed, the other has this time to send its pending output. Waiting longer is useless:
- *  the peer's PINGs are no longer answered, so it will have closed the connection. */
-const DRAIN_MILLIS: Millis = 60_000;
+/** When one socket has closed, the other has this time to send its pending output. Towards our cluster that
+ *  is little, and waiting longer is useless: the peer's PINGs are no longer answered. Towards the WAN it is
+ *  as long as a nats-server flushes a gateway when it stops. Its clients go on at another server, so a longer
+ *  backlog would arrive far behind their newer messages. */
+const DRAIN_MILLIS = { inbound: 60_000, outbound: 2_000 } as const;
 
 export class TunnelConnection {
   readonly accepted: AcceptedSession;
@@ -64,11 +66,11 @@ export class TunnelConnection {
   }
 
   get deadline(): Millis {
-    return Math.min(this.#dialsAt, this.#closedAt + DRAIN_MILLIS);
+    return Math.min(this.#dialsAt, this.#closedAt + DRAIN_MILLIS[this.direction]);
   }
 
   tick(now: Millis): void {
-    if (now >= this.#closedAt + DRAIN_MILLIS) this.abort("Slow Consumer (Write Deadline)");
+    if (now >= this.#closedAt + DRAIN_MILLIS[this.direction]) this.abort("Slow Consumer (Write Deadline)");
     if (now >= this.#dialsAt) this.#dial(now);
   }
 

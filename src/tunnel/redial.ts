@@ -9,7 +9,6 @@ import { isSameSecret } from "../lib/digest.ts";
 import { REDIAL_MILLIS } from "../lib/limits.ts";
 import type { Connect } from "../protocol/connect.ts";
 import { type Fields, membersOf, text } from "../protocol/documents.ts";
-import { ownerOf } from "../sessions/gateway/admission.ts";
 import type { TunnelConnection } from "./connection.ts";
 import type { Tunnel } from "./tunnel.ts";
 
@@ -20,11 +19,10 @@ const REDIAL_FIELD = "isthmus_redial";
 export function endEarlierConnections(connection: TunnelConnection): void {
   const { tunnel, accepted, region, direction } = connection;
   const { asked } = accepted.login!;
-  for (const other of tunnel.connectionsOf(region, direction)) {
-    const isEarlier = other.accepted.id < accepted.id;
-    if (isEarlier && ownerOf(other.accepted.login!) === ownerOf(accepted.login!)) endIfProven(other, asked);
-  }
-  const redial = { tunnel: tunnel.options.identity.serverId, region, direction, server: asked.name };
+  const server = { server: asked.name, name: accepted.serverName };
+  for (const other of tunnel.connectionsOf(region, direction))
+    if (other.accepted.id < accepted.id && isOf(server, other)) endIfProven(other, asked);
+  const redial = { tunnel: tunnel.options.identity.serverId, region, direction, ...server };
   tunnel.census.notify({ [REDIAL_FIELD]: redial }, asked);
 }
 
@@ -33,12 +31,20 @@ export function redialAnnounced(tunnel: Tunnel, connect: Fields, login: Connect,
   const redial = membersOf(connect.get(REDIAL_FIELD));
   if (redial === null || text(redial, "tunnel") === tunnel.options.identity.serverId) return;
   const direction = text(redial, "direction") === "outbound" ? "outbound" : "inbound";
+  const server = { server: text(redial, "server"), name: text(redial, "name") };
   for (const other of tunnel.connectionsOf(text(redial, "region"), direction)) {
-    const { login: own, startedAt } = other.accepted;
     // A nats-server pauses before it dials again, so a younger connection is newer than this notice.
-    if (own!.asked.name === text(redial, "server") && now - startedAt >= REDIAL_MILLIS)
-      endIfProven(other, login);
+    if (now - other.accepted.startedAt >= REDIAL_MILLIS && isOf(server, other)) endIfProven(other, login);
   }
+}
+
+/** A restart changes a server's id, but not its name. Two running servers may have one name by mistake, so
+ *  the name counts only for a connection that is closing. */
+function isOf({ server, name }: { server: string; name: string }, { accepted }: TunnelConnection): boolean {
+  return (
+    accepted.login!.asked.name === server ||
+    (name !== "" && accepted.serverName === name && accepted.closing !== null)
+  );
 }
 
 /** The id of a server is no secret. So a tunnel that leaves the check of logins to the nats-servers demands

@@ -136,6 +136,25 @@ describe("backpressure", () => {
     ]);
   });
 
+  test.each([
+    ["stays away", null, 2_000],
+    ["comes back with its name", "east-1", 400],
+  ])("the backlog of a nats-server that stops and %s ends soon", (_, serverName, millis) => {
+    const world = new Tunneled({ gateway: { link: { compression: "off" } } });
+    const { dialer, acceptor } = world.connect({ serverId: "ONE", serverName: "east-1" });
+    world.wan.rate = 1_000;
+    dialer.send(message("APP old").repeat(8_000));
+    world.pass(500);
+    dialer.end.end();
+    if (serverName === null) world.pass(millis);
+    else world.connect({ serverId: "TWO", serverName });
+    world.pass(500);
+    const arrived = acceptor.messages.length;
+    world.pass(2_000);
+    expect(acceptor.messages.length).toBe(arrived);
+    expect(arrived).toBeWithin(millis, millis + 1_000);
+  });
+
   test("a cluster that does not read pauses the link, and the backlog waits where Raft can overtake it", () => {
     const { world, dialer, acceptor } = fullLink();
     world.wan.rate = 100_000;
