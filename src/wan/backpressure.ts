@@ -38,14 +38,13 @@ export class Backpressure {
     const flow = queue.lastFlow;
     if (flow === null || flow.count === 0) return;
     const { account } = flow.backlog;
-    const bound = queue.host.backlogBound;
     if (!isOverLimit(queue, account.name, egress.pendingMax)) return;
     // An untrusted region is not paused: it could keep the link over its limit, and so other sources paused.
-    if (queue.heldBytes > account.refusesAbove || (source?.isUntrustedRegion === true && isLongDistance))
-      return queue.drop(flow, "newest", "max_pending");
+    if (source?.isUntrustedRegion === true && isLongDistance)
+      return refuseOver(queue, flow, egress.pendingMax, 0);
+    if (queue.heldBytes > account.refusesAbove) return queue.drop(flow, "newest", "max_pending");
     const isPausable = source?.isPausable === true;
-    if (isUntrusted || (isPausable && queue.isStalled))
-      return refuseOver(queue, flow, Math.min(egress.pendingMax, bound.linkBytesMax()));
+    if (isUntrusted || (isPausable && queue.isStalled)) return refuseOver(queue, flow, egress.pendingMax);
     // The source of a call is the connection of the exporting account, which has not caused the backlog.
     const pendingMax = queue.isLastImported ? Number.POSITIVE_INFINITY : egress.pendingMax;
     const isPaused = isPausable && pauses(queue, account.name, pendingMax);
@@ -54,17 +53,21 @@ export class Backpressure {
     // ClusterBacklog pauses a region whose messages wait for our own cluster.
     const isHeldBack = isPaused || (!isLongDistance && source?.clusterBacklog != null);
     // Each source adds one message before it is paused, and there may be thousands.
-    if (!isHeldBack || bound.usedBytes > bound.bytesMax * (1 + SURPLUS))
-      refuseOver(queue, flow, bound.linkBytesMax());
+    const { usedBytes, bytesMax } = queue.host.backlogBound;
+    if (!isHeldBack || usedBytes > bytesMax * (1 + SURPLUS))
+      refuseOver(queue, flow, Number.POSITIVE_INFINITY);
   }
 }
 
-/** Drops the newest message of the flow from the moment at which the link exceeds `limit` by SURPLUS, until
- *  it is within the limit again. So the receiver sees one gap instead of many, and a small message cannot
- *  slip through after larger ones before it were dropped. */
-function refuseOver(queue: FlowQueue, flow: Flow, limit: number): void {
+/** Drops the newest message of the flow from the moment at which the link exceeds `pendingMax`, or its part
+ *  of `max_backlog`, by the fraction `surplus`, until it is within that limit again. So the receiver sees one
+ *  gap instead of many, and a small message cannot slip through after larger ones before it were dropped. */
+function refuseOver(queue: FlowQueue, flow: Flow, pendingMax: number, surplus = SURPLUS): void {
   const { account } = flow.backlog;
-  if (queue.heldBytes <= limit * (1 + SURPLUS) || !isOverLimit(queue, account.name, limit)) return;
-  account.refusesAbove = limit;
+  const { backlogBound } = queue.host;
+  if (queue.isOverBound) backlogBound.makeRoomFor(queue, queue.host.now());
+  const limit = Math.min(pendingMax, backlogBound.linkBytesMax());
+  if (queue.heldBytes <= limit * (1 + surplus) || !isOverLimit(queue, account.name, limit)) return;
+  if (surplus > 0) account.refusesAbove = limit;
   queue.drop(flow, "newest", "max_pending");
 }

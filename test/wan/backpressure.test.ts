@@ -136,6 +136,20 @@ test("another account with a small backlog is not paused, and neither is a clien
   expect(ids.indexOf(9)).toBeLessThan(30);
 });
 
+test("a route keeps one order, whatever its subjects look like", () => {
+  const { server, client } = fullLink([], { route: {} });
+  const route = server.route("other");
+  route.send("RS+ ACC >");
+  route.readableBytes = 0;
+  const sender = client();
+  sendUntilPaused(sender, "PUB orders", 50);
+  server.wait(100);
+  sendUntilPaused(sender, "PUB $JS.ACK.ORDERS.worker.1.2.3.4.5", 1, 50);
+  server.wait(100);
+  route.resumeReading();
+  expect(idsOf(route.receivedRaw())).toEqual(range(51));
+});
+
 test("the pause ends when the link closes", () => {
   const { us, client } = fullLink();
   const sender = client();
@@ -148,7 +162,7 @@ test("a reload keeps the pause, and the messages in their order", () => {
   const { us, client, drain } = fullLink();
   const sender = client();
   const sent = sendUntilPaused(sender, "PUB upload _INBOX.1", 1_000);
-  us.session.egress.queue!.configure({ ...ONE_LANE, pricePerGb: 1 });
+  us.session.egress.queue!.configure({ ...ONE_LANE, weights: new Map([["ACC", 2]]) });
   expect(sender.session.awaitsRoom).toBe(true);
   expect(drain(LIMIT)).toEqual(range(sent));
 });
@@ -233,6 +247,25 @@ describe("a full link to a leaf node", () => {
       expect(idsOf(leaf.receivedRaw())).toContain(9999);
     },
   );
+
+  test("loses before a link with a small backlog does, when several have used up max_backlog", () => {
+    const { server, inbound } = fullLeaf();
+    const slowLeaf = (name: string, account: keyof typeof LOGINS) => {
+      const leaf = server.spoke(name, LOGINS[account]);
+      leaf.send(`LS+ ${name}`);
+      leaf.readableBytes = 0;
+      return leaf;
+    };
+    for (const name of ["a", "b", "c", "d", "e"]) {
+      slowLeaf(name, "ACC");
+      sendUntilPaused(inbound, `RMSG ACC ${name}`, 1_000);
+    }
+    const other = slowLeaf("other", "ACC2");
+    sendUntilPaused(inbound, "RMSG ACC2 other", 80);
+    expect(server.core.backlogBound.usedBytes).toBeLessThan(4.2 * LIMIT);
+    other.resumeReading();
+    expect(idsOf(other.receivedRaw())).toEqual(range(80));
+  });
 
   test("still gets the requests for a queue group that has no other member", () => {
     const { inbound, leaf } = fullLeaf();

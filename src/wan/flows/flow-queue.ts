@@ -168,10 +168,12 @@ export class FlowQueue {
 
   #count(messages: number, bytes: number): void {
     const heldBytes = bytes + messages * MESSAGE_OVERHEAD_BYTES;
+    if (this.#messages === 0) this.host.backlogBound.queues.add(this);
     this.#messages += messages;
     this.bytes += bytes;
     this.heldBytes += heldBytes;
     this.host.backlogBound.usedBytes += heldBytes;
+    if (this.#messages === 0) this.host.backlogBound.queues.delete(this);
   }
 
   // ---- adding ----
@@ -351,6 +353,15 @@ export class FlowQueue {
     this.#removed(flow, this.drops.one(flow, which, cause));
   }
 
+  /** Drops the newest messages of the largest flow for as long as `isNeeded`. Returns false if none waits. */
+  shorten(isNeeded: () => boolean): boolean {
+    const flows = this.#flows;
+    if (flows.length === 0) return false;
+    const [flow] = largestOf(flows, ({ bytes }) => bytes);
+    while (flow.count > 0 && isNeeded()) this.drop(flow, "newest", "max_pending");
+    return true;
+  }
+
   /** Call it when the connection has closed. Drops all waiting messages and counts them as lost. */
   close(): void {
     for (const flow of this.#flows) this.drops.all(flow);
@@ -361,6 +372,7 @@ export class FlowQueue {
     // Release the messages now: cached receivers may keep this session alive for a long time.
     this.#lines.dropAll();
     this.host.backlogBound.usedBytes -= this.heldBytes;
+    this.host.backlogBound.queues.delete(this);
     this.bytes = this.heldBytes = this.#messages = 0;
     this.#leftOver = [];
     this.#lanes = this.#lanes.map((lane) => new Lane(lane.options));
