@@ -116,14 +116,19 @@ export const largeResponses: Filler = async (cluster, seconds) => {
   };
 };
 
-/** The stream of each server in west moves to a server in east, while a client in west writes to it. */
+/** The stream of each server in west moves to a server in east, while a client in west writes to it. The
+ *  moves overlap, but start apart: a server sends its whole stream at once, and three would be limited by two
+ *  cores. */
 export const movingStreams: Filler = async (cluster, seconds) => {
   const [names, payloads] = [await backlogIn(cluster, "random", seconds), payloadsOf("random")];
   const manager = await managerOf(await cluster.client("west"));
   const [publisher, responses] = [manager.jetstream(), new Responses()];
   const write = (at: number) =>
     responses.expect(publisher.publish(names[at % SERVER_COUNT]!, payloads[at % payloads.length]));
-  const move = (name: string, at: number) => manager.streams.update(name, placedOn(`east-${at + 1}`));
+  const move = async (name: string, at: number) => {
+    await Bun.sleep((at * seconds * 1_000) / (names.length + 1));
+    await manager.streams.update(name, placedOn(`east-${at + 1}`));
+  };
   return {
     async run() {
       const counts = paced(WRITES_PER_SECOND, seconds, write).then(() => storedIn(cluster, "east"));

@@ -47,6 +47,8 @@ const [SECONDS, QUICK_SECONDS] = [30, 10];
 const P99_MILLIS_MAX = 1_000;
 const JSON_SPEEDUP_MIN = 4;
 const POLL_MILLIS = 500;
+/** The start of a load can keep two cores busy for a second, so the two systems do not start together. */
+const STAGGER_MILLIS = 2_000;
 const SMALL_EVENTS_PER_SECOND = 20;
 
 /** The application that works beside the load of SHOP. */
@@ -92,7 +94,12 @@ export const FULL_LINK_CASES: readonly Case[] = [
   ),
   caseOf("large: API calls", "API calls of 500 KB at twice the link's rate", largeCalls, LARGE),
   caseOf("large: API responses", "100 API responses with a message of 700 KB", largeResponses, LARGE),
-  caseOf("large: moving streams", "Three streams move while they are written to", movingStreams, LARGE),
+  caseOf(
+    "large: moving streams",
+    "Three streams move one after the other, while they are written to",
+    movingStreams,
+    LARGE,
+  ),
   caseOf("large: messages", "Messages of 8 MB at twice the link's rate", largeEvents, LARGE),
 ];
 
@@ -132,6 +139,7 @@ function caseOf(name: string, says: string, filler: Filler, beside: Beside, isHe
     const measured = await together(async (system): Promise<Measured> => {
       const { cluster, sites, leader, load, work, small } = prepared[system];
       const linkSeconds = () => (sites === null ? 0 : receivedBytes(sites.east) / LINK_BYTES_PER_SECOND);
+      if (system === "isthmus") await Bun.sleep(STAGGER_MILLIS);
       const before = linkSeconds();
       const running = load.run();
       const [calls, watched, count, usedShare] = await Promise.all([
