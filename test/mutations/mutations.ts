@@ -153,8 +153,8 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     what: "a stream that catches up waits in one flow with the servers' other messages",
     file: "src/wan/flows/publisher.ts",
-    from: "this.isSystem && isStreamReply(buf, from, to)",
-    to: "false",
+    from: "if (isStreamReply(buf, from, to))",
+    to: "if (false)",
     tests: ["test/wan/flows.test.ts", "does not wait for another"],
   },
   {

@@ -5,6 +5,7 @@ import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { fillerOf } from "../../src/wan/flows/filler.ts";
 import { DEFAULT_LANE, ONE_LANE } from "../../src/wan/flows/options.ts";
+import { latin } from "../support/bytes.ts";
 import { blocked, type Link } from "./slow-link.ts";
 
 const KB = 1_000;
@@ -63,6 +64,8 @@ describe("one publisher's messages keep their order", () => {
       EVENT,
       ["ONE", "orders.eu", " 100 Idle Heartbeat\r\nA: b"],
     ],
+    ["an event, then a client's status", EVENT, ["ONE", "orders.eu", " 409 Conflict"]],
+    ["the end of a batch, then a delivery", ["ONE", "inbox.1", " 409 Batch Completed"], DELIVERY],
     ["a catch-up, then its end", ["SYS", "$JSC.R.a $JSC.ACK.b.1000"], ["SYS", "$JSC.R.a"]],
     ["large and small responses to one subject", ["SYS", "_R_.a.b"], ["SYS", "_R_.a.b"]],
   ])("%s", (_, first, second) => {
@@ -88,6 +91,15 @@ describe("one publisher's messages keep their order", () => {
     send(link, ["SYS", "$NRG.AE._meta_ $NRG.R.a"], [201]);
     link.takeAll();
     expect(link.ids.indexOf(201) > link.ids.indexOf(199)).toBe(waits);
+  });
+
+  test("calls without a reply to two accounts", () => {
+    const link = slowLink();
+    send(link, ["TWO", "paid"], range(100));
+    send(link, CALL_WITHOUT_REPLY, [100]);
+    send(link, ["SIX", "ship", caller("ONE")], [101]);
+    link.takeAll();
+    expect(link.ids).toEqual(range(102));
   });
 
   test("calls without a reply between events, while the service's account has a backlog too", () => {
@@ -122,7 +134,8 @@ describe("one publisher's messages keep their order", () => {
       link.queue.begun.bytesMax = 400 * KB;
       const sent = PUBLISHERS.map((): number[] => []);
       for (const [id, each] of steps.entries()) {
-        if (each === "reload") link.queue.configure({ ...ONE_LANE, pricePerGb: id });
+        if (each === "reload")
+          link.queue.configure({ ...ONE_LANE, weights: new Map([["SIX", 1 + (id % 7)]]) });
         else if (typeof each === "number") link.takeBytes(each);
         else {
           const forms = PUBLISHERS[each.publisher]!;
@@ -155,6 +168,7 @@ describe("a message does not wait for another publisher's backlog", () => {
     ],
     ["a call of the API, for those of another account", API_CALL, ["SYS", API_CALL[1], caller("TWO")]],
     ["a service's event, for its callers", SERVICE_CALL, ["TWO", "paid"]],
+    ["a response, for those to another server", ["SYS", "_R_.abcdef.1"], ["SYS", "_R_.uvwxyz.1"]],
     ["a small response, for large ones", ["SYS", "_R_.a.1"], ["SYS", "_R_.a.2"]],
     ["the meta group, for a stream that moves", ["SYS", "$NRG.AE.S-R3F-a"], ["SYS", "$NRG.AE._meta_"]],
     ["a catch-up, for another one", ["SYS", "$JSC.R.a"], ["SYS", "$JSC.R.b"]],
@@ -202,6 +216,14 @@ describe("an account has one share", () => {
   test.each<[string, (at: number) => Form]>([
     ["with many consumers", (at) => ["TWO", `inbox.${at % 50} ${ack(`c${at % 50}`)}`]],
     ["with calls of the API", (at) => (at % 2 ? ["TWO", "a"] : ["SYS", API_CALL[1], caller("TWO")])],
+    [
+      "with calls that have a status",
+      (at) => (at % 2 ? ["TWO", "a"] : ["SYS", API_CALL[1], ` 100 Idle Heartbeat${caller("TWO")}`]),
+    ],
+    [
+      "with deliveries to the API",
+      (at) => (at % 2 ? ["TWO", "a"] : ["SYS", `$JS.API.INFO ${ack("c")}`, caller("TWO")]),
+    ],
     ["with invented callers", (at) => ["TWO", "a _R_.a.b", caller(`X${at}`)]],
     ["with the system account as its caller", (at) => ["TWO", "a _R_.a.b", caller(at % 2 ? "SYS" : "TWO")]],
     ["with forged callers", (at) => ["TWO", at % 2 ? "a" : "a inbox", caller(at % 3 ? "SIX" : "SYS")]],
@@ -241,6 +263,55 @@ describe("bad input", () => {
     expect(link.warnings).toEqual([expect.stringMatching(/"TWO" .* names "ONE" without proof/)]);
   });
 
+  const forged = (account: string): Form => ["TWO", "a", caller(account)];
+
+  test.each<[string, (link: Link) => void]>([
+    [
+      "behind another forged one",
+      (link) => [send(link, forged("SIX"), [-1]), send(link, forged("ONE"), [-1])],
+    ],
+    [
+      "before another forged one",
+      (link) => [send(link, forged("ONE"), [-1]), send(link, forged("SIX"), [-1])],
+    ],
+    [
+      "behind a message in parts",
+      (link) => [
+        send(link, ["TWO", "a"], [-1], 4 * MB),
+        link.takeBytes(SOON),
+        send(link, forged("ONE"), [-1]),
+      ],
+    ],
+  ])("a forged call %s does not delay that account", (_, attack) => {
+    const link = slowLink();
+    send(link, ["SIX", "bulk"], range(4_000, 1));
+    attack(link);
+    send(link, EVENT, [0]);
+    link.takeBytes(SOON);
+    expect(link.ids).toContain(0);
+  });
+
+  test("a forged call does not use up the share of that account's consumers", () => {
+    const link = slowLink();
+    send(link, EVENT, range(4_000, 1));
+    send(link, forged("ONE"), [-1]);
+    link.takeBytes(MB);
+    send(link, DELIVERY, [0]);
+    link.takeBytes(SOON);
+    expect(link.ids).toContain(0);
+  });
+
+  test("a forged call of the system account does not put that account into a lane", () => {
+    const link = slowLink({
+      ...ONE_LANE,
+      lanes: [{ ...DEFAULT_LANE, name: "all", priority: 1 }, DEFAULT_LANE],
+    });
+    send(link, forged("SYS"), range(1_000, 1));
+    send(link, ["SYS", "$NRG.V._meta_"], [0]);
+    link.takeBytes(SOON);
+    expect(link.ids).toContain(0);
+  });
+
   test("a small backlog of forged calls does not travel in the turns of a busy account", () => {
     const link = slowLink();
     send(link, ["SIX", "bulk"], range(4_000));
@@ -276,6 +347,18 @@ describe("bad input", () => {
       [expect.stringContaining('"ONE" has messages waiting')],
     ]);
   });
+});
+
+test("a small response passes a flood of small responses of another type", () => {
+  const link = slowLink();
+  const response = (type: string): string => {
+    const body = `{"type":"io.nats.jetstream.api.v1.${type}_response"}`;
+    return `RMSG SYS _R_.abcdef.${type} ${body.length}\r\n${body}\r\n`;
+  };
+  link.egress.text(response("stream_msg_get").repeat(10_000) + response("stream_info"));
+  link.egress.sort(link.queue);
+  link.takeBytes(SOON);
+  expect(latin(link.stream)).toContain("stream_info");
 });
 
 test.each<[Form, string, string]>([

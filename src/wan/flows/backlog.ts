@@ -29,8 +29,8 @@ export class Backlog {
   readonly metaLog = new Flow(this, 0);
   /** All other flows, by key. */
   readonly #flows = new Map<number, Flow>();
-  /** By subject: the last message to it that was not a client's. A consumer's heartbeat does not name its
-   *  consumer, so only this tells which deliveries it must not pass. */
+  /** By subject: the last delivery, status or message of the servers. A consumer's heartbeat does not name
+   *  its consumer, so only this tells which deliveries it must not pass. */
   readonly #subjects = new Map<number, { flow: Flow; number: number }>();
   /** Subjects that were added or refused since sent ones were last removed. */
   #newSubjects = 0;
@@ -61,7 +61,8 @@ export class Backlog {
     if (kind === FlowKind.MetaLog) return this.metaLog;
     const last = this.#subjects.get(subjectKey);
     const waits = last !== undefined && last.flow.oldestNumber <= last.number;
-    const own = kind === FlowKind.Status && waits ? last.flow : this.#flows.get(flowKey);
+    let own = kind === FlowKind.OtherStatus ? this.clients : this.#flows.get(flowKey);
+    if (waits && (kind === FlowKind.Status || kind === FlowKind.OtherStatus)) own = last.flow;
     const isTracked = last !== undefined || this.#hasRoomForSubject();
     const hasRoom = isTracked && (own !== undefined || this.#flows.size < FLOWS_MAX);
     const flow = hasRoom ? (own ?? this.#newFlow(flowKey)) : this.overflow;
@@ -96,15 +97,20 @@ export class Backlog {
     if (this.bytes === 0 && this.account.begunBytes === 0) this.#subjects.clear();
   }
 
-  /** The next message of `clients` has no reply, and names the account of `caller`. It is that account's call
+  /** The last message of `clients` has no reply, and names the account of `caller`. It is that account's call
    *  of an imported service, or one of our own clients has written the header: the two look the same. So it
    *  stays in this account's flow and share, and passes none of the caller's messages. The caller's later
    *  messages wait for it only if that costs them little, or else a forged header could hold them up. */
   claim(caller: Backlog, number: number): void {
-    this.clients.follow(caller.clients);
+    const { clients } = this;
+    clients.followNextOf(caller.clients, number);
     this.#claims.set(caller, number);
-    const costBytes = this.clients.bytes + this.share.debtBytes;
-    if (costBytes <= CLAIMED_BYTES_MAX + caller.clients.bytes) caller.clients.follow(this.clients, number);
+    const bytesMax = CLAIMED_BYTES_MAX + caller.clients.bytes - this.share.debtBytes;
+    if (!clients.exceeds(bytesMax, caller.clients)) caller.clients.follow(clients, number);
+  }
+
+  hasClaimed(caller: Backlog): boolean {
+    return this.#claims.has(caller);
   }
 
   /** A proven call by the account of `caller` waits there. That account does import a service of this one, so

@@ -127,7 +127,7 @@ export class FlowQueue {
 
   /** Names a flow in which messages wait, for an operator. */
   describe(flow: Flow): string {
-    const { buf, at } = flow.locate("newest");
+    const { buf, at } = flow.locate("oldest");
     this.#line.read(buf, at, this.namesAccounts);
     this.#publisher.read(buf, this.#line, this.account);
     return this.#publisher.describe(buf, this.#line);
@@ -135,9 +135,11 @@ export class FlowQueue {
 
   /** Applies new options and sorts the waiting messages again. Removes those that `isDenied` selects. */
   configure(options: LinkOptions, isDenied?: IsDenied): void {
-    if (isDenied === undefined && this.#lanes.length > 0 && isDeepStrictEqual(options, this.options)) return;
+    const { lanes, weights } = this.options;
     this.options = options;
     this.rateMax = options.rateMax ?? 0;
+    const isSame = isDeepStrictEqual([lanes, weights], [options.lanes, options.weights]);
+    if (isDenied === undefined && this.#lanes.length > 0 && isSame) return;
     const flows = this.#flows;
     this.#leftOver = [...this.begun.all];
     this.#lanes = options.lanes.map((lane) => new Lane(lane));
@@ -265,7 +267,7 @@ export class FlowQueue {
       const { nextBytes } = flow;
       if (this.begun.isLarge(nextBytes) || !this.#batch.hasRoom(to, nextBytes)) break;
       to = flow.take(this.#batch.buf, to);
-      this.#sorted.scheduler.sent(flow, nextBytes);
+      this.#sorted.scheduler.sent(nextBytes);
       this.#removed(flow, nextBytes);
     }
     return to;
@@ -283,7 +285,7 @@ export class FlowQueue {
     begun.sentBytes = to;
     this.#batch.followRate(to - from, this.#movedAt);
     this.bytes -= to - from;
-    if (!isLeftOver) this.#sorted.scheduler.sent(flow, to - from);
+    if (!isLeftOver) this.#sorted.scheduler.sent(to - from);
     if (to < message.length) return to - from;
     this.begun.end(begun);
     if (isLeftOver) this.#leftOver.shift();

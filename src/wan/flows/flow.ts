@@ -17,8 +17,9 @@ export interface BegunMessage {
 export class Flow extends WaitingMessages {
   /** The flow's oldest message, if a part of it was sent. */
   begun: BegunMessage | null = null;
-  /** The flows that this flow follows, each with the number of the last message that it must not pass. */
-  #leaders: Map<Flow, number> | null = null;
+  /** The flows that this flow follows. Its messages from the number `first` on must not pass those of the
+   *  leader up to the number `last`. */
+  #leaders: Map<Flow, { readonly first: number; readonly last: number }> | null = null;
 
   constructor(
     readonly backlog: Backlog,
@@ -36,30 +37,47 @@ export class Flow extends WaitingMessages {
     return this.begun?.number ?? (this.count > 0 ? this.nextNumber : Number.POSITIVE_INFINITY);
   }
 
-  /** Keeps this flow from passing the messages of `leader` up to the number `last`. It is for messages that
-   *  may have one publisher, although they wait in two flows. */
-  follow(leader: Flow, last = leader.lastNumber): void {
+  /** Keeps this flow's messages from `first` on behind the older ones of `leader` up to `last`. It is for
+   *  messages that may have one publisher, although they wait in two flows. */
+  follow(leader: Flow, last = leader.lastNumber, first = 0): void {
     if (leader === this || leader.oldestNumber > last) return;
     this.#leaders ??= new Map();
-    this.#leaders.set(leader, Math.max(last, this.#leaders.get(leader) ?? 0));
+    const known = this.#leaders.get(leader);
+    if (known === undefined || leader.oldestNumber > known.last) this.#leaders.set(leader, { first, last });
+    else if (first < known.first || last > known.last)
+      this.#leaders.set(leader, { first: Math.min(first, known.first), last: Math.max(last, known.last) });
   }
 
-  /** Returns the flow that sends in this flow's turn: this one, or a leader with an older message. So no flow
-   *  is ever blocked. Each step leads to an older message, so there is no cycle. */
-  get sender(): Flow {
-    let flow: Flow = this;
-    for (let leader = flow.#oldestLeader(); leader !== null; leader = flow.#oldestLeader()) flow = leader;
-    return flow;
+  /** Keeps this flow's messages from `first` on behind all that a new message of `other` would wait for. */
+  followNextOf(other: Flow, first: number): void {
+    this.follow(other, other.lastNumber, first);
+    for (const [leader, { last }] of other.#leaders ?? []) this.follow(leader, last, first);
   }
 
-  #oldestLeader(): Flow | null {
+  /** The flow with the oldest message that must be sent before this flow's next one; null if there is none.
+   *  It sends in this flow's turn, so no flow is ever blocked. Its message is older, so there is no cycle. */
+  get leader(): Flow | null {
     if (this.#leaders === null) return null;
+    const own = this.oldestNumber;
     let oldest: Flow = this;
-    for (const [leader, last] of this.#leaders) {
+    for (const [leader, { first, last }] of this.#leaders) {
       if (leader.oldestNumber > last) this.#leaders.delete(leader);
-      else if (leader.oldestNumber < oldest.oldestNumber) oldest = leader;
+      else if (own >= first && leader.oldestNumber < oldest.oldestNumber) oldest = leader;
     }
     if (this.#leaders.size === 0) this.#leaders = null;
     return oldest === this ? null : oldest;
+  }
+
+  /** Whether this flow holds more than `bytesMax`, with all flows that it follows except through `except`. */
+  exceeds(bytesMax: number, except: Flow): boolean {
+    const flows = new Set<Flow>([this]);
+    let sum = 0;
+    for (const flow of flows) {
+      sum += flow.bytes + (flow.begun === null ? 0 : flow.begun.message.length - flow.begun.sentBytes);
+      if (sum > bytesMax) return true;
+      for (const [leader, { last }] of flow.#leaders ?? [])
+        if (leader !== except && leader.oldestNumber <= last) flows.add(leader);
+    }
+    return false;
   }
 }

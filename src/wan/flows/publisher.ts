@@ -7,7 +7,7 @@
 //   a delivery of a consumer, a mirror or a source     its own      that consumer
 //   a consumer's heartbeat or end of a batch           its own      behind the deliveries to its subject
 //   Raft; the messages for a replica that catches up   on the wire  that subject
-//   a response of JetStream's API                      system       one for each range of sizes
+//   a response of JetStream's API                      system       by its type, size and requesting server
 //
 // Raft groups, catch-ups and responses do not name the account for which the servers send them. See
 // docs/develop/decisions/0060-flows.md.
@@ -30,30 +30,37 @@ import type { WrittenLine } from "./written-line.ts";
 export const FlowKind = {
   Clients: 0,
   Consumer: 1,
+  /** A status that only consumers send. */
   Status: 2,
-  Raft: 3,
-  CatchUp: 4,
-  Responses: 5,
-  MetaLog: 6,
+  /** It is a consumer's if deliveries to its subject wait, and else counts as a client's message. */
+  OtherStatus: 3,
+  Raft: 4,
+  MetaLog: 5,
+  CatchUp: 6,
+  Responses: 7,
 } as const;
 export type FlowKind = (typeof FlowKind)[keyof typeof FlowKind];
 
 /** Length of `NATS/1.0`, with which headers begin. A status follows after a space. */
 const VERSION_BYTES = 8;
-/** The statuses that only consumers send. Source: consumer.go of nats-server. */
-const CONSUMER_STATUSES = [
-  " 100 ",
+/** What a consumer sends while it has nothing to deliver. Source: consumer.go of nats-server. */
+const IDLE_STATUSES = [
+  " 100 Idle Heartbeat",
+  " 100 FlowControl",
   " 404 No Messages",
   " 408 Request Timeout",
-  " 408 Interest",
-  " 409 ",
-  " 423 ",
 ].map(bytesOf);
 
 const META_LOG = bytesOf("$NRG.AE._meta_");
 
 /** Responses of up to 2^this bytes share a flow. Each doubling of the size has another one. */
 const SMALL_RESPONSE_BITS = 11;
+/** Length of `_R_.` and the token that names the requester's server. */
+const REQUESTER_BYTES = 10;
+/** A response begins with its type, such as `{"type":"io.nats.jetstream.api.v1.stream_info_response"`. This
+ *  many bytes tell the types apart, and hold nothing else. */
+const TYPE_BYTES = 49;
+const TYPE_FIELD = bytesOf('{"type":"io.nats.');
 
 /** The result of the last read(). */
 export class Publisher {
@@ -90,26 +97,34 @@ export class Publisher {
     this.subjectTo = line.subjectTo;
     const replyTo = line.replyEnd(buf);
     const replyFrom = serverReplyAt(buf, line.replyFrom, replyTo);
-    this.#readFlow(buf, line, replyFrom, consumerEnd(buf, replyFrom, replyTo));
-    if (this.kind === FlowKind.Clients && namesAccount && line.headersTo > line.headersFrom)
+    if (namesAccount && line.headersTo > line.headersFrom)
       this.#readCaller(buf, line, isServiceReply(buf, replyFrom, replyTo));
+    const consumerTo = consumerEnd(buf, replyFrom, replyTo);
+    // The lines of a route have other forms, which WrittenLine does not read. They stay in one order.
+    if (!namesAccount && id === 0) this.kind = FlowKind.Clients;
+    else this.kind = consumerTo > replyFrom ? FlowKind.Consumer : this.#kindOf(buf, line);
+    if (this.kind === FlowKind.Clients) return;
+    this.flowKey = this.subjectKey = hashBytes(0, buf, this.subjectFrom, this.subjectTo);
+    if (this.kind === FlowKind.Consumer) this.flowKey = hashBytes(0, buf, replyFrom, consumerTo);
+    else if (this.kind === FlowKind.Responses) this.flowKey = responseKeyOf(buf, line, this.subjectFrom);
   }
 
-  /** @hot buf[consumerFrom, consumerTo) names the consumer; it is empty unless the message is a delivery. */
-  #readFlow(buf: Uint8Array, line: WrittenLine, consumerFrom: number, consumerTo: number): void {
-    const from = this.subjectFrom;
-    const to = line.subjectTo;
-    if (consumerTo > consumerFrom) this.kind = FlowKind.Consumer;
-    else if (isConsumerStatus(buf, line)) this.kind = FlowKind.Status;
-    else if (this.isSystem && rangeEquals(buf, from, to, META_LOG)) this.kind = FlowKind.MetaLog;
-    else if (isRaftSubject(buf, from, to)) this.kind = FlowKind.Raft;
-    else if (this.isSystem && isStreamReply(buf, from, to)) this.kind = FlowKind.CatchUp;
-    else if (this.isSystem && isServiceReply(buf, from, to)) this.kind = FlowKind.Responses;
-    else this.kind = FlowKind.Clients;
-    if (this.kind === FlowKind.Clients) return;
-    this.flowKey = this.subjectKey = hashBytes(0, buf, from, to);
-    if (this.kind === FlowKind.Consumer) this.flowKey = hashBytes(0, buf, consumerFrom, consumerTo);
-    else if (this.kind === FlowKind.Responses) this.flowKey = Math.clz32(line.size >> SMALL_RESPONSE_BITS);
+  /** @hot For a message that is no delivery. */
+  #kindOf(buf: Uint8Array, line: WrittenLine): FlowKind {
+    const { subjectFrom: from, subjectTo: to } = this;
+    if (this.account !== this.wireAccount) return FlowKind.Clients;
+    const statusAt = line.headersFrom + VERSION_BYTES;
+    const hasPayload = line.size > line.headersTo - line.headersFrom;
+    if (!hasPayload && statusAt < line.headersTo && buf[statusAt] === SP) {
+      for (let i = 0; i < IDLE_STATUSES.length; i++)
+        if (startsWith(buf, statusAt, line.headersTo, IDLE_STATUSES[i]!)) return FlowKind.Status;
+      return FlowKind.OtherStatus;
+    }
+    if (this.isSystem && rangeEquals(buf, from, to, META_LOG)) return FlowKind.MetaLog;
+    if (isRaftSubject(buf, from, to)) return FlowKind.Raft;
+    if (!this.isSystem) return FlowKind.Clients;
+    if (isStreamReply(buf, from, to)) return FlowKind.CatchUp;
+    return isServiceReply(buf, from, to) ? FlowKind.Responses : FlowKind.Clients;
   }
 
   /** Any client can write the header that names a caller. It is proven only where a nats-server must have
@@ -121,19 +136,20 @@ export class Publisher {
     if (caller === "" || caller === this.account) return;
     const id = this.host.accounts.idOf(caller);
     // An unknown name is invented, or is that of an account on a leaf node. It gets no share.
-    if (this.isSystem || (hasServiceReply && id !== 0 && !this.host.isSystem(id))) {
+    const isTenant = id !== 0 && !this.host.isSystem(id);
+    if (this.isSystem || (hasServiceReply && isTenant)) {
       this.account = caller;
       this.isSystem = false;
       return;
     }
     this.claimedCaller = caller;
-    this.mayBeCall = line.replyFrom === 0 && id !== 0;
+    this.mayBeCall = line.replyFrom === 0 && isTenant;
   }
 
   /** Names the flow of the message for an operator. */
   describe(buf: Uint8Array, line: WrittenLine): string {
     const subject = textOf(buf, this.subjectFrom, line.subjectTo);
-    if (this.kind === FlowKind.Clients)
+    if (this.kind === FlowKind.Clients || this.kind === FlowKind.OtherStatus)
       return this.isSystem ? "the servers' messages" : "its clients' messages";
     if (this.kind === FlowKind.Responses) return "responses of JetStream's API";
     if (this.kind === FlowKind.Status) return "a consumer's heartbeats";
@@ -151,11 +167,15 @@ export class Publisher {
   }
 }
 
-/** @hot Whether the message consists of a consumer's status. */
-function isConsumerStatus(buf: Uint8Array, { headersFrom: from, headersTo: to, size }: WrittenLine): boolean {
-  const at = from + VERSION_BYTES;
-  if (at >= to || buf[at] !== SP || size > to - from) return false;
-  for (let i = 0; i < CONSUMER_STATUSES.length; i++)
-    if (startsWith(buf, at, to, CONSUMER_STATUSES[i]!)) return true;
-  return false;
+/** @hot Responses do not name their account. So they are kept apart by all that they do show, and one
+ *  tenant's flood delays only responses that look like its own. */
+function responseKeyOf(
+  buf: Uint8Array,
+  { subjectTo, headersTo, size, end }: WrittenLine,
+  from: number,
+): number {
+  const ofSize = Math.clz32(size >> SMALL_RESPONSE_BITS);
+  const ofServer = hashBytes(ofSize, buf, from, Math.min(subjectTo, from + REQUESTER_BYTES));
+  const hasType = startsWith(buf, headersTo, end, TYPE_FIELD);
+  return hasType ? hashBytes(ofServer, buf, headersTo, Math.min(end, headersTo + TYPE_BYTES)) : ofServer;
 }

@@ -58,6 +58,8 @@ export class Scheduler {
   /** Whose turn next() has found. */
   #priority!: Priority;
   #turn!: Flow;
+  /** The account whose unproven call that flow waits for; null if there is none. */
+  #claimant: Share | null = null;
 
   constructor(private readonly options: LinkOptions) {
     const numbers = options.lanes.map(({ priority }) => priority).sort((a, b) => b - a);
@@ -94,17 +96,20 @@ export class Scheduler {
     while (at < this.#priorities.length - 1 && this.#priorities[at]!.messages === 0) at++;
     this.#priority = this.#priorities[at]!;
     this.#turn = this.#priority.accounts.next().flows.next();
-    return this.#turn.sender;
+    const { backlog, leader } = this.#turn;
+    this.#claimant = leader?.backlog.hasClaimed(backlog) ? leader.backlog.share : null;
+    let sender = this.#turn;
+    for (let next = leader; next !== null; next = next.leader) sender = next;
+    return sender;
   }
 
-  /** @hot Charges bytes that `sender` has sent in the turn that next() has found. If that was the turn of
-   *  another flow, both pay: so the turn ends, and the sender gains nothing. */
-  sent(sender: Flow, bytes: number): void {
+  /** @hot Charges the turn that next() has found, whichever flow has sent in it. So no account can use up the
+   *  share of another one by following it. A claimant pays too, or a forged header would enlarge its
+   *  share. */
+  sent(bytes: number): void {
     const { share } = this.#turn.backlog;
     share.flows.charge(this.#turn, bytes);
     this.#priority.accounts.charge(share, bytes);
-    const own = sender.backlog.share;
-    if (sender !== this.#turn) own.flows.charge(sender, bytes);
-    if (own !== share) this.#priority.accounts.charge(own, bytes);
+    if (this.#claimant !== null) this.#priority.accounts.charge(this.#claimant, bytes);
   }
 }

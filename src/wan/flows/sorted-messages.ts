@@ -60,16 +60,9 @@ export class SortedMessages {
    *  log waits for those, as it does on a gateway. On any other connection there is no such log. */
   #holdMetaLog({ wireAccount, subjectFrom, subjectTo }: Publisher, buf: Uint8Array, caller: Backlog): void {
     const is = (prefix: Uint8Array): boolean => startsWith(buf, subjectFrom, subjectTo, prefix);
-    const last = is(CONSUMER_DELETE)
-      ? caller.lastAcknowledged
-      : STREAM_CHANGES.some(is)
-        ? caller.lastPublished
-        : 0;
-    if (last === 0) return;
-    this.#backlogOf(this.#accountOf(wireAccount, true), this.lanes.at(-1)!).metaLog.follow(
-      caller.clients,
-      last,
-    );
+    if (!is(CONSUMER_DELETE) && !STREAM_CHANGES.some(is)) return;
+    const { metaLog } = this.#backlogOf(this.#accountOf(wireAccount, true), this.lanes.at(-1)!);
+    metaLog.follow(caller.clients, is(CONSUMER_DELETE) ? caller.lastAcknowledged : caller.lastPublished);
   }
 
   /** Counts a message of this size that enters the backlog; a negative size for one that leaves it. */

@@ -100,7 +100,7 @@ function backlogCases(): void {
   });
 
   test("a client publishes a message with a consumer's status", async () => {
-    expect(await same(programs.statusOfClient)).toHaveLength(2);
+    expect(await same(programs.statusOfClient)).toHaveLength(3);
   });
 
   test("an ordered consumer has heartbeats and flow control", async () => {

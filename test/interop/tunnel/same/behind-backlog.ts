@@ -100,7 +100,8 @@ export async function statusOfClient(cluster: SuperCluster): Promise<string[]> {
   const forwarded = await collect(west, "forwarded");
   await behindBacklog(east, west, () => east.publish("forwarded", "first"));
   east.publish("forwarded", "second", { headers: headers(100, "Idle Heartbeat") });
-  await forwarded.has(2, WAIT_MILLIS);
+  east.publish("forwarded", "", { headers: headers(409, "Conflict") });
+  await forwarded.has(3, WAIT_MILLIS);
   return forwarded.texts;
 }
 
