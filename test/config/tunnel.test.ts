@@ -29,3 +29,9 @@ test("with an operator, weights, rules and lanes must name an account by its pub
     ),
   );
 });
+
+test("a lane for the system account gets a warning", () => {
+  expect(diagnostics(tunnel("SYS", "SYS"))).toEqual([
+    expect.stringContaining("lanes[0].accounts[0]: warning: without effect: no lane applies to the system"),
+  ]);
+});

@@ -113,6 +113,8 @@ export type LinkSettings = ValueOf<typeof GATEWAY_LINK>;
 
 type LaneSettings = NonNullable<LinkSettings["lanes"]>[number];
 
+const NOT_FOR_SYSTEM = "without effect: no lane applies to the system account; use weights for its share";
+
 export function checkLink(
   settings: OtherBlocks,
   link: LinkSettings | undefined,
@@ -121,6 +123,7 @@ export function checkLink(
 ): void {
   const { lanes = [], weights = {} } = link ?? {};
   const known = isOperated(locations) ? null : knownAccounts(settings);
+  const systemAccount = (settings.gateway?.tunnel ?? settings).system_account;
   const isUnknown = (account: string): boolean => known !== null && !known.includes(account);
   const unknown = (account: string): string => {
     const near = nearest(account, known ?? []);
@@ -133,7 +136,8 @@ export function checkLink(
     const here = [...path, "lanes", at];
     checkLane(one, lanes.slice(0, at), here, locations);
     for (const [i, account] of (one.accounts ?? []).entries())
-      if (isUnknown(account)) locations.onValue([...here, "accounts", i], unknown(account));
+      if (account === systemAccount) locations.onValue([...here, "accounts", i], NOT_FOR_SYSTEM, "warning");
+      else if (isUnknown(account)) locations.onValue([...here, "accounts", i], unknown(account));
   }
 }
 
