@@ -10,7 +10,7 @@ const LATE_MILLIS: Millis = 1_000;
 const KEPT_MILLIS: Millis = 5_000;
 const CHECK_MILLIS: Millis = 250;
 
-export interface FullLink extends Filler {
+export interface FullLink extends Pick<Filler, "account" | "flow"> {
   readonly gateway: string;
   readonly since: Millis;
   /** When a check last found the link full. The other fields are of that time. */

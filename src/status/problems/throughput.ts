@@ -7,7 +7,7 @@ import type { Direction } from "../../server/statistics/region-connection.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
-import { fillerOf, shareText } from "../../wan/flows/filler.ts";
+import { fillerOf } from "../../wan/flows/filler.ts";
 import type { FlowQueue } from "../../wan/flows/flow-queue.ts";
 import { largestOf } from "../../wan/flows/lane.ts";
 import { type Bottleneck, RECONNECT_MILLIS } from "../../wan/link-progress.ts";
@@ -121,7 +121,10 @@ function queuesByLink(core: Core): [Whose, FlowQueue[]][] {
 
 function fillerText(queues: readonly FlowQueue[]): string {
   const filler = fillerOf(queues);
-  return filler === null ? "" : `; account ${filler.account} has ${shareText(filler)}`;
+  if (filler === null) return "";
+  const { account, flow, bytes, linkBytes } = filler;
+  const share = `${Math.round((100 * bytes) / linkBytes)} % of the ${(linkBytes / 1e6).toFixed(1)} MB`;
+  return `; account ${account} has ${share} that wait, mostly ${flow}`;
 }
 
 /** The links on which this server sends messages. */

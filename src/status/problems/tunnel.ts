@@ -5,7 +5,6 @@ import { timeText } from "../../lib/go-time.ts";
 import type { Core } from "../../server/core.ts";
 import { urlKey } from "../../sessions/gateway/options.ts";
 import type { Tunnel } from "../../tunnel/tunnel.ts";
-import { shareText } from "../../wan/flows/filler.ts";
 import { outageAt, type RemoteOutage, recentRefusal } from "../tunnel-outages.ts";
 import { serverNameOf } from "../tunnel-status.ts";
 import type { Found } from "./kinds.ts";
@@ -101,9 +100,8 @@ function* systemAccount({ connections, options }: Tunnel, core: Core): Iterable<
 }
 
 function* fullLinks(_: Tunnel, { tunnelStatistics, world }: Core): Iterable<Found> {
-  for (const link of tunnelStatistics!.fullLinks.all.values()) {
-    const { gateway: about, account, since } = link;
-    const reason = `it sends more than the link to ${about} takes, and has ${shareText(link)}`;
+  for (const { gateway: about, account, flow, since } of tunnelStatistics!.fullLinks.all.values()) {
+    const reason = `it sends more than the link to ${about} takes, mostly ${flow}`;
     yield { kind: "account fills link", account, about, reason, since: timeText(world.clock, since) };
   }
 }

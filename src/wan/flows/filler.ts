@@ -39,9 +39,3 @@ export function fillerOf(queues: readonly FlowQueue[]): Filler | null {
     ),
   };
 }
-
-/** Such as "90 % of the 12.5 MB that wait, mostly a mirror of stream ORDERS". */
-export function shareText({ flow, bytes, linkBytes }: Filler): string {
-  const megabytes = (linkBytes / 1e6).toFixed(1);
-  return `${Math.round((100 * bytes) / linkBytes)} % of the ${megabytes} MB that wait, mostly ${flow}`;
-}

@@ -148,6 +148,7 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
       expect(await untilProblem(east, "account fills link")).toMatchObject({
         accounts: ["APP"],
         about: "west",
+        reason: "it sends more than the link to west takes, mostly its clients' messages",
       });
       await untilProblem(east, "link too slow");
       expect(await untilProblem(west, "link too slow")).toMatchObject({
