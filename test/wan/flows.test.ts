@@ -169,7 +169,6 @@ describe("a message does not wait for another publisher's backlog", () => {
     ["a call of the API, for those of another account", API_CALL, ["SYS", API_CALL[1], caller("TWO")]],
     ["a service's event, for its callers", SERVICE_CALL, ["TWO", "paid"]],
     ["a response, for those to another server", ["SYS", "_R_.abcdef.1"], ["SYS", "_R_.uvwxyz.1"]],
-    ["a small response, for large ones", ["SYS", "_R_.a.1"], ["SYS", "_R_.a.2"]],
     ["the meta group, for a stream that moves", ["SYS", "$NRG.AE.S-R3F-a"], ["SYS", "$NRG.AE._meta_"]],
     ["a catch-up, for another one", ["SYS", "$JSC.R.a"], ["SYS", "$JSC.R.b"]],
     ["a server's statistics, for a catch-up", ["SYS", "$JSC.R.a"], ["SYS", "$SYS.SERVER.A.STATSZ"]],
@@ -349,16 +348,21 @@ describe("bad input", () => {
   });
 });
 
-test("a small response passes a flood of small responses of another type", () => {
+test.each([
+  ["of another type", "stream_msg_get", 10_000, 0],
+  ["of another size", "stream_info", 100, 10 * KB],
+])("a small response and Raft pass a flood of responses %s", (_, floodType, count, size) => {
   const link = slowLink();
-  const response = (type: string): string => {
-    const body = `{"type":"io.nats.jetstream.api.v1.${type}_response"}`;
-    return `RMSG SYS _R_.abcdef.${type} ${body.length}\r\n${body}\r\n`;
+  const response = (type: string, id: number | string, size: number): string => {
+    const body = `{"type":"io.nats.jetstream.api.v1.${type}_response"}${" ".repeat(size)}`;
+    return `RMSG SYS _R_.abcdef.${id} ${body.length}\r\n${body}\r\n`;
   };
-  link.egress.text(response("stream_msg_get").repeat(10_000) + response("stream_info"));
+  for (const id of range(count)) link.egress.text(response(floodType, id, size));
+  link.egress.text(`${response("stream_info", "last", 0)}RMSG SYS $NRG.AE.a 0\r\n\r\n`);
   link.egress.sort(link.queue);
   link.takeBytes(SOON);
-  expect(latin(link.stream)).toContain("stream_info");
+  expect(latin(link.stream)).toContain("_R_.abcdef.last");
+  expect(latin(link.stream)).toContain("$NRG.AE.a");
 });
 
 test.each<[Form, string, string]>([

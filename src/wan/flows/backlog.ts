@@ -59,13 +59,14 @@ export class Backlog {
   flowFor({ kind, flowKey, subjectKey }: Publisher, number: number): Flow {
     if (kind === FlowKind.Clients) return this.clients;
     if (kind === FlowKind.MetaLog) return this.metaLog;
+    // Each response has a subject of its own, so one tenant's requests could fill the table of subjects.
+    if (kind === FlowKind.Responses) return this.#flowWithKey(flowKey);
     const last = this.#subjects.get(subjectKey);
     const waits = last !== undefined && last.flow.oldestNumber <= last.number;
     let own = kind === FlowKind.OtherStatus ? this.clients : this.#flows.get(flowKey);
     if (waits && (kind === FlowKind.Status || kind === FlowKind.OtherStatus)) own = last.flow;
     const isTracked = last !== undefined || this.#hasRoomForSubject();
-    const hasRoom = isTracked && (own !== undefined || this.#flows.size < FLOWS_MAX);
-    const flow = hasRoom ? (own ?? this.#newFlow(flowKey)) : this.overflow;
+    const flow = isTracked ? (own ?? this.#flowWithKey(flowKey)) : this.overflow;
     if (own !== undefined) flow.follow(own);
     if (waits) flow.follow(last.flow, last.number);
     flow.follow(this.overflow);
@@ -76,9 +77,11 @@ export class Backlog {
     return flow;
   }
 
-  #newFlow(key: number): Flow {
-    const flow = new Flow(this, key);
-    this.#flows.set(key, flow);
+  /** Earlier messages with this key may wait in `overflow`, so the flow follows it. */
+  #flowWithKey(key: number): Flow {
+    if (!this.#flows.has(key) && this.#flows.size < FLOWS_MAX) this.#flows.set(key, new Flow(this, key));
+    const flow = this.#flows.get(key) ?? this.overflow;
+    flow.follow(this.overflow);
     return flow;
   }
 

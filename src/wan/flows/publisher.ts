@@ -174,8 +174,9 @@ function responseKeyOf(
   { subjectTo, headersTo, size, end }: WrittenLine,
   from: number,
 ): number {
+  const ofServer = hashBytes(0, buf, from, Math.min(subjectTo, from + REQUESTER_BYTES));
+  // Only JetStream answers each request once. Any other service may send several responses, in order.
+  if (!startsWith(buf, headersTo, end, TYPE_FIELD)) return ofServer;
   const ofSize = Math.clz32(size >> SMALL_RESPONSE_BITS);
-  const ofServer = hashBytes(ofSize, buf, from, Math.min(subjectTo, from + REQUESTER_BYTES));
-  const hasType = startsWith(buf, headersTo, end, TYPE_FIELD);
-  return hasType ? hashBytes(ofServer, buf, headersTo, Math.min(end, headersTo + TYPE_BYTES)) : ofServer;
+  return hashBytes(ofServer ^ ofSize, buf, headersTo, Math.min(end, headersTo + TYPE_BYTES));
 }
