@@ -116,28 +116,30 @@ export const largeResponses: Filler = async (cluster, seconds) => {
   };
 };
 
-/** The stream of each server in west moves to a server in east, while a client in west writes to it. The
- *  moves overlap, but start apart: a server sends its whole stream at once, and three would be limited by two
- *  cores. */
+/** The stream of each server in west moves to a server in east, while a client in west writes to it. */
 export const movingStreams: Filler = async (cluster, seconds) => {
   const [names, payloads] = [await backlogIn(cluster, "random", seconds), payloadsOf("random")];
   const manager = await managerOf(await cluster.client("west"));
   const [publisher, responses] = [manager.jetstream(), new Responses()];
   const write = (at: number) =>
     responses.expect(publisher.publish(names[at % SERVER_COUNT]!, payloads[at % payloads.length]));
-  const move = async (name: string, at: number) => {
-    await Bun.sleep((at * seconds * 1_000) / (names.length + 1));
-    await manager.streams.update(name, placedOn(`east-${at + 1}`));
-  };
+  const move = (name: string, at: number) => manager.streams.update(name, placedOn(`east-${at + 1}`));
   return {
     async run() {
       const counts = paced(WRITES_PER_SECOND, seconds, write).then(() => storedIn(cluster, "east"));
-      await Promise.all([counts, ...names.map(move)]);
+      await Promise.all([counts, apart(names, seconds, move)]);
       return sum(await counts);
     },
     calls: () => responses.settled(),
   };
 };
+
+/** Starts the transfers one after the other in the first half of the load, so that they overlap. Each begins
+ *  with a burst of 10 MB or more, and three bursts at once would be limited by two cores. */
+function apart<T, R>(all: readonly T[], seconds: number, start: (each: T, at: number) => Promise<R>) {
+  const millis = (seconds * 1_000) / (all.length + 1);
+  return Promise.all(all.map((each, at) => Bun.sleep(at * millis).then(() => start(each, at))));
+}
 
 class Responses {
   count = 0;
@@ -169,8 +171,9 @@ function consumers(reader: Reader): (content: Content) => Filler {
     return {
       async run() {
         let count = 0;
-        const reading = await Promise.all(starts.map((start) => start(() => void count++)));
-        await Bun.sleep(seconds * 1_000);
+        const isOver = Bun.sleep(seconds * 1_000);
+        const reading = await apart(starts, seconds, (start) => start(() => void count++));
+        await isOver;
         for (const each of reading) each.stop();
         return count;
       },
