@@ -85,8 +85,9 @@ function* tooSlow(core: Core): Iterable<Found> {
     for (const queue of queues) {
       since = Math.min(since, queue.drops.lossPeriod.since ?? NEVER);
       messages += queue.drops.lossPeriod.messages;
-      // A stalled link is reported as "no progress" instead.
-      if (!queue.isStalled) waitedMillis = Math.max(waitedMillis, queue.ageMillis());
+      // A stall is reported as "no progress" instead, so its time does not count.
+      if (queue.isStalled) continue;
+      waitedMillis = Math.max(waitedMillis, queue.waitedMillis(core.now() - queue.ageMillis()));
     }
     if (since === NEVER && waitedMillis < LONG_WAIT_MILLIS) continue;
     const effect =
