@@ -18,9 +18,15 @@ const NOTE = "Written by `bun run generate` from src/cli; not to be edited.";
 
 /** The flags of the server itself, in the order of --help. */
 const FLAGS = flagsOf("");
-const SUBCOMMANDS = Object.keys(COMMANDS)
-  .filter((name) => name !== "")
-  .map((name) => ({ name, flags: flagsOf(name) }));
+/** The commands by their first word. `next` has the second words of commands such as `tunnel run`, which are
+ *  completed with the flags of them all. */
+const SUBCOMMANDS = [...Map.groupBy(Object.keys(COMMANDS), (name) => name.split(" ")[0]!)]
+  .filter(([name]) => name !== "")
+  .map(([name, all]) => ({
+    name,
+    next: all.flatMap((each) => each.split(" ").slice(1)),
+    flags: [...new Map(all.flatMap(flagsOf).map((flag) => [flag.names[0], flag])).values()],
+  }));
 
 /** The text of each completion file, by file name. */
 export function completionFiles(): Record<string, string> {
@@ -39,7 +45,9 @@ const namesOf = (flags: readonly CompletedFlag[], kind?: CompletedFlag["takes"])
   flags.filter((flag) => kind === undefined || flag.takes === kind).flatMap(({ names }) => names);
 
 function bash(): string {
-  const cases = SUBCOMMANDS.map(({ name, flags }) => `    ${name}) words="${namesOf(flags).join(" ")}" ;;`);
+  const cases = SUBCOMMANDS.map(
+    ({ name, next, flags }) => `    ${name}) words="${[...next, ...namesOf(flags)].join(" ")}" ;;`,
+  );
   const subs = SUBCOMMANDS.flatMap(({ flags }) => flags);
   const files = [...new Set([...namesOf(FLAGS, "file"), ...namesOf(subs, "file")])];
   return `# ${NOTE}
@@ -75,9 +83,10 @@ function zsh(): string {
     const told = `[${says.replace(/[[\]:]/g, "\\$&").replaceAll("'", "'\\''")}]`;
     return names.map((name) => `'${isRepeatable ? "*" : excluded}${name}${told}${value}'`);
   };
-  const cases = SUBCOMMANDS.map(
-    ({ name, flags }) => `  ${name}) _arguments ${[...flags.flatMap(spec), "'*:file:_files'"].join(" ")} ;;`,
-  );
+  const cases = SUBCOMMANDS.map(({ name, next, flags }) => {
+    const words = next.length === 0 ? "'*:file:_files'" : `':command:(${next.join(" ")})'`;
+    return `  ${name}) _arguments ${[...flags.flatMap(spec), words].join(" ")} ;;`;
+  });
   return `#compdef isthmus
 # ${NOTE}
 # Into a folder of $fpath, under this name.
@@ -106,6 +115,9 @@ function fish(): string {
     `# ${NOTE}`,
     "# Into ~/.config/fish/completions.",
     ...subs.map((name) => `complete -c isthmus -n __fish_use_subcommand -a ${name}`),
+    ...SUBCOMMANDS.flatMap(({ name, next }) =>
+      next.map((word) => `complete -c isthmus -n '__fish_seen_subcommand_from ${name}' -f -a ${word}`),
+    ),
     ...FLAGS.map((flag) => line(flag, none)),
     ...SUBCOMMANDS.flatMap(({ name, flags }) =>
       flags.map((flag) => line(flag, `__fish_seen_subcommand_from ${name}`)),

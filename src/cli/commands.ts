@@ -43,7 +43,7 @@ const BY_SOCKET_OR_PORT: readonly Flag[] = [
   { names: ["--url"], ...URL, says: "Its monitoring port" },
 ];
 
-/** The commands by name; "" runs the server. */
+/** The commands by name, which is one word or two; "" runs the server. */
 export const COMMANDS: Readonly<Record<string, Command>> = {
   "": { says: "Run the server", words: [], flags: SERVER_FLAGS, run: serve },
   demo: { says: "Show two regions with traffic on this machine", words: [], flags: [], run: demo },

@@ -41,6 +41,9 @@ function splitCommand(argv: readonly string[]): [name: string, rest: readonly st
   if (first === "help" || first === "version") return splitCommand([...rest, `--${first}`]);
   if (first.startsWith("-")) return ["", argv];
   if (Object.hasOwn(COMMANDS, first)) return [first, rest];
+  if (Object.hasOwn(COMMANDS, `${first} ${rest[0]}`)) return [`${first} ${rest[0]}`, rest.slice(1)];
+  const group = Object.keys(COMMANDS).filter((name) => name.startsWith(`${first} `));
+  if (group.length > 0) throw new Error(`write one of: ${group.map((name) => `isthmus ${name}`).join(", ")}`);
   const near = nearest(first, Object.keys(COMMANDS));
   throw new Error(
     `unknown command ${JSON.stringify(first)}; ${near === null ? "see --help" : `did you mean ${near}?`}`,

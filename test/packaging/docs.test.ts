@@ -70,7 +70,8 @@ test("every command of a page is run by a test, or the page marks what it needs"
 test("every command and flag of Isthmus on a page exists", () => {
   for (const page of PAGES) {
     for (const [, command] of read(page).matchAll(/(?:`|^(?:\$ )?)isthmus ([a-z][^`\n#]*)/gm)) {
-      const words = [command!.split(" ")[0]!, ...(command!.match(/--[a-z-]+/g) ?? [])];
+      const name = /^(?:tunnel [a-z]+|\S+)/.exec(command!)![0];
+      const words = [name, ...(command!.match(/--[a-z-]+/g) ?? [])];
       const help = usage(words[0]! in COMMANDS ? words[0]! : "");
       for (const word of words)
         expect([page, command, word, help.includes(word)]).toEqual([page, command, word, true]);
