@@ -5,7 +5,7 @@ import type { Problem } from "../monitoring-api/shapes/servers.ts";
 import { PROBLEM_CHECK_MILLIS, ProblemLog } from "../status/problems/log.ts";
 import { type ProblemSource, problemsOfServer } from "../status/problems/problems.ts";
 import { learnIncidents } from "../status/problems/region-losses.ts";
-import { REPORT_MILLIS, ReportSender, reportField } from "../status/problems/report-sender.ts";
+import { REPORT_MILLIS, ReportSender } from "../status/problems/report-sender.ts";
 
 /**
  * Computing the problems is expensive with many leaf node remotes. With more remotes than this, reports are
@@ -24,9 +24,6 @@ export function watchProblems(
 ): Timer {
   const log = new ProblemLog(source.core.world.log);
   const sender = new ReportSender(source.core, source.incidents);
-  const { tunnel } = source.core;
-  if (tunnel !== null)
-    tunnel.censusFields = () => reportField(source.core, problemsOfServer(source), source.incidents);
   let ticks = 0;
   return setInterval(() => {
     learnIncidents(source.core, source.incidents);

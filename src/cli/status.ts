@@ -32,7 +32,7 @@ export async function status(server: ServerClient, { flags }: Invocation, out: O
  */
 export function statusLines(found: Statusz, { columns, rows }: Screen, isWhole = false): string[] {
   const { server_name: name, version, regions } = found;
-  const heads = found.tunnels === undefined ? REGION_HEADS : TUNNEL_HEADS;
+  const heads = found.tunnel === undefined ? REGION_HEADS : TUNNEL_HEADS;
   const head = [
     ...wrapped(`${summaryOf(found)}, as seen by isthmus ${version} at ${name}`, columns, ""),
     "",
@@ -63,13 +63,13 @@ const LOSSES_MAX = 2;
 const REGION_HEADS = ["REGION", "LINK", "RTT", "ACTIVE", "STANDBYS", "ACCOUNTS UP", "PROBLEMS"];
 const TUNNEL_HEADS = ["REGION", "LINK", "RTT", "CONNECTIONS", "SENT", "SAVED", "PROBLEMS"];
 
-function regionCells(status: RegionStatus, { problems, tunnels }: Statusz): string[] {
+function regionCells(status: RegionStatus, { problems, tunnel }: Statusz): string[] {
   const { name, link, rtt, report } = status;
   const millis = millisOf(rtt);
   const first = [name || "-", link === "own" ? "this region" : link, millis === null ? "" : duration(millis)];
   const count = problems.filter(({ region }) => region === name).length;
   const known = report === undefined && count === 0 ? "?" : `${count}`;
-  if (tunnels !== undefined) return [...first, ...tunnelCells(status), known];
+  if (tunnel !== undefined) return [...first, ...tunnelCells(status), known];
   if (report === undefined) return [...first, "?", "?", "?", known];
   const { active, standbys, accounts, accounts_up: up } = report;
   return [...first, active || "none", `${standbys}`, accounts === 0 ? "-" : `${up} of ${accounts}`, known];
@@ -80,18 +80,16 @@ function tunnelCells({ connections, sent }: RegionStatus): string[] {
   return [`${connections.outbound} out, ${connections.inbound} in`, bytes(sent.wire_bytes), savedText(sent)];
 }
 
-/** Says which nats-servers of this cluster use which tunnel. */
-function tunnelLines({ tunnels }: Statusz, columns: number): string[] {
-  const lines = (tunnels ?? []).flatMap(({ name, servers }) => {
-    const byServers = Map.groupBy(Object.keys(servers), (region) => servers[region]!.join(", "));
-    const uses = [...byServers].map(([names, regions]) => `${names} to ${regions.join(", ")}`);
-    return wrapped(
-      `tunnel ${name}: ${uses.join("; ") || "no nats-server of this cluster dials it"}`,
-      columns,
-      "",
-    );
-  });
-  return lines.length === 0 ? [] : ["", ...lines];
+/** Says which nats-servers of this cluster use the tunnel. */
+function tunnelLines({ tunnel, server_name: name }: Statusz, columns: number): string[] {
+  if (tunnel === undefined) return [];
+  const { dialers } = tunnel;
+  const byServers = Map.groupBy(Object.keys(dialers), (region) => dialers[region]!.join(", "));
+  const uses = [...byServers].map(([names, regions]) => `${names} to ${regions.join(", ")}`).join("; ");
+  return [
+    "",
+    ...wrapped(`tunnel ${name}: ${uses || "no nats-server of this cluster dials it"}`, columns, ""),
+  ];
 }
 
 /** Says what the rules of a tunnel have denied since its start. */
@@ -157,14 +155,14 @@ function prefixOf(entry: RegionProblem, { notices }: Statusz): string {
 
 /** Such as "region down for 5 s: west", or "notice: account unmatched in west: 1000 accounts: EU, US, …". */
 export function titleOf(problem: RegionProblem, found: Statusz): string {
-  const { now, regions, tunnels } = found;
+  const { now, regions, tunnel } = found;
   const { region, about = region } = problem;
   const kind = prefixOf(problem, found) + problem.kind;
   const age = ` ${ageText(problem, timeOf(now)!)}`.trimEnd();
   const whose = accountsText(problem);
   if (whose === "") return `${kind}${age}${about === "" ? "" : `: ${about}`}`;
   const active = regions.find(({ name }) => name === region)?.report?.active ?? "";
-  const isAtStandby = tunnels === undefined && active !== "" && !problem.servers.includes(active);
+  const isAtStandby = tunnel === undefined && active !== "" && !problem.servers.includes(active);
   const where = region === "" ? "" : ` ${isAtStandby ? "at the standby of" : "in"} ${region}`;
   return `${kind}${where}${age}: ${whose}`;
 }

@@ -112,7 +112,7 @@ function headLines(now: Rates["sample"], place: string, limit: number): string[]
   return [
     `isthmus ${server.version}  ${isLame ? "LAME DUCK  " : ""}${server.name}  up ${server.uptime}  (${place})`,
     `cpu ${cpuPercent.toFixed(0)} %  memory ${bytes(memBytes)}  ` +
-      (status.tunnels === undefined ? load : `tunnel of ${status.regions[0]!.name}`),
+      (status.tunnel === undefined ? load : `tunnel of ${status.regions[0]!.name}`),
     ...(now.region === undefined ? [] : [regionLine(now.region)]),
     summaryOf(status) +
       (findingsOf(status).length === 0 ? "" : "; isthmus status has all, with their remedies"),

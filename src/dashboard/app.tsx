@@ -41,7 +41,7 @@ const TUNNEL_TABS: readonly Tab[] = [
 
 export function App(): JSX.Element {
   const [first, ...path] = useRoute();
-  const isTunnel = useLive().picture?.status.tunnels !== undefined;
+  const isTunnel = useLive().picture?.status.tunnel !== undefined;
   const tabs = isTunnel ? TUNNEL_TABS : TABS;
   const tab = tabs.find(({ id }) => id === first) ?? tabs[0]!;
   return (

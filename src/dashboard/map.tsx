@@ -47,7 +47,7 @@ export function MapPage(): JSX.Element {
     clusters.get((kind === "route" ? home : link!.cluster) ?? "") ?? [];
   const shownLeafs = all.flatMap((card) => card.links).filter(isAccepted).length;
   const hiddenLeafs = picture.leafz.leafnodes - shownLeafs;
-  const places = placesOf(all, (region?.servers ?? status.tunnels)?.length);
+  const places = placesOf(all, status.tunnel === undefined ? region?.servers.length : 1);
   const cards = places?.cards ?? worstFirst(all).slice(0, CARDS_MAX).map(unplaced);
   return (
     <>
@@ -85,7 +85,7 @@ export function MapPage(): JSX.Element {
             <HistoryCharts name="total" sum="in all" />
           )}
           <OtherClusters clusters={[...clusters].filter(([name]) => !linked.has(name))} />
-          {status.tunnels !== undefined && (
+          {status.tunnel !== undefined && (
             <TunneledPanel connections={links.flatMap(({ tunneled = [] }) => tunneled)} />
           )}
           {links.length > 0 ? (
@@ -135,9 +135,9 @@ function Figures({ picture }: { picture: Picture }): JSX.Element {
       <Figure
         name="Regions connected"
         text={`${regions.filter(({ link }) => link === "up" || link === "idle").length} of ${regions.length}`}
-        more={status.tunnels === undefined ? peers : `${many(passing, "connection")} of nats-servers`}
+        more={status.tunnel === undefined ? peers : `${many(passing, "connection")} of nats-servers`}
       />
-      {status.tunnels === undefined ? (
+      {status.tunnel === undefined ? (
         <>
           <Figure
             name="Clients"

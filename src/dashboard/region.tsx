@@ -8,15 +8,15 @@ import type { OwnRegion } from "../monitoring-api/shapes/gatewayz.ts";
 import type { RegionReport } from "../monitoring-api/shapes/statusz.ts";
 import type { Picture } from "./live.ts";
 import { Name, StateIcon } from "./state.tsx";
-import { OwnTunnels } from "./tunnel.tsx";
+import { OwnTunnel } from "./tunnel.tsx";
 
 export function Centre({ picture: { varz, region, links, now, status } }: { picture: Picture }): JSX.Element {
-  if (status.tunnels !== undefined) {
+  if (status.tunnel !== undefined) {
     return (
       <div class="centre">
-        <span class="kind">Tunnels of this region</span>
+        <span class="kind">Tunnel of this region</span>
         <Name text={status.regions[0]!.name} />
-        <OwnTunnels tunnels={status.tunnels} />
+        <OwnTunnel name={status.server_name} dialers={status.tunnel.dialers} />
       </div>
     );
   }

@@ -1,24 +1,21 @@
-// Views that only a tunnel has: the tunnels of its region, and the nats-server connections that pass through
-// it.
+// Views that only a tunnel has: the nats-servers that use it, and their connections.
 
 import type { JSX } from "preact";
 import { bytes, count, duration, millisOf } from "../monitoring-api/format.ts";
 import type { TunneledConnection } from "../monitoring-api/shapes/gatewayz.ts";
-import type { RegionTunnel } from "../monitoring-api/shapes/statusz.ts";
+import type { Statusz } from "../monitoring-api/shapes/statusz.ts";
 import { Name, StateIcon } from "./state.tsx";
 import { type Column, Table } from "./table.tsx";
 
-/** The tunnels that have answered, each with the nats-servers of our cluster that dial it. */
-export function OwnTunnels({ tunnels }: { tunnels: readonly RegionTunnel[] }): JSX.Element {
+/** This tunnel, with the nats-servers of our cluster that dial it. */
+export function OwnTunnel({ name, dialers }: { name: string } & NonNullable<Statusz["tunnel"]>): JSX.Element {
   return (
-    <ul class="members" aria-label="Tunnels of this region">
-      {tunnels.map(({ name, servers }) => (
-        <li key={name} class="member">
-          <StateIcon state="up" />
-          <Name text={name} />
-          <bdi class="role">{[...new Set(Object.values(servers).flat())].join(", ") || "idle"}</bdi>
-        </li>
-      ))}
+    <ul class="members" aria-label="This tunnel">
+      <li class="member">
+        <StateIcon state="up" />
+        <Name text={name} />
+        <bdi class="role">{[...new Set(Object.values(dialers).flat())].join(", ") || "idle"}</bdi>
+      </li>
     </ul>
   );
 }

@@ -48,12 +48,10 @@ export function sumOfTraffic(all: readonly Trafficz[]): Trafficz {
   });
   const names = all.map(({ server_name }) => server_name);
   const { now, period, active } = all[0]!;
-  const others = new Set(all.flatMap(({ other_tunnels = [] }) => other_tunnels)).difference(new Set(names));
   return {
     server_id: all.map(({ server_id }) => server_id).join(", "),
     server_name: names.join(", "),
     ...(active !== undefined && all.every((each) => each.active !== undefined) ? { active } : {}),
-    ...(others.size === 0 ? {} : { other_tunnels: [...others] }),
     now,
     enabled: all.every(({ enabled }) => enabled),
     period,
@@ -115,10 +113,10 @@ export function sortedRows(rows: readonly TrafficRow[], sort: TrafficSort): Traf
 }
 
 /** Says which of the region's traffic is missing from these counts; "" if nothing is missing. */
-export function uncountedText({ active, other_tunnels: others = [] }: CountingServer): string {
-  if (active !== undefined)
-    return `This server is a standby: ${active} forwards and counts the messages now.`;
-  return others.length === 0 ? "" : `The traffic through ${others.join(", ")} is not included.`;
+export function uncountedText({ active }: CountingServer): string {
+  return active === undefined
+    ? ""
+    : `This server is a standby: ${active} forwards and counts the messages now.`;
 }
 
 /** Such as "the last 12 min 5 s". */

@@ -1,11 +1,10 @@
-// What /statusz shows only of a tunnel: the tunnels of its region, the nats-servers that use each, and the
-// messages that its rules have denied.
+// What /statusz shows only of a tunnel: the nats-servers that use it, and the messages that its rules have
+// denied.
 
 import { printable, printableName } from "../lib/printable.ts";
-import type { DeniedMessages, RegionTunnel } from "../monitoring-api/shapes/statusz.ts";
+import type { DeniedMessages } from "../monitoring-api/shapes/statusz.ts";
 import type { Core } from "../server/core.ts";
 import { partsOfAccountKey } from "../server/statistics/totals.ts";
-import type { DialedSession } from "../tunnel/dialed-session.ts";
 import type { TunnelSession } from "../tunnel/session.ts";
 import type { Tunnel } from "../tunnel/tunnel.ts";
 
@@ -17,28 +16,13 @@ export function serverNameOf({ serverName, serverId }: TunnelSession): string {
   return printableName(serverName || serverId);
 }
 
-/** Returns the region's other tunnels by name, each with its reply to the last census. The census is the
- *  periodic poll in which a tunnel asks the others which nats-servers use them (tunnel/census.ts). */
-export function otherTunnels({ census, options }: Tunnel): [name: string, answer: DialedSession][] {
-  const others = census.tunnels.answers.filter(
-    ({ peerTunnel }) => peerTunnel?.dialers != null && peerTunnel.id !== options.identity.serverId,
-  );
-  const byName = new Map(others.map((answer) => [answer.peerTunnel!.name, answer]));
-  return [...byName].sort(([a], [b]) => (a < b ? -1 : 1));
-}
-
-/** Lists the tunnels of our region: this one first, then those that replied to the last census. */
-export function tunnelsOfRegion(tunnel: Tunnel): RegionTunnel[] {
-  const { census, options } = tunnel;
-  const entry = (name: string, dialers: ReadonlyMap<string, readonly string[]> | null): RegionTunnel => {
-    const used = [...tunnel.regions.keys()].sort().filter((region) => dialers?.get(region)?.length);
-    const namesIn = (region: string) => dialers!.get(region)!.map((id) => census.nameOf(id));
-    return { name, servers: Object.fromEntries(used.map((region) => [region, namesIn(region).sort()])) };
-  };
-  return [
-    entry(options.identity.serverName, census.ownDialers()),
-    ...otherTunnels(tunnel).map(([name, { peerTunnel }]) => entry(name, peerTunnel!.dialers)),
-  ];
+/** For each other region: the names of our nats-servers that reach it through this tunnel. */
+export function dialersOf(tunnel: Tunnel): Record<string, string[]> {
+  const entries = [...tunnel.regions.keys()].sort().map((region) => {
+    const open = tunnel.connectionsOf(region, "outbound").filter(({ accepted }) => accepted.closing === null);
+    return [region, open.map(({ accepted }) => serverNameOf(accepted)).sort()] as const;
+  });
+  return Object.fromEntries(entries.filter(([, names]) => names.length > 0));
 }
 
 /** Returns the messages denied since the start, with one entry for each region and direction. */

@@ -129,7 +129,7 @@ export class AcceptedSession extends TunnelSession {
 type AcceptedStep = "AwaitingGreeting" | "AwaitingConnect" | "Opening" | "AwaitingInfo" | "Done";
 
 /** Greeted: the other side's INFO has been passed to the peer. Admitted: the login is valid. Asked: the login
- *  is valid, and comes from a tunnel that resumes a link or asks for a census. Open: the resumable link has
+ *  is valid, and comes from a tunnel that resumes a link or announces a redial. Open: the resumable link has
  *  begun, if there is one. */
 type AcceptedResult = "Greeted" | "Admitted" | "Asked" | "Open";
 
@@ -179,7 +179,7 @@ class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, Accepte
     if (refusal === "waits") return session.waitFor((later) => this.#authorize(fields, later));
     if (refusal !== null) return connection.refuse(refusal, login.asked.gateway, now);
     session.login = login;
-    this.on(purpose === "resume" || purpose === "census" ? "Asked" : "Admitted", now);
+    this.on(purpose === "resume" || purpose === "redial" ? "Asked" : "Admitted", now);
   }
 
   admit(now: Millis): void {
@@ -192,20 +192,19 @@ class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, Accepte
     else this.on("Open", now);
   }
 
-  /** Answers a tunnel that resumes a link or asks for a census. Such a tunnel sends its CONNECT without
+  /** Answers a tunnel that resumes a link or announces a redial. Such a tunnel sends its CONNECT without
    *  waiting for our INFO, so the INFO may still have to be sent. */
   answer(now: Millis): void {
     const { session } = this;
     const { tunnel } = session.connection;
-    const isCensus = session.login!.purpose === "census";
-    if (isCensus) redialAnnounced(tunnel, session.login!.fields, session.login!.asked, now);
-    const field = greetingField(tunnel.options, isCensus ? tunnel.census.ownDialers() : undefined);
-    const fields = { ...field, ...(isCensus ? tunnel.censusFields() : {}) };
-    const info = lineOf("INFO", new Map([["gateway", tunnel.options.identity.gateway]]), fields);
+    const isNotice = session.login!.purpose === "redial";
+    if (isNotice) redialAnnounced(tunnel, session.login!.fields, session.login!.asked, now);
+    const { options } = tunnel;
+    const info = lineOf("INFO", new Map([["gateway", options.identity.gateway]]), greetingField(options));
     session.connection.dropOpposite();
     if (!this.#isGreeted) session.egress.text(info);
     this.startTimer(now);
-    if (isCensus) session.close("Client Closed");
+    if (isNotice) session.close("Client Closed");
     else this.#requestResumable();
   }
 

@@ -46,7 +46,8 @@ export function refusalAt(
     const why = `gateway.gateways[${region}].tunnel_port is for "${own}"; "${gateway}" must dial gateway.listen`;
     return gateway === own ? null : wrong(why);
   }
-  if (login.purpose === "census") return gateway === own ? null : wrong(`only "${own}" may ask for a census`);
+  if (login.purpose === "redial")
+    return gateway === own ? null : wrong(`only "${own}" may announce a redial`);
   if (gateway === own) return wrong(`gateway.listen is for other regions; "${own}" must dial a tunnel_port`);
   if (options.ports.has(gateway)) return null;
   return { ...wrong(`"${gateway}" has no entry in gateway.gateways of its tunnels`), isUnlisted: true };

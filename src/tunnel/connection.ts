@@ -6,12 +6,12 @@
 
 import { UnfinishedMessage } from "../border/budgets/unfinished-message.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
-import { type Fields, text } from "../protocol/documents.ts";
+import type { Fields } from "../protocol/documents.ts";
 import { REPORTS_FIELD } from "../protocol/report.ts";
 import { resumableField } from "../protocol/resumable-field.ts";
 import type { CloseReason, DialFailure } from "../sessions/common/close.ts";
 import type { Connection } from "../sessions/common/session.ts";
-import { offersResumable, urlKey } from "../sessions/gateway/options.ts";
+import { offersResumable } from "../sessions/gateway/options.ts";
 import { AcceptedSession } from "./accepted-session.ts";
 import { infoWith, urlsTowards } from "./addresses.ts";
 import type { TunnelRefusal } from "./admission.ts";
@@ -90,10 +90,9 @@ export class TunnelConnection {
 
   #greeted(dialed: DialedSession, now: Millis): void {
     const { accepted } = this;
-    const { options, census } = this.tunnel;
+    const { options } = this.tunnel;
     this.dialed = dialed;
     dialed.connection = this;
-    if (dialed.side === "cluster") census.seen(dialed);
     const urls = urlsTowards(accepted.side, this.destination.name, options)!;
     accepted.egress.text(infoWith(dialed.greeting!, urls, accepted.side === "wan" ? this.#ownFields : {}));
     accepted.handshake.on("Greeted", now);
@@ -113,7 +112,7 @@ export class TunnelConnection {
     accepted.close("Destination Down", `tunnel "${serverName}" reaches no URL in ${destination.key}`);
   }
 
-  /** Gives up the dialed socket: a tunnel that resumes a link or asks for a census needs none. */
+  /** Gives up the dialed socket: a tunnel that resumes a link or brings a redial notice needs none. */
   dropOpposite(): void {
     const { dialed } = this;
     this.#stopDialing();
@@ -140,28 +139,9 @@ export class TunnelConnection {
 
   /** The dialer has sent its first INFO. */
   identified(info: Fields, now: Millis): void {
-    const { tunnel, accepted, direction } = this;
-    if (direction === "inbound" && accepted.login!.purpose === null && !this.#keepsDirectDialer(info)) return;
     this.ready = true;
-    if (direction === "outbound") tunnel.census.seen(accepted);
-    tunnel.identified(this);
+    this.tunnel.identified(this);
     this.relay!.passInfo(info, this.dialed!, now);
-  }
-
-  /** Handles a nats-server of another region that has dialed us without a tunnel of its own, and returns
-   *  whether it stays connected. If its region has tunnels, we send the server the URLs of those tunnels in
-   *  place of our own URLs. If the server advertises one of those tunnels as its own address, it is already
-   *  configured for them, so we disconnect it and it redials through them. Any other server stays connected,
-   *  because it has not been restarted with the new configuration yet. */
-  #keepsDirectDialer(info: Fields): boolean {
-    const { accepted } = this;
-    const { urlsOfItsTunnels, urls } = this.tunnel.regions.get(this.region)!;
-    if (urlsOfItsTunnels.length === 0) return true;
-    this.relay!.redirection = urlsOfItsTunnels;
-    accepted.egress.text(infoWith(this.dialed!.greeting!, urlsOfItsTunnels));
-    if (!urls.map(urlKey).includes(text(info, "gateway_url"))) return true;
-    accepted.close("Redirected", `use the tunnels of "${this.region}": ${urlsOfItsTunnels.join(", ")}`);
-    return false;
   }
 
   /** The accepting side has accepted the login. */

@@ -27,9 +27,6 @@ const REFUSED_MILLIS: Millis = 500;
 
 /** `state` is "connected" if the last dial reached the destination, even if no connection is open now. */
 export class Destination extends ResumableRemote<never> {
-  /** If the destination region has tunnels: the URLs of those tunnels that the region's nats-servers dial to
-   *  reach our region. Otherwise empty. */
-  urlsOfItsTunnels: readonly string[] = [];
   /** Why the last login at the destination was refused; null if it was accepted. */
   refusal: (DialFailure & { readonly since: Millis; readonly lastAt: Millis }) | null = null;
   #urls: readonly ServerUrl[] = [];
@@ -134,9 +131,8 @@ export class Destination extends ResumableRemote<never> {
     this.#cancelProbe = null;
   }
 
-  #reached({ dial, peerTunnel }: DialedSession, now: Millis): void {
+  #reached({ dial }: DialedSession, now: Millis): void {
     this.#failedAt.delete(urlKey(dial.url));
-    this.urlsOfItsTunnels = peerTunnel?.urlsForUs ?? [];
     if (this.state === "connected") return;
     const took = this.outage.end(now);
     if (took !== null) this.tunnel.host.world.log.info(`Connected to ${this.words} ${took}`);

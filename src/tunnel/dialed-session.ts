@@ -1,6 +1,6 @@
 // The socket of a tunneled connection that leads to the accepting nats-server: it is sent messages, and
 // receives interest. The peer is a server of our cluster, or a tunnel or nats-server of another region. A
-// probe, a census and a resumption use such a socket too, up to the peer's first INFO.
+// probe, a redial notice and a resumption use such a socket too, up to the peer's first INFO.
 
 import { loginFor } from "../accounts/passwords.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
@@ -218,7 +218,7 @@ class DialedHandshake extends Handshake<DialedSession, DialedStep, DialedResult>
     const { serverId, serverName, version } = gatewayInfo(fields);
     Object.assign(session, { serverId, serverName, version });
     session.greeting = fields;
-    session.peerTunnel = readGreeting(fields, session.dial.destination.tunnel.options.identity.gateway);
+    session.peerTunnel = readGreeting(fields);
     this.deadline = NEVER;
     session.dial.greeted(session, now);
   }

@@ -4,15 +4,20 @@
 // that in time: while it is paused, its end waits behind unread bytes. And the earlier connection may pass
 // another tunnel of this region, so those are notified. Specification: docs/develop/protocol/tunnel.md §3.
 
+import { loginFor } from "../accounts/passwords.ts";
 import type { Millis } from "../lib/clock.ts";
 import { isSameSecret } from "../lib/digest.ts";
 import { REDIAL_MILLIS } from "../lib/limits.ts";
 import type { Connect } from "../protocol/connect.ts";
 import { type Fields, membersOf, text } from "../protocol/documents.ts";
 import type { TunnelConnection } from "./connection.ts";
+import { Dial } from "./dial.ts";
+import type { DialedSession } from "./dialed-session.ts";
+import { TUNNEL_FIELD } from "./greeting.ts";
+import { lineOf } from "./known-fields.ts";
 import type { Tunnel } from "./tunnel.ts";
 
-/** The field of a census's CONNECT that announces a new connection. */
+/** The field of a CONNECT that announces a new connection. */
 const REDIAL_FIELD = "isthmus_redial";
 
 /** Call it when the dialer of a new connection has sent its INFO. */
@@ -22,11 +27,24 @@ export function endEarlierConnections(connection: TunnelConnection): void {
   const server = { server: asked.name, name: accepted.serverName };
   for (const other of tunnel.connectionsOf(region, direction))
     if (other.accepted.id < accepted.id && isOf(server, other)) endIfProven(other, asked);
-  const redial = { tunnel: tunnel.options.identity.serverId, region, direction, ...server };
-  tunnel.census.notify({ [REDIAL_FIELD]: redial }, asked);
+  notifyTunnels(tunnel, { tunnel: tunnel.options.identity.serverId, region, direction, ...server }, asked);
 }
 
-/** Call it for the CONNECT of each census, once its login is accepted. */
+/** Sends the notice to each tunnel of this region, and waits for no answer. It logs in as the new connection
+ *  did, because our own password may be a hash, unless only that connection's region has that login. */
+function notifyTunnels({ options, cluster }: Tunnel, redial: object, asked: Connect): void {
+  if (options.ownUrls.length < 2) return;
+  const mine = options.logins.has(asked.gateway) ? options : { user: asked.user, password: asked.pass };
+  const events = { greeted: (session: DialedSession) => session.close("Client Closed"), failed() {} };
+  for (const url of options.ownUrls) {
+    const [user, pass] = loginFor(url, mine);
+    const login = { gateway: options.identity.gateway, user: user ?? "", pass: pass ?? "" };
+    const line = lineOf("CONNECT", new Map(), { ...login, [TUNNEL_FIELD]: "redial", [REDIAL_FIELD]: redial });
+    new Dial(cluster, url, events, line);
+  }
+}
+
+/** Call it for the CONNECT of each notice, once its login is accepted. */
 export function redialAnnounced(tunnel: Tunnel, connect: Fields, login: Connect, now: Millis): void {
   const redial = membersOf(connect.get(REDIAL_FIELD));
   if (redial === null || text(redial, "tunnel") === tunnel.options.identity.serverId) return;

@@ -29,8 +29,6 @@ const CROSSINGS = {
 
 export class Relay {
   readonly accounts: TunnelAccounts;
-  /** If set, the dialer is told these URLs for our region instead of the configured ones. */
-  redirection: readonly string[] | null = null;
   readonly #host: TunnelHost;
   readonly #tables: Charge;
   readonly #interest: InterestFilter;
@@ -136,7 +134,7 @@ export class Relay {
       this.accounts.heard(this.accounts.named(name), command === 2 ? "Start" : "Complete", now);
     if (!hasAddresses(fields)) return to.egress.text(lineOf("INFO", fields));
     const isOwn = gateway === tunnel.options.identity.gateway;
-    const urls = (isOwn && this.redirection) || urlsTowards(to.side, gateway, tunnel.options);
+    const urls = urlsTowards(to.side, gateway, tunnel.options);
     if (urls !== null) to.egress.text(infoWith(fields, urls));
     else if (!isOwn) tunnel.unlisted.note(gateway, "", now);
   }

@@ -14,7 +14,6 @@ import { optionsOf, pendingMaxOf } from "../sessions/gateway/options.ts";
 import { type BudgetUser, RegionBudgets } from "../sessions/gateway/region-budgets.ts";
 import type { DialRequest } from "../sessions/gateway/remotes.ts";
 import { refusalAt } from "./admission.ts";
-import { Census } from "./census.ts";
 import { DIAL_DELAY_MILLIS, TunnelConnection } from "./connection.ts";
 import { Destination } from "./destination.ts";
 import type { Dial } from "./dial.ts";
@@ -45,12 +44,9 @@ export class Tunnel {
   readonly unknown = new Sightings((part, peer) =>
     this.host.world.log.warn(`${peer} - This version does not know ${part}, and leaves it out (logged once)`),
   );
-  readonly census: Census;
   readonly budgets: RegionBudgets;
   /** Called for each connection that was ready and has ended, while it still has its counts. */
   onEnded: (connection: TunnelConnection, now: Millis) => void = () => {};
-  /** Returns what monitoring adds to the answer to a census. */
-  censusFields: () => object = () => ({});
   readonly #rateShares = new RateShares();
   /** Sockets that we have dialed, and that belong to no connection yet. */
   readonly #dialed = new Set<DialedSession>();
@@ -62,7 +58,6 @@ export class Tunnel {
     public options: TunnelOptions,
   ) {
     this.cluster = new Destination(this, options.identity.gateway, "cluster");
-    this.census = new Census(this, host.now());
     this.budgets = new RegionBudgets(
       () => this.options,
       () => this.#budgetUsers(),
@@ -140,7 +135,7 @@ export class Tunnel {
 
   get deadline(): Millis {
     if (!this.#isStarted) return NEVER;
-    let earliest = Math.min(this.census.deadline, ...this.#destinations.map(({ nextAt }) => nextAt));
+    let earliest = Math.min(...this.#destinations.map(({ nextAt }) => nextAt));
     for (const { deadline } of this.connections) earliest = Math.min(earliest, deadline);
     return earliest;
   }
@@ -155,7 +150,6 @@ export class Tunnel {
     }
     for (const session of this.#dialed) if (session.connection !== null) this.#dialed.delete(session);
     for (const region of this.regions.keys()) this.#divideRate(region, now);
-    this.census.tick(now);
     this.budgets.tick(now);
     this.unlisted.forget(({ name, detail, lastAt }) => {
       const keptMillis = UNLISTED_MILLIS[detail === "refused" ? "refused" : "gossip"];
@@ -255,7 +249,7 @@ export class Tunnel {
 
   /** Whether we have dialed from this address to this port, which means that the tunnel has dialed itself.
    *  The address alone is not enough, because the system gives it to several sockets with different
-   *  destinations. The dials of a census do not count, because a census asks this tunnel too. */
+   *  destinations. The dial of a redial notice does not count, because it goes to this tunnel too. */
   hasDialed(from: Address, toPort: number): boolean {
     const own = this.#dialed
       .values()

@@ -66,10 +66,10 @@ test("--all cuts nothing, and --limit and --sort apply to --json too", async () 
   expect(JSON.parse(json.stdout).rows).toMatchObject([{ account: "A0" }, { account: "A1" }]);
 });
 
-test("servers add up, each of them once, and the tunnels that were not asked are named", async () => {
-  const one = trafficzOf("gw-1", [{ bytes: 100, cost: 1 }], { other_tunnels: ["gw-2", "gw-3"] });
+test("servers add up, each of them once", async () => {
+  const one = trafficzOf("gw-1", [{ bytes: 100, cost: 1 }]);
   const rows = [{ bytes: 200, cost: 2 }, { verdict: "denied" } as const];
-  const two = trafficzOf("gw-2", rows, { other_tunnels: ["gw-1", "gw-3"] });
+  const two = trafficzOf("gw-2", rows);
   expect(JSON.parse((await traffic([one, two, one], "--json")).stdout)).toMatchObject({
     links: [{ sent: { messages: 2, bytes: 300 }, wire_bytes: 2_000, interest_saved: { messages: 10 } }],
     totals: { sent: { rows: 1 }, denied: { rows: 1, messages: 1 } },
@@ -78,11 +78,7 @@ test("servers add up, each of them once, and the tunnels that were not asked are
       { verdict: "denied", share: 0.25 },
     ],
   });
-  expect((await traffic([one, two])).lines.slice(0, 3)).toEqual([
-    "Traffic of the last 1 min at gw-1, gw-2",
-    "The traffic through gw-3 is not included.",
-    "Repeat --url to add up several servers.",
-  ]);
+  expect((await traffic([one, two])).lines[0]).toBe("Traffic of the last 1 min at gw-1, gw-2");
 });
 
 test("a server that does not count is an error, also in a sum", async () => {

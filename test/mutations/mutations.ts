@@ -237,7 +237,7 @@ export const MUTATIONS: readonly Mutation[] = [
     {
       what: "the old backlog is still sent after a nats-server has dialed another tunnel",
       file: "src/tunnel/redial.ts",
-      from: "tunnel.census.notify({ [REDIAL_FIELD]: redial }, asked);",
+      from: "new Dial(cluster, url, events, line);",
       to: "",
     },
     "with 2 tunnels",

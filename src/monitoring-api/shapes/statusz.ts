@@ -22,16 +22,11 @@ export interface Statusz {
    * part, the latest come first. Absent if there are none.
    */
   readonly losses?: readonly RegionLoss[];
-  /** Only for a tunnel: this tunnel, then the other tunnels of its region that respond. */
-  readonly tunnels?: readonly RegionTunnel[];
+  /** Only for a tunnel. `dialers`: for each other region, our nats-servers that reach it through this
+   *  tunnel. */
+  readonly tunnel?: { readonly dialers: Readonly<Record<string, readonly string[]>> };
   /** Only for a tunnel: the messages that its rules have denied since the start; absent if there are none. */
   readonly denied?: readonly DeniedMessages[];
-}
-
-export interface RegionTunnel {
-  readonly name: string;
-  /** For each other region: the nats-servers of our cluster that reach it through this tunnel. */
-  readonly servers: Readonly<Record<string, readonly string[]>>;
 }
 
 /** The messages to or from one region that a rule has denied. */

@@ -23,8 +23,6 @@ export interface CountingServer {
   readonly server_name: string;
   /** Only for a standby: the gateway name of the server that forwards messages. */
   readonly active?: string;
-  /** Only for a tunnel: the server names of its region's other tunnels. */
-  readonly other_tunnels?: readonly string[];
 }
 
 export interface Trafficz extends ResponseHead, CountingServer {

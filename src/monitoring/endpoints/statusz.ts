@@ -14,7 +14,7 @@ import { type ProblemSource, problemsOfServer } from "../../status/problems/prob
 import { lossesOfRegions } from "../../status/problems/region-losses.ts";
 import { connectionsOf, ownRegion, statesOf, updateCounts, usageOf } from "../../status/region-links.ts";
 import { socketsTo } from "../../status/tunnel-outages.ts";
-import { deniedMessagesOf, tunnelsOfRegion } from "../../status/tunnel-status.ts";
+import { deniedMessagesOf, dialersOf } from "../../status/tunnel-status.ts";
 import { omitEmpty } from "../common/response.ts";
 import type { MonitorSource } from "../common/source.ts";
 
@@ -33,7 +33,7 @@ export function statusz(source: ProblemSource & Pick<MonitorSource, "incidents">
   if (core.tunnel === null) return status;
   return {
     ...status,
-    tunnels: tunnelsOfRegion(core.tunnel),
+    tunnel: { dialers: dialersOf(core.tunnel) },
     ...omitEmpty({ denied: deniedMessagesOf(core) }),
   };
 }

@@ -40,7 +40,6 @@ export type CloseReason =
   | "Not Resumed"
   | "Over Budget"
   | "Destination Down"
-  | "Redirected"
   | "Internal Error"
   | "Server Shutdown";
 

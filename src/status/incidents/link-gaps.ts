@@ -11,7 +11,6 @@ import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { HubSession } from "../../sessions/leaf/hub-session.ts";
 import { AcceptedSession } from "../../tunnel/accepted-session.ts";
 import { connectionsOf, remotesOf, statesOf } from "../region-links.ts";
-import { otherTunnels } from "../tunnel-status.ts";
 import { About, type IncidentLog } from "./incident-log.ts";
 import { aboutOf, silentSince, useOf } from "./link-use.ts";
 import { Redials } from "./redials.ts";
@@ -86,14 +85,9 @@ export class LinkGaps {
     for (const region of reached) if (!states.has(region)) reached.delete(region);
     const waiting = connectionsOf(core).filter(({ session }) => silentSince(session) !== NEVER);
     const held = new Set(waiting.map(({ gateway }) => regionOf(gateway)));
-    // A region that this tunnel cannot reach still counts as up if nats-servers reach it through another
-    // tunnel.
-    const others = core.tunnel === null ? [] : otherTunnels(core.tunnel);
     const stateOf = (region: string): LinkState => {
       if (states.get(region)!.state === "up") return "up";
-      if (held.has(region)) return "held";
-      const isBypassed = others.some(([, { peerTunnel }]) => peerTunnel!.dialers!.get(region)?.length);
-      return isBypassed ? "up" : "down";
+      return held.has(region) ? "held" : "down";
     };
     return new Map([...reached].map((region) => [region, stateOf(region)]));
   }

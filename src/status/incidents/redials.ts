@@ -6,7 +6,6 @@ import type { Millis } from "../../lib/clock.ts";
 import { KEPT_TEXT_MAX } from "../../lib/limits.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import type { Core } from "../../server/core.ts";
-import { otherTunnels } from "../tunnel-status.ts";
 import type { IncidentLog } from "./incident-log.ts";
 
 /** How long to wait for a redial. A server that has not dialed again by then has stopped, or its whole region
@@ -41,10 +40,7 @@ export class Redials {
     for (const [key, since] of this.#expected) if (now - since > EXPECTED_MILLIS) this.#expected.delete(key);
   }
 
-  /**
-   * Yields the servers that have dialed a connection. `at` is the start of that connection; if it passes
-   * through another tunnel, `at` is the later time of that tunnel's census reply.
-   */
+  /** Yields the servers that have dialed a connection. `at` is the start of that connection. */
   *#dialers(): Iterable<[region: string, serverId: string, at: Millis]> {
     const { inbounds, tunnel } = this.core;
     for (const { ready, gateway, serverId, startedAt } of inbounds)
@@ -52,8 +48,6 @@ export class Redials {
     if (tunnel === null) return;
     for (const { ready, region, accepted } of tunnel.connections)
       if (ready) yield [region, accepted.serverId, accepted.startedAt];
-    for (const [, { peerTunnel, startedAt }] of otherTunnels(tunnel))
-      for (const [region, ids] of peerTunnel!.dialers!) for (const id of ids) yield [region, id, startedAt];
   }
 }
 

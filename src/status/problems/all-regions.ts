@@ -8,19 +8,12 @@ import { regionOf } from "../../lib/region-name.ts";
 import { NEVER_TRIED } from "../../monitoring-api/links.ts";
 import type { Problem } from "../../monitoring-api/shapes/servers.ts";
 import type { RegionProblem, Statusz } from "../../monitoring-api/shapes/statusz.ts";
-import {
-  type ProblemGroup,
-  REPORT_FIELD,
-  REPORT_PROBLEMS_MAX,
-  type Report,
-  readReport,
-} from "../../protocol/report.ts";
+import { type ProblemGroup, REPORT_PROBLEMS_MAX, type Report } from "../../protocol/report.ts";
 import type { Core } from "../../server/core.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import type { Tunnel } from "../../tunnel/tunnel.ts";
 import { gatewayOptionsOf } from "../region-links.ts";
 import { socketsTo } from "../tunnel-outages.ts";
-import { otherTunnels } from "../tunnel-status.ts";
 import { isKnownKind, REMEDIES, remedyOf } from "./kinds.ts";
 import { keyOfGroup, ownName, ownReport } from "./own-report.ts";
 import { type ProblemSeverity, severityOf } from "./severity.ts";
@@ -66,21 +59,15 @@ export function receivedReports({ outbounds, tunnel }: Core): ServerReport[] {
   return all.sort(activeFirst);
 }
 
-/** Returns the reports that a tunnel has received. The other tunnels of our region send theirs in their
- *  replies to the census (tunnel/census.ts). The tunnels of other regions send theirs on each connection that
- *  we have dialed to them, so one report may appear several times. */
+/** The tunnels of other regions send their reports on each connection that we have dialed to them, so one
+ *  report may appear several times. */
 function reportsOfTunnels(tunnel: Tunnel): ServerReport[] {
-  const own = otherTunnels(tunnel).map(([server, { greeting }]): ServerReport => {
-    const { gateway } = tunnel.options.identity;
-    return { gateway, server, report: readReport(greeting!.get(REPORT_FIELD), gateway, null), session: null };
-  });
-  const others = [...tunnel.regions].flatMap(([gateway, region]) =>
+  return [...tunnel.regions].flatMap(([gateway, region]) =>
     socketsTo(region).flatMap(({ report, peerTunnel, disconnectedAt }): ServerReport[] => {
       const server = peerTunnel?.name ?? gateway;
       return report === null || disconnectedAt !== NEVER ? [] : [{ gateway, server, report, session: null }];
     }),
   );
-  return [...own, ...others];
 }
 
 function activeFirst(a: ServerReport, b: ServerReport): number {

@@ -19,8 +19,6 @@ export const REMEDIES = {
   "server without gateways":
     "give it a gateway block; to connect a cluster without gateways, remove the routes to it and use sidecars",
   "cluster down": "check that the nats-servers in gateway.tunnel.urls run and respond",
-  "tunnels bypassed":
-    "give that nats-server the tunnels as its gateway URLs and advertise, and a new gateway port; if it has them, read its log",
   "region without entry":
     "add it to gateway.gateways of all tunnels of this region, with its urls and a tunnel_port, and reload",
   "system account unknown":

@@ -7,7 +7,6 @@ import { arePeers, regionOf } from "../../lib/region-name.ts";
 import { isAccountKey } from "../../protocol/account-identity.ts";
 import type { Core } from "../../server/core.ts";
 import { regionStates } from "../../server/gateways/region-states.ts";
-import { gatewayOptionsOf } from "../region-links.ts";
 import { isStandby, lacksAccount, receivedReports, type ServerReport } from "./all-regions.ts";
 import type { Found } from "./kinds.ts";
 
@@ -30,16 +29,14 @@ function* accountsDiffer({ gateways, leafs, inspector }: Core): Iterable<Found> 
 }
 
 function* rulesDiffer(core: Core): Iterable<Found> {
-  const options = gatewayOptionsOf(core);
+  const options = core.options.gateway;
   if (options === null) return;
-  const { gateway: own, serverName } = options.identity;
-  const isTunnel = core.tunnel !== null;
-  for (const { gateway, server, report } of receivedReports(core)) {
-    const isOfRegion = isTunnel ? gateway === own : arePeers(own, gateway);
-    if (!isOfRegion || !report.rulesDigest || report.rulesDigest === core.rulesDigest.of(options)) continue;
-    const both = [isTunnel ? serverName : own, server].sort().join(" and ");
-    const effect = isTunnel ? "what crosses depends on the tunnel" : "a switchover changes what crosses";
-    const reason = `${both} have different rules for regions, so ${effect}`;
+  const own = options.identity.gateway;
+  for (const { gateway, report } of receivedReports(core)) {
+    const { rulesDigest } = report;
+    if (!arePeers(own, gateway) || !rulesDigest || rulesDigest === core.rulesDigest.of(options)) continue;
+    const both = [own, gateway].sort().join(" and ");
+    const reason = `${both} have different rules for regions, so a switchover changes what crosses`;
     return yield { kind: "rules differ", about: regionOf(own), reason };
   }
 }

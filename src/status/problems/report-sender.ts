@@ -5,7 +5,6 @@ import { dateOf, type Millis, NEVER } from "../../lib/clock.ts";
 import { arePeers } from "../../lib/region-name.ts";
 import type { Problem } from "../../monitoring-api/shapes/servers.ts";
 import {
-  REPORT_FIELD,
   REPORT_NAMES_MAX,
   REPORT_PROBLEMS_MAX,
   type Report,
@@ -18,7 +17,7 @@ import type { Session } from "../../sessions/common/session.ts";
 import { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import type { IncidentLog } from "../incidents/incident-log.ts";
 import { connectionsOf, gatewayOptionsOf } from "../region-links.ts";
-import { ownName, ownReport, rulesOfReader } from "./own-report.ts";
+import { ownReport, rulesOfReader } from "./own-report.ts";
 import { incidentsFor } from "./region-losses.ts";
 import { reportedRules } from "./reported-rules.ts";
 
@@ -146,13 +145,6 @@ export class ReportSender {
 function readsReports({ session, tunneled }: RegionConnection): boolean {
   if (tunneled !== null) return tunneled.accepted.login!.purpose === "connect" && tunneled.dialed!.confirmed;
   return session instanceof GatewayInbound && session.readsReports;
-}
-
-/** Returns our report as a field of an INFO, for the other tunnels of this region. */
-export function reportField(core: Core, problems: readonly Problem[], incidents: IncidentLog): object {
-  const rulesDigest = core.rulesDigest.of(gatewayOptionsOf(core)!);
-  const losses = lossFields(core, incidents, ownName(core));
-  return { [REPORT_FIELD]: shortened({ ...ownReport(core, problems), rulesDigest, ...losses }) };
 }
 
 function lossFields(core: Core, log: IncidentLog, reader: string): Pick<Report, "incidents"> {

@@ -3,23 +3,15 @@
 import type { Millis } from "../../lib/clock.ts";
 import { timeText } from "../../lib/go-time.ts";
 import type { Core } from "../../server/core.ts";
-import { urlKey } from "../../sessions/gateway/options.ts";
 import type { Tunnel } from "../../tunnel/tunnel.ts";
 import { outageAt, type RemoteOutage, recentRefusal } from "../tunnel-outages.ts";
-import { serverNameOf } from "../tunnel-status.ts";
 import type { Found } from "./kinds.ts";
 import { outageFields } from "./links.ts";
 import { noProgress } from "./throughput.ts";
 
-export const TUNNEL_CHECKS = [
-  destinationsDown,
-  tunnelsDown,
-  unlisted,
-  bypasses,
-  systemAccount,
-  fullLinks,
-  deniedJobs,
-].map((check) => (core: Core) => (core.tunnel === null ? [] : check(core.tunnel, core)));
+export const TUNNEL_CHECKS = [destinationsDown, unlisted, systemAccount, fullLinks, deniedJobs].map(
+  (check) => (core: Core) => (core.tunnel === null ? [] : check(core.tunnel, core)),
+);
 
 /** A connection of this age must have seen the name of the system account, either in an interest line or in
  *  one of the nats-servers' periodic messages in that account. */
@@ -47,42 +39,11 @@ function* destinationsDown(tunnel: Tunnel, core: Core): Iterable<Found> {
   }
 }
 
-/**
- * Finds tunnels of our region that do not answer the census. While one is missing, the census cannot tell
- * whether a nats-server bypasses the tunnels.
- */
-function* tunnelsDown({ census }: Tunnel): Iterable<Found> {
-  for (const { url, reason: code, why } of census.tunnels.failures) {
-    const reason = `a tunnel of this region does not answer: ${why}`;
-    yield { kind: "server down", about: urlKey(url), reason, code };
-  }
-}
-
 function* unlisted(tunnel: Tunnel, { world }: Core): Iterable<Found> {
   for (const { name: about, detail, since } of tunnel.unlisted.all) {
     const effect = detail === "refused" ? "its connections are refused" : "this cluster does not learn of it";
     const reason = `region "${about}" has no entry in gateway.gateways, so ${effect}`;
     yield { kind: "region without entry", about, reason, since: timeText(world.clock, since) };
-  }
-}
-
-/**
- * One entry for each nats-server that bypasses its tunnels. Servers of our cluster are found by the census,
- * and servers of other regions by their login.
- */
-function* bypasses({ census, connections }: Tunnel, { world }: Core): Iterable<Found> {
-  const found = (about: string, reason: string, since: Millis): Found => {
-    return { kind: "tunnels bypassed", about, reason, since: timeText(world.clock, since) };
-  };
-  for (const [server, all] of Map.groupBy(census.bypasses, (each) => each.server)) {
-    const regions = all.map(({ region }) => region).join(", ");
-    const reason = `"${server}" runs, but no tunnel of this region has its connection to ${regions}: it goes around them, or they refuse it`;
-    yield found(server, reason, Math.min(...all.map(({ since }) => since)));
-  }
-  for (const { ready, relay, accepted, region } of connections) {
-    if (!ready || relay!.redirection === null || accepted.closing !== null) continue;
-    const server = serverNameOf(accepted);
-    yield found(server, `"${server}" has dialed this tunnel, and not one of ${region}`, accepted.startedAt);
   }
 }
 

@@ -114,19 +114,13 @@ describeWith("the traffic of tunnels", ["isthmus", "2.15"], () => {
     await publishNumbers(east, "orders.eu", ORDERS);
     await orders.has(ORDERS);
     busy = cluster.tunnels("east")[0]!;
-    const hasFoundOther = async () => (await monitor<Trafficz>(busy, "trafficz")).other_tunnels?.length === 1;
-    await until("the tunnels know each other", hasFoundOther, 30_000);
   });
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 
-  test("adds up over several --url, and one tunnel names the other", async () => {
-    expect((await commandAt(busy, "traffic")).out).toContain(
-      "The traffic through gw-2.east is not included.",
-    );
+  test("adds up over several --url", async () => {
     const urls = cluster.tunnels("east").flatMap(({ monitorUrl }) => ["--url", monitorUrl]);
     const { out } = await isthmus("traffic", "--account", "APP", ...urls);
     expect(out).toMatch(/^Traffic of .* at gw-1\.east, gw-2\.east\n/);
-    expect(out).not.toContain("not included");
     expect(out).toMatch(new RegExp(`^to west +APP +orders\\.eu +sent +${ORDERS} `, "m"));
   });
 

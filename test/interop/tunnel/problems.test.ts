@@ -26,7 +26,7 @@ let west: Member;
 /** The metrics of the tunnels in each situation, for the test of the alerts. */
 const scrapes = new Map<string, Scrapes>();
 
-/** Waits until the tunnels have this problem and no other: on a busy machine, one may miss a census. */
+/** Waits until the tunnels have this problem and no other. */
 async function scrape(situation: string, members: readonly Member[], kind?: string): Promise<void> {
   const probe = async (): Promise<Scrapes> => {
     const texts = await Promise.all(members.map(async (each) => [each.name, await metricsAt(each)] as const));
@@ -53,11 +53,6 @@ function withGateway(keys: object): (config: JsonObject) => JsonObject {
   return (config) => ({ ...config, gateway: { ...(config["gateway"] as JsonObject), ...keys } });
 }
 
-async function restartWith(server: Member, keys: object): Promise<void> {
-  await server.stop();
-  await server.reconfigured(withGateway(keys));
-}
-
 describeUnless(whyAbsent("2.15") ?? whyNoIsthmus() ?? whyNoCertificates(), "problems of tunnels", () => {
   beforeAll(async () => {
     cluster = await SuperCluster.up({ tunnels: (region) => (region === "east" ? 3 : 1), isSecure: true });
@@ -66,9 +61,9 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus() ?? whyNoCertificates(), "prob
   });
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 
-  test("a healthy super-cluster has none, and an idle tunnel knows the others of its region", async () => {
+  test("a healthy super-cluster has none, also at an idle tunnel", async () => {
     const all = await Promise.all(
-      east.map((each) => untilStatus(each, "census", (now) => now.tunnels!.length === 3)),
+      east.map((each) => untilStatus(each, "west answers", (now) => now.regions[1]!.link !== "down")),
     );
     const idle = east[all.findIndex(({ regions }) => regions[1]!.link === "idle")]!;
     const healthy = async () => {
@@ -77,47 +72,9 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus() ?? whyNoCertificates(), "prob
     };
     const out = await until("status finds no problem", healthy, WAIT_MILLIS);
     expect(out).toMatch(/^west +idle +0 out, 0 in /m);
-    expect(out).toMatch(/^tunnel gw-\d.east: east-1 to west$/m);
+    expect(out).toMatch(/^tunnel gw-\d.east: no nats-server of this cluster dials it$/m);
     expect((await commandAt(idle, "healthcheck", "--ready")).code).toBe(0);
     await scrape("healthy", cluster.tunnels());
-  });
-
-  test("a nats-server that goes around its tunnels is named in both regions", async () => {
-    const [server] = cluster.servers("east") as [Member];
-    const { advertise, gateways } = gatewayOf(server);
-    const direct = [{ name: "west", urls: [`nats://${loopback(west.ports.gateway)}`] }];
-    await restartWith(server, { advertise: undefined, gateways: direct });
-    await lists(west, { kind: "tunnels bypassed", region: "west", about: "east-1" });
-    await lists(east[0]!, { kind: "tunnels bypassed", region: "east", about: "east-1" });
-    await scrape("bypass", [west], "tunnels bypassed");
-    await restartWith(server, { advertise, gateways });
-    await untilNoProblem([west, ...east], "tunnels bypassed");
-  });
-
-  test("a tunnel has the problems of the others in its region, and misses one that has stopped", async () => {
-    const { tls } = gatewayOf(east[2]!) as { tls: JsonObject };
-    const expiring = cluster.authority!.tls("expiring", { names: "IP:127.0.0.3", days: 3 });
-    await east[1]!.stop();
-    await east[2]!.reload(withGateway({ tls: expiring }));
-    await lists(east[0]!, { kind: "certificate expires", servers: ["gw-3.east"] });
-    await lists(east[0]!, {
-      kind: "server down",
-      about: `127.0.0.2:${east[1]!.ports.gateway}`,
-      critical: false,
-    });
-    await east[2]!.reload(withGateway({ tls }));
-    await east[1]!.start();
-    await untilNoProblem([east[0]!]);
-  });
-
-  test("a rule that only one tunnel of a region has is a problem at the others", async () => {
-    const gateways = gatewayOf(east[1]!)["gateways"] as JsonObject[];
-    const denying = gateways.map((entry) => (entry["name"] === "west" ? { ...entry, deny: ["a"] } : entry));
-    await east[1]!.reload(withGateway({ gateways: denying }));
-    const { reason } = await untilProblem(east[0]!, "rules differ");
-    expect(reason).toStartWith("gw-1.east and gw-2.east have different rules");
-    await east[1]!.reload(withGateway({ gateways }));
-    await untilNoProblem([east[0]!], "rules differ");
   });
 
   test("a cluster that is down is a problem at its tunnel, and its region at the others", async () => {
@@ -171,7 +128,6 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus() ?? whyNoCertificates(), "prob
   describeUnless(PROMTOOL === undefined ? "promtool is missing" : undefined, "in Prometheus", () => {
     test.each([
       ["healthy", []],
-      ["bypass", ["warning IsthmusProblem west"]],
       ["unlisted", ["warning IsthmusProblem west"]],
       ["cluster down", ["critical IsthmusOutage west"]],
     ])("%s raises %j", async (situation, alerts) => {

@@ -86,7 +86,7 @@ function toggleRule({ deny, ...entry }: JsonObject): JsonObject {
 
 const withOtherRules = withGateways((entries) => entries.map(toggleRule));
 
-/** All tunnels of the region get the rule. Otherwise they would list the problem "rules differ". */
+/** All tunnels of the region get the rule. */
 function newRule(region: Part): Fault<Tunnels> {
   return {
     name: "reload: a new rule in a region",
