@@ -5,7 +5,7 @@
 #   isthmus status               says what is not connected yet, and what to do
 #
 # Next step: `isthmus import --sidecar` writes this file for your cluster, with its accounts, TLS and a
-# standby; see docs/guide/sidecar.md. For a cluster that has gateways, `isthmus import --tunnel` does; see
+# standby; see docs/guide/sidecar.md. For a cluster that has gateways, no file is needed; see
 # docs/guide/tunnel.md. All keys are in docs/reference/configuration.md.
 
 server_name: east-sidecar

@@ -61,22 +61,21 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     run: check,
   },
   import: {
-    says: "Convert a nats-server configuration, or add sidecars or tunnels to it",
+    says: "Convert a nats-server configuration, or add sidecars to it",
     words: ["<nats.conf>", "[region=host,host]..."],
     flags: [
       { names: ["--sidecar"], says: "Write the files for the sidecars of this cluster, given all regions" },
-      { names: ["--tunnel"], says: "Write the files that lead this cluster's gateways through tunnels" },
       { names: ["--region"], takes: "name", says: "With --sidecar: the region of this cluster" },
       {
         names: ["--servers"],
         takes: "host,host",
         pattern: /^(?:[\w.-]+|\[[\da-f:]+\])(?:,(?:[\w.-]+|\[[\da-f:]+\]))*$/i,
-        says: "With either: its nats-servers (default: the hosts that the file names)",
+        says: "With --sidecar: its nats-servers (default: the hosts that the file names)",
       },
       {
         names: ["-o", "--output"],
         takes: "file",
-        says: "File to write; with --sidecar or --tunnel, a folder",
+        says: "File to write; with --sidecar, a folder",
       },
     ],
     run: importFile,

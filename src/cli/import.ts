@@ -1,12 +1,10 @@
 // `isthmus import nats.conf`: converts a nats-server configuration to YAML and reports what it could not
-// convert. With --sidecar or --tunnel, it writes the files that put Isthmus beside that server's cluster.
+// convert. With --sidecar, it writes the files that put sidecars beside that server's cluster.
 
 import { existsSync } from "node:fs";
 import { importConfiguration, loadClusterFile, writeNewFile } from "../config/load.ts";
 import type { Imported } from "../config/nats-conf/import.ts";
-import type { RegionRequest } from "../config/nats-conf/region-plan.ts";
 import { planSidecar, type SidecarRequest } from "../config/nats-conf/sidecar.ts";
-import { planTunnel } from "../config/nats-conf/tunnel.ts";
 import { GATEWAY_PORT, parseAdvertise } from "../config/schema/address.ts";
 import { type Diagnostic, formatDiagnostic } from "../config/schema/diagnostic.ts";
 import { base62, SystemRandom } from "../lib/random.ts";
@@ -31,13 +29,9 @@ const REGIONS = "east=HOST,HOST west=HOST,HOST";
 export function importFile(invocation: Invocation, out: Out): number {
   const { words, flags, environment } = invocation;
   const file = words[0]!;
-  const [isSidecar, isTunnel] = [flags["sidecar"] === "true", flags["tunnel"] === "true"];
-  if (isSidecar && isTunnel) throw new Error("choose --sidecar or --tunnel; see docs/guide/comparison.md");
-  if (isTunnel && "region" in flags)
-    throw new Error("--tunnel takes the region from gateway.name; remove --region");
-  if (isSidecar || isTunnel) return importRegion(isTunnel ? "tunnel" : "sidecar", invocation, out);
+  if (flags["sidecar"] === "true") return importRegion(invocation, out);
   if (words.length > 1 || "region" in flags || "servers" in flags)
-    throw new Error("regions and servers are for --sidecar and --tunnel; see --help");
+    throw new Error("regions and servers are for --sidecar; see --help");
   const imported = importConfiguration(file, environment);
   if (flags["output"] === undefined) out.write("stdout", imported.yaml);
   else create(flags["output"], imported.yaml);
@@ -51,12 +45,10 @@ export function importFile(invocation: Invocation, out: Out): number {
 /**
  * Writes the files for Isthmus into the output folder, and each changed file of the cluster as `<file>.new`.
  */
-function importRegion(way: "sidecar" | "tunnel", invocation: Invocation, out: Out): number {
+function importRegion(invocation: Invocation, out: Out): number {
   const { words, flags, environment } = invocation;
   const cluster = loadClusterFile(words[0]!, environment);
-  const request = requestOf(invocation);
-  const plan =
-    way === "tunnel" ? planTunnel(cluster, request) : planSidecar(cluster, forSidecars(request, invocation));
+  const plan = planSidecar(cluster, requestOf(invocation));
   const files = [
     ...[...plan.files].map(([name, text]) => [`${flags["output"] ?? "."}/${name}`, text] as const),
     ...[...plan.changed].map(([path, text]) => [`${path}.new`, text] as const),
@@ -67,18 +59,14 @@ function importRegion(way: "sidecar" | "tunnel", invocation: Invocation, out: Ou
   if (taken.length > 0) throw new Error(`${taken.join(", ")}: already exists`);
   for (const [path, text] of files) create(path, text);
   out.write("stderr", plan.warnings.map((diagnostic) => `${formatDiagnostic(diagnostic)}\n`).join(""));
-  out.line(`Written: ${files.map(([path]) => path).join(", ")}. Next steps, see docs/guide/${way}.md:\n`);
+  out.line(`Written: ${files.map(([path]) => path).join(", ")}. Next steps, see docs/guide/sidecar.md:\n`);
   for (const [at, step] of plan.steps.entries()) out.line(`${at + 1}. ${step}`);
   return 0;
 }
 
-function requestOf({ words, flags }: Invocation): RegionRequest {
+function requestOf({ words, flags }: Invocation): SidecarRequest {
   const regions = new Map(words.slice(1).map(regionOf));
   if (regions.size < words.length - 1) throw new Error("a region is listed twice");
-  return { regions, servers: flags["servers"]?.split(",") ?? [] };
-}
-
-function forSidecars({ regions, servers }: RegionRequest, { flags }: Invocation): SidecarRequest {
   const region = flags["region"] ?? "";
   if (!regions.has(region))
     throw new Error(
@@ -91,7 +79,7 @@ function forSidecars({ regions, servers }: RegionRequest, { flags }: Invocation)
     const password = base62(random, PASSWORD_CHARACTERS);
     return { password, hash: Bun.password.hashSync(password, { algorithm: "bcrypt", cost: HASH_COST }) };
   };
-  return { region, regions, servers, makePassword };
+  return { region, regions, servers: flags["servers"]?.split(",") ?? [], makePassword };
 }
 
 function regionOf(word: string) {

@@ -106,31 +106,6 @@ describe("a configuration", () => {
   });
 });
 
-describe("--tunnel", () => {
-  const entries = '{ name: east, url: "nats://e:7222" }, { name: west, url: "nats://w:7222" }';
-  const GATEWAYS = `jetstream {}\ngateway { name: east, port: 7222, gateways: [${entries}] }\n`;
-
-  test("writes its files once, and --sidecar points to it", async () => {
-    const [file, output] = [write("east.conf", GATEWAYS), join(folder, "tunnel")];
-    const refused = await run(["--sidecar", file, "--region", "east", "--servers", "e", "east=gw"]);
-    expect([refused.exitCode, refused.lines[0]]).toEqual([1, expect.stringContaining("import --tunnel")]);
-    const { exitCode, stdout } = await run(["--tunnel", file, "-o", output]);
-    expect([exitCode, stdout]).toEqual([0, expect.stringContaining("docs/guide/tunnel.md")]);
-    expect((await check(join(output, "appliance.yaml"))).exitCode).toBe(0);
-    expect(readFileSync(`${file}.new`, "utf8")).toContain("port: 7223");
-    expect((await run(["--tunnel", file, "-o", output])).lines[0]).toEndWith("already exists");
-  });
-
-  test.each([
-    ["--sidecar", "choose --sidecar or --tunnel"],
-    ["--region=east", "takes the region from gateway.name"],
-    ["east", '"east" is no region'],
-  ])("refuses %s", async (word, why) => {
-    const { exitCode, lines } = await run(["--tunnel", write("refused.conf", GATEWAYS), word]);
-    expect([exitCode, lines[0]]).toEqual([1, expect.stringContaining(why)]);
-  });
-});
-
 describe("-c with a file that ends in .conf", () => {
   test("reads nats-server's syntax", async () => {
     expect(

@@ -3,7 +3,6 @@
 import { styleText } from "node:util";
 import { busyCommand } from "./scenarios/busy/command.ts";
 import { failuresCommand } from "./scenarios/failures/command.ts";
-import { migrateCommand } from "./scenarios/migrate/command.ts";
 import { pairCommand } from "./scenarios/pair/command.ts";
 import { quietCommand } from "./scenarios/quiet/command.ts";
 import { soakCommand } from "./scenarios/soak/command.ts";
@@ -13,7 +12,6 @@ const USAGE = `bun run lab SCENARIO [options]
   pair      causes each fault of a pair of sidecars, and prints what becomes of the messages
   busy      changes the roles of a pair with 1,000 accounts and a fifth of a core
   failures  causes failures between regions, and prints where an operator sees each
-  migrate   takes a running super-cluster to tunnels and back, and prints what it loses
   quiet     runs sidecars and tunnels without a fault for half an hour, and fails if status shows a problem
   soak      causes random faults among sidecars, or with --tunnels in a super-cluster, for an hour
   machines  boots Debian machines with systemd, one for each argument, until Ctrl-C`;
@@ -23,7 +21,6 @@ const SCENARIOS = new Map<string, (args: string[]) => Promise<boolean>>([
   ["pair", pairCommand],
   ["busy", busyCommand],
   ["failures", failuresCommand],
-  ["migrate", migrateCommand],
   ["quiet", quietCommand],
   ["soak", soakCommand],
   ["machines", machinesCommand],

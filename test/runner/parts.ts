@@ -35,7 +35,6 @@ const SLOWEST = [
   "test/sessions/",
   "test/interop/delivery/delivery.test.ts",
   "test/interop/failover/switchover.test.ts",
-  "test/interop/tunnel/migration.test.ts",
   "test/interop/tunnel/same-outcomes.test.ts",
   "test/interop/reload/password-change.test.ts",
   "test/interop/delivery/last-release.test.ts",

@@ -1,4 +1,4 @@
-// The configuration of a nats-server for which sidecars or tunnels are planned. Provides its values by key,
+// The configuration of a nats-server that gets sidecars or a tunnel. Provides its values by key,
 // collects diagnostics, and edits its text without changing the rest.
 
 import { Scalar } from "yaml";
@@ -10,13 +10,11 @@ import {
   type Path,
 } from "../schema/diagnostic.ts";
 import { parseNatsConf } from "./parser.ts";
-import type { ConfEntry, ConfSource, ConfValue } from "./tree.ts";
-import { plainOf } from "./written.ts";
+import type { ConfSource, ConfValue } from "./tree.ts";
 
-/** Replaces `length` code units at `offset` with `text`. */
+/** Inserts `text` at `offset`, which counts UTF-16 code units. */
 interface Edit {
   readonly offset: number;
-  readonly length: number;
   readonly text: string;
 }
 
@@ -54,8 +52,8 @@ export class ClusterFile {
     this.requireNoError();
     const files = [...this.#edits].map(([file, edits]) => {
       const lastFirst = edits.toSorted((a, b) => a.offset - b.offset).reverse();
-      const apply = (whole: string, { offset, length, text }: Edit) =>
-        whole.slice(0, offset) + text + whole.slice(offset + length);
+      const apply = (whole: string, { offset, text }: Edit) =>
+        whole.slice(0, offset) + text + whole.slice(offset);
       return [file, lastFirst.reduce(apply, this.#texts.get(file)!)] as const;
     });
     return new Map(files);
@@ -80,19 +78,6 @@ export class ClusterFile {
     return true;
   }
 
-  /**
-   * Replaces the key and value at `location`. If the old value uses a variable, the old entry stays, and the
-   * new entry is added after it to override it. Removing the old entry could leave the variable unused, and
-   * nats-server refuses a file with an unused variable.
-   */
-  replace(location: FileLocation, length: number, entry: string): void {
-    const { offset, indent } = this.#placeOf(location);
-    const old = this.#texts.get(location.file)!.slice(offset, offset + length);
-    const text = entry.replaceAll("\n", `\n${indent}`);
-    const kept = /[\s:=,[]\$\w/.test(old) ? `${old} # overridden by the next key\n${indent}` : "";
-    this.#edit(location.file, offset, kept + text, length);
-  }
-
   /** Returns the offset of a location in its file, the rest of its line, and the indentation of that line. */
   #placeOf({ file, line, column }: FileLocation) {
     const lines = this.#texts.get(file)?.split("\n") ?? [];
@@ -107,8 +92,8 @@ export class ClusterFile {
     return { file, line: at + 1, column: lines[at]!.indexOf("{") + 1 };
   }
 
-  #edit(file: string, offset: number, text: string, length = 0): void {
-    this.#edits.set(file, [...(this.#edits.get(file) ?? []), { offset, length, text }]);
+  #edit(file: string, offset: number, text: string): void {
+    this.#edits.set(file, [...(this.#edits.get(file) ?? []), { offset, text }]);
   }
 }
 
@@ -119,11 +104,9 @@ export class ClusterFile {
 export class ConfKey {
   constructor(
     private readonly file: ClusterFile,
-    private readonly value: ConfValue | undefined,
+    readonly value: ConfValue | undefined,
     private readonly path: Path,
     readonly location: FileLocation,
-    /** The key as it is written; undefined for the root, an item, or a key that the file lacks. */
-    private readonly entry?: ConfEntry,
   ) {}
 
   get name(): string {
@@ -149,18 +132,6 @@ export class ConfKey {
     return value === undefined || value.is === "map" || value.is === "list" ? "" : String(value.value);
   }
 
-  /** A single value or a list of them, with its type; undefined for a map. */
-  get plain(): unknown {
-    const value = this.#read();
-    if (value === undefined || value.is === "map") return undefined;
-    return value.is === "list" ? this.items.map(({ plain }) => plain) : plainOf(value);
-  }
-
-  /** Whether the value is that of an environment variable, which may differ between the servers. */
-  get isFromEnvironment(): boolean {
-    return typeof this.value?.variable === "string";
-  }
-
   /**
    * Like `text`, but an environment variable is returned as its `$NAME`, so that no secret is written out.
    */
@@ -180,7 +151,7 @@ export class ConfKey {
     const value = this.#read();
     const entries = value?.is === "map" ? value.entries.filter(({ isVariable }) => !isVariable) : [];
     const byName = new Map(entries.map((entry) => [entry.key, entry]));
-    return [...byName.values()].map((entry) => this.#child(entry.key, entry.value, entry.location, entry));
+    return [...byName.values()].map((entry) => this.#child(entry.key, entry.value, entry.location));
   }
 
   /** The key with one of these names, which are in lower case. */
@@ -188,7 +159,7 @@ export class ConfKey {
     const value = this.#read();
     const entries = value?.is === "map" ? value.entries : [];
     const entry = entries.findLast(({ key }) => names.includes(key.toLowerCase()));
-    return this.#child(names[0]!, entry?.value, entry?.location ?? this.location, entry);
+    return this.#child(names[0]!, entry?.value, entry?.location ?? this.location);
   }
 
   /** Adds a key to this map, or an item to this list. */
@@ -196,14 +167,6 @@ export class ConfKey {
     if (this === this.file.root) this.file.append(line);
     else if (this.value === undefined || !this.file.insert(this.value.location, line))
       this.refuse(NOT_EDITABLE);
-  }
-
-  /** Sets a key of this map. `value` must be in nats-server's syntax. */
-  set(name: string, value: string): void {
-    const entry = this.get(name).entry;
-    if (entry === undefined) this.add(`${name}: ${value}`);
-    else if (this.isFromEnvironment) this.refuse(NOT_EDITABLE);
-    else this.file.replace(entry.location, entry.length, `${entry.key}: ${value}`);
   }
 
   warn(message: string): void {
@@ -227,8 +190,8 @@ export class ConfKey {
     return undefined;
   }
 
-  #child(step: string | number, value: ConfValue | undefined, location: FileLocation, entry?: ConfEntry) {
-    return new ConfKey(this.file, value, [...this.path, step], location, entry);
+  #child(step: string | number, value: ConfValue | undefined, location: FileLocation) {
+    return new ConfKey(this.file, value, [...this.path, step], location);
   }
 }
 

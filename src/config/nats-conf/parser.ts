@@ -210,8 +210,7 @@ class ConfParser {
     const isMissing = next === END ? !isSeparated : isInMap && (next === COMMA || next === BRACE_END);
     if (isMissing) throw cursor.fault("the key has no value; write KEY: VALUE", start);
     const sized = this.#readValue(false);
-    const written = { key, location, value: sized.value, length: cursor.at - start };
-    const entry = { ...written, comments: near, trailing: null, isVariable: false };
+    const entry = { key, location, value: sized.value, comments: near, trailing: null, isVariable: false };
     add(block, entry, sized);
     block.remarks.follow(entry, cursor.location().line);
   }

@@ -1,5 +1,5 @@
 // The result of `isthmus import` for a region: one file for all its Isthmus servers, and changes to the files
-// of its nats-servers. Also has the planning code that sidecars and tunnels share.
+// of its nats-servers.
 
 import { Document, isCollection, isSeq, visit } from "yaml";
 import { type AdvertisedAddress, parseAdvertise } from "../schema/address.ts";
@@ -40,7 +40,7 @@ export function serversOf(root: ConfKey, { servers }: RegionRequest): readonly s
 }
 
 /** Returns the text of appliance.yaml, with the keys that every region gets. `servers` names the servers that
- *  use the file, for its first comment, such as "all tunnels of the region east". */
+ *  use the file, for its first comment, such as "both sidecars of the region east". */
 export function applianceYaml(root: ConfKey, servers: string, settings: object): string {
   const lineMax = Number(root.get("max_control_line").text);
   const common = {

@@ -41,7 +41,7 @@ function checkJetStream(root: ConfKey): void {
       .refuse(
         "these gateways make one JetStream system of several clusters. Without them it falls apart, and " +
           "beside them a sidecar duplicates every message; keep them and add tunnels with " +
-          "`isthmus import --tunnel`, see docs/guide/tunnel.md",
+          "`isthmus tunnel enable`, see docs/guide/tunnel.md",
       );
   } else if (!jetStream.get("domain").exists) {
     jetStream.warn("has no domain, so other regions cannot reach its streams; see docs/guide/jetstream.md");

@@ -69,8 +69,6 @@ export interface ConfEntry extends Commented {
   readonly key: string;
   readonly location: FileLocation;
   readonly value: ConfValue;
-  /** Length of the key and its value as they are written. Unit: UTF-16 code units. */
-  readonly length: number;
   /** The entry is used as a variable by a later `$NAME`, so its name may be unknown to the schema. */
   isVariable: boolean;
 }

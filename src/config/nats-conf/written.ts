@@ -118,7 +118,6 @@ function withHost({ entries, location: ofMap }: ConfMap, block: BlockKind): read
     key: "host",
     location,
     value,
-    length: 0,
     comments: REMARK,
     trailing: null,
     isVariable: false,

@@ -112,7 +112,7 @@ describeUnless(whyNoIsthmus() ?? whyAbsent("2.15"), "isthmus import --sidecar", 
   test("it writes nothing if one of its files exists, or if a sidecar would do harm", async () => {
     for (const [conf, reason] of [
       ["", "nats.conf.new: already exists"],
-      [`${GATEWAY}\njetstream {}`, "isthmus import --tunnel"],
+      [`${GATEWAY}\njetstream {}`, "isthmus tunnel enable"],
     ] as const) {
       const { dir, argv } = prepare(conf);
       writeFileSync(join(dir, "nats.conf.new"), "");
