@@ -9,14 +9,15 @@ _isthmus() {
   local current=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD-1]} words
   COMPREPLY=()
   case $previous in
-    -c|--config|-P|--pid|--admin|-l|--log|-o|--output|--from|--creds|--to-creds|--nkey|--to-nkey|--tlscert|--to-tlscert|--tlskey|--to-tlskey|--tlsca|--to-tlsca) _isthmus_files; return ;;
+    -c|--config|-P|--pid|--admin|-l|--log|--nats-conf|--write|-o|--output|--from|--creds|--to-creds|--nkey|--to-nkey|--tlscert|--to-tlscert|--tlskey|--to-tlskey|--tlsca|--to-tlsca) _isthmus_files; return ;;
     -a|--net|--addr|-p|--port|-n|--name|--server_name|-m|--http_port|-ms|--https_port|-sl|--signal|--ports_file_dir|--log_size_limit) return ;;
   esac
   case ${COMP_WORDS[1]} in
     demo) words="-h --help" ;;
+    tunnel) words="run --nats-conf --write -c --config --loopback-port -t --json -P --pid -m --http_port --admin -l --log -D --debug -h --help" ;;
     status) words="--all --json --admin --url -h --help" ;;
     check) words="-c --config --json -h --help" ;;
-    import) words="--sidecar --tunnel --region --servers -o --output -h --help" ;;
+    import) words="--sidecar --region --servers -o --output -h --help" ;;
     plan) words="-c --config --from --json --admin -h --help" ;;
     explain) words="--reply --from --leaf --size --json --admin --url -h --help" ;;
     healthcheck) words="--ready --any-rules --live --timeout --json --admin --url -h --help" ;;
@@ -32,7 +33,7 @@ _isthmus() {
     yield) words="--json --admin -h --help" ;;
     rollout) words="--restart --timeout -h --help" ;;
     *) words="-c --config -t -a --net --addr -p --port -n --name --server_name -P --pid -m --http_port -ms --https_port --admin -sl --signal --ports_file_dir -l --log --log_size_limit -T --logtime -D --debug -V --trace -VV -DV -DVV -v --version -h --help"
-      if [ "$COMP_CWORD" = 1 ]; then words="demo status check import plan explain healthcheck top traffic tap bench diag reload drain kick log-level yield rollout $words"; fi ;;
+      if [ "$COMP_CWORD" = 1 ]; then words="demo tunnel status check import plan explain healthcheck top traffic tap bench diag reload drain kick log-level yield rollout $words"; fi ;;
   esac
   COMPREPLY=($(compgen -W "$words" -- "$current"))
   if [ ${#COMPREPLY[@]} = 0 ]; then _isthmus_files; fi

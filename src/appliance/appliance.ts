@@ -138,6 +138,7 @@ export class IsthmusServer {
       passwordThreads: PASSWORD_THREADS,
       flushLarge: (leastBytes) => this.#driver.flushLarge(leastBytes),
       setAccepting: (port, isAccepting) => this.#driver.tunnelPorts.setAccepting(port, isAccepting),
+      setEntrance: (region, entrance) => this.#driver.tunnelPorts.setEntrance(region, entrance),
       wakeIn: (millis) => this.#driver.wakeIn(millis),
       readUntil: () => this.#driver.readUntil,
       control: { reload: () => this.control.reloadError(), lameDuck: () => this.lameDuck() },

@@ -19,6 +19,7 @@ import { status } from "./status.ts";
 import { tap } from "./tap.ts";
 import { top } from "./top.ts";
 import { traffic } from "./traffic.ts";
+import { TUNNEL_RUN_FLAGS, tunnelRun } from "./tunnel-run.ts";
 
 const COUNT = { takes: "count", pattern: /^\d{1,9}$/ };
 const SECONDS = { takes: "seconds", pattern: /^\d{1,6}(?:\.\d+)?$/ };
@@ -47,6 +48,12 @@ const BY_SOCKET_OR_PORT: readonly Flag[] = [
 export const COMMANDS: Readonly<Record<string, Command>> = {
   "": { says: "Run the server", words: [], flags: SERVER_FLAGS, run: serve },
   demo: { says: "Show two regions with traffic on this machine", words: [], flags: [], run: demo },
+  "tunnel run": {
+    says: "Run a tunnel at the gateway address of this host's nats-server",
+    words: [],
+    flags: TUNNEL_RUN_FLAGS,
+    run: tunnelRun,
+  },
   status: {
     says: "Show every region and every problem, and exit with 0 or 1",
     words: [],

@@ -5,7 +5,7 @@ import type { Load } from "../appliance/control.ts";
 import { handleSignals, handleUncaughtErrors } from "../appliance/process-events.ts";
 import { SETTINGS } from "../config/blocks/config.ts";
 import { ADMIN_SOCKET } from "../config/blocks/process.ts";
-import { loadConfiguration } from "../config/load.ts";
+import { type LoadOptions, loadConfiguration } from "../config/load.ts";
 import { loadInWorker } from "../config/load-in-worker.ts";
 import type { Overrides } from "../config/read/overrides.ts";
 import type { Loaded } from "../config/read/read.ts";
@@ -124,19 +124,21 @@ export async function serve(invocation: Invocation, out: Out): Promise<number> {
   else if (flags["t"] === "true") {
     if (file === null) throw new Error("-t requires a configuration file; write -c <file>");
     return check(invocation, out, options.overrides);
-  } else {
-    const load: Load = (instead) =>
-      loadInWorker(
-        { file, ...instead, ...options, environment: { ...environment } },
-        AbortSignal.timeout(LOAD_MILLIS_MAX),
-      );
-    await runServer(loadConfiguration(file, options), load, file, exit);
-  }
+  } else await runServer(loadConfiguration(file, options), loaderOf(file, options), file, exit);
   return 0;
 }
 
+/** Returns the function with which a running server loads its configuration again. */
+export function loaderOf(file: string | null, options: LoadOptions): Load {
+  return (instead) =>
+    loadInWorker(
+      { file, ...instead, ...options, environment: { ...options.environment } },
+      AbortSignal.timeout(LOAD_MILLIS_MAX),
+    );
+}
+
 /** Signal handlers are installed before the first listener opens, so that every stop is clean. */
-async function runServer(
+export async function runServer(
   loaded: Loaded,
   load: Load,
   file: string | null,

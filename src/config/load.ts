@@ -5,6 +5,7 @@ import { closeSync, fstatSync, mkdirSync, openSync, readSync, statSync, writeFil
 import { dirname } from "node:path";
 import { ClusterFile } from "./nats-conf/cluster-file.ts";
 import { type Imported, importNatsConf } from "./nats-conf/import.ts";
+import { readTunnel } from "./nats-conf/tunnel.ts";
 import { readNatsConf } from "./nats-conf/written.ts";
 import type { Overrides } from "./read/overrides.ts";
 import { type ConfigurationSource, type Loaded, readConfiguration } from "./read/read.ts";
@@ -28,22 +29,43 @@ export interface LoadOptions {
    * secrets, so those files are always read from disk.
    */
   readonly texts?: ReadonlyMap<string, string> | undefined;
+  /** For `isthmus tunnel run`. The loaded file then only adds to `natsConf`. `startTexts`: the texts of that
+   *  file and its includes when the tunnel started. */
+  readonly tunnel?: {
+    readonly natsConf: string;
+    readonly startTexts: ReadonlyMap<string, string>;
+    readonly loopbackPort: number;
+  };
 }
 
 /** Loads `file`, or the defaults if it is null. Throws only ConfigurationError, with all diagnostics. */
 export function loadConfiguration(file: string | null, { texts, ...options }: LoadOptions): Loaded {
   const name = file ?? NO_FILE;
   const text = file === null ? "" : (texts?.get(file) ?? readText(file));
-  const loaded = withFiles(texts, (disk) => {
-    const source = { file: name, ...disk, ...options };
-    return isNatsConf(name) ? readNatsConf(text, source) : readConfiguration(text, source);
-  });
+  const loaded =
+    isNatsConf(name) && options.tunnel === undefined
+      ? withFiles(texts, (disk) => readNatsConf(text, { file: name, ...disk, ...options }))
+      : loadText(text, name, { texts, ...options });
   return { ...loaded, texts: new Map([...loaded.texts, [name, text]]) };
 }
 
 /** Loads a configuration from text; diagnostics use `name` as the file name. Throws ConfigurationError. */
-export function loadText(text: string, name: string, { texts, ...options }: LoadOptions): Loaded {
-  return withFiles(texts, (disk) => readConfiguration(text, { file: name, ...disk, ...options }));
+export function loadText(text: string, name: string, { texts, tunnel, ...options }: LoadOptions): Loaded {
+  return withFiles(texts, (disk) => {
+    const source = { file: name, ...disk, ...options };
+    if (tunnel === undefined) return readConfiguration(text, source);
+    const { natsConf: file, startTexts, loopbackPort } = tunnel;
+    const atStart = (path: string): FileText => {
+      const earlier = startTexts.get(path);
+      return earlier === undefined ? readFile(path) : { text: earlier };
+    };
+    const started = new ClusterFile(startTexts.get(file)!, { ...options, file, readFile: atStart });
+    const current = loadClusterFile(file, options.environment);
+    const loaded = readTunnel({ started, current, additions: text, loopbackPort }, source);
+    // These files hold passwords, and are watched like other such files: the tunnel cannot see the signal
+    // with which its nats-server reloads them.
+    return { ...loaded, secretFiles: [...loaded.secretFiles, ...current.texts.keys()] };
+  });
 }
 
 /**
@@ -100,7 +122,7 @@ export function importConfiguration(file: string, environment: EnvironmentVariab
   return importNatsConf(readText(file), { file, environment, readFile });
 }
 
-/** Reads the configuration of a nats-server that is to get sidecars or tunnels. Throws ConfigurationError. */
+/** Reads the configuration of a nats-server that gets sidecars or a tunnel. Throws ConfigurationError. */
 export function loadClusterFile(file: string, environment: EnvironmentVariables): ClusterFile {
   return new ClusterFile(readText(file), { file, environment, readFile });
 }

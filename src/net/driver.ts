@@ -117,6 +117,10 @@ export class Driver implements TickerHost {
     return { port: listener.port, use, drop };
   }
 
+  listenerOf(kind: ListenerKind): Listener | undefined {
+    return this.#listeners.get(kind);
+  }
+
   /** Stops accepting connections of this kind; open connections stay. */
   stopListener(kind: ListenerKind): void {
     if (kind === "websocket") {

@@ -15,7 +15,7 @@ import { fdOf } from "./link/transport.ts";
 import { RateLimit } from "./rate-limit.ts";
 import { addressOf, socketHandlers } from "./socket-handlers.ts";
 import { NOT_TLS } from "./tls/context.ts";
-import type { ListenerKind, ListenerTls } from "./tls/settings.ts";
+import type { ListenerKind, ListenerTls, TlsPolicy } from "./tls/settings.ts";
 
 /** The same text as nats-server. It is sent unencrypted, since TLS has not begun. */
 const THROTTLED = "-ERR 'Connection throttling is active. Please try again later.'\r\n";
@@ -78,6 +78,12 @@ export class Listener implements PortOwner {
     this.settings = tls;
   }
 
+  /** What an open connection must satisfy now. It asks the driver, because another listener may have replaced
+   *  this one. */
+  protected get policy(): TlsPolicy {
+    return this.driver.listenerTls(this.kind);
+  }
+
   #reopen(): void {
     if (this.#isStopped) return;
     try {
@@ -114,8 +120,7 @@ export class Listener implements PortOwner {
     if (!this.#mayConnect(link, socket)) return;
     const address = addressOf(socket);
     socket.setNoDelay(true);
-    // Asks the driver, because another listener may have replaced this one.
-    link.tlsPolicy = () => this.driver.listenerTls(this.kind);
+    link.tlsPolicy = () => this.policy;
     link.startResumable = () => this.driver.resumableLinks.begin(link);
     const { context } = this.settings;
     // A WebSocket gets its session after the HTTP request.

@@ -36,13 +36,13 @@ interface RouteCore {
 }
 
 interface GatewayCore {
-  /** `port`: that of the listener. Only a tunnel needs it. */
+  /** Only a tunnel needs `port`, that of the listener, and `region`, to which that listener leads. */
   acceptGateway(
     remote: Address,
     now: Millis,
     certificate: CertificateNames | null,
     port?: number,
-    isTunnelPort?: boolean,
+    region?: string,
   ): Session;
   /** `local`: our end of the connection. */
   dialed(request: DialRequest, remote: Address, now: Millis, local: Address): Session;

@@ -1,22 +1,38 @@
-// The listeners on which a tunnel accepts the gateway connections of its own cluster: a port for each region.
+// The listeners on which a tunnel accepts the gateway connections of its own cluster: one for each region.
 
+import { isDeepStrictEqual } from "node:util";
 import { Stage, type Staged, takePort } from "../lib/staged.ts";
 import type { Address, Session } from "../sessions/common/session.ts";
 import type { SessionTransport } from "../sessions/common/transport.ts";
+import type { HopEntrance } from "../tunnel/host.ts";
 import type { Driver } from "./driver.ts";
 import { Listener } from "./listener.ts";
-import type { ListenerTls } from "./tls/settings.ts";
+import { TlsContext } from "./tls/context.ts";
+import { issue } from "./tls/issue.ts";
+import { SYSTEM_TLS } from "./tls/options.ts";
+import type { ListenerTls, TlsPolicy } from "./tls/settings.ts";
 
 class TunnelListener extends Listener {
+  region = "";
+  /** On the loopback hop: the hosts for which its certificate was made. null: it has that of
+   *  `gateway.tls`. */
+  hosts: readonly string[] | null = null;
+
+  protected override get policy(): TlsPolicy {
+    return this.hosts === null ? super.policy : this.tls;
+  }
+
   protected override session(address: Address, { certificate }: SessionTransport): Session {
     const { core, clock } = this.driver;
-    return core.tunnel!.acceptGateway(address, clock.now(), certificate, this.port, true);
+    return core.tunnel!.acceptGateway(address, clock.now(), certificate, this.port, this.region);
   }
 }
 
 export class TunnelPorts {
-  /** By port. */
-  #listeners = new Map<number, Listener>();
+  /** The listeners of the key `tunnel_port`, by port. */
+  #configured = new Map<number, TunnelListener>();
+  /** The listeners of the loopback hop, by region. */
+  readonly #onHop = new Map<string, TunnelListener>();
 
   constructor(private readonly driver: Driver) {}
 
@@ -25,10 +41,10 @@ export class TunnelPorts {
    *  names the configuration key. */
   stage(hostname: string, ports: ReadonlyMap<string, number>, tls: ListenerTls): Staged {
     const stage = new Stage();
-    const next = new Map<number, Listener>();
+    const next = new Map<number, TunnelListener>();
     for (const [region, port] of ports) {
-      const old = this.#listeners.get(port) ?? null;
-      const open = (): Listener => new TunnelListener(this.driver, "gateway", tls, hostname, port);
+      const old = this.#configured.get(port) ?? null;
+      const open = () => new TunnelListener(this.driver, "gateway", tls, hostname, port);
       try {
         const isKept = old?.hostname === hostname;
         next.set(port, isKept ? old : stage.add({ ...takePort(old, open), use() {} }).listener);
@@ -40,24 +56,52 @@ export class TunnelPorts {
       }
     }
     const use = (): void => {
-      for (const [port, old] of this.#listeners) if (next.get(port) !== old) old.stop();
-      this.#listeners = next;
+      for (const [port, old] of this.#configured) if (next.get(port) !== old) old.stop();
+      for (const [region, port] of ports) next.get(port)!.region = region;
+      this.#configured = next;
     };
     return { use, drop: () => stage.drop() };
   }
 
-  setAccepting(port: number, isAccepting: boolean): void {
-    const listener = this.#listeners.get(port);
+  /** Opens or closes the listener on a `tunnel_port`, or that of `gateway.listen`. */
+  setAccepting(port: number | "listen", isAccepting: boolean): void {
+    const listener = port === "listen" ? this.driver.listenerOf("gateway") : this.#configured.get(port);
     if (isAccepting) listener?.reopen();
     else listener?.stop();
   }
 
+  /** Opens the region's listener on the loopback hop, or closes it if `entrance` is null. Returns why it
+   *  cannot be opened, or null. */
+  setEntrance(region: string, entrance: HopEntrance | null): string | null {
+    const old = this.#onHop.get(region);
+    if (entrance === null) {
+      old?.stop();
+      this.#onHop.delete(region);
+      return null;
+    }
+    const hosts = [entrance.host, ...entrance.names];
+    if (isDeepStrictEqual(hosts, old?.hosts)) return null;
+    const { files } = this.driver.gatewayTls(entrance.cluster).context!;
+    const options = { ...SYSTEM_TLS, key: files.key, ca: files.ca, verify: true };
+    const context = new TlsContext({ ...options, cert: issue(files.key!, "leaf", hosts) });
+    const tls = { context, handshakeFirst: true };
+    try {
+      const listener = old ?? new TunnelListener(this.driver, "gateway", tls, entrance.host, entrance.port);
+      this.#onHop.set(region, Object.assign(listener, { region, hosts, tls }));
+      return null;
+    } catch (error) {
+      return (error as Error).message;
+    }
+  }
+
   setTls(tls: ListenerTls): void {
-    for (const listener of this.#listeners.values()) listener.tls = tls;
+    for (const listener of this.#configured.values()) listener.tls = tls;
   }
 
   stop(): void {
-    for (const listener of this.#listeners.values()) listener.stop();
-    this.#listeners.clear();
+    for (const listeners of [this.#configured, this.#onHop]) {
+      for (const listener of listeners.values()) listener.stop();
+      listeners.clear();
+    }
   }
 }

@@ -7,6 +7,7 @@ import type { ClientOptions } from "../sessions/client/options.ts";
 import type { GatewayOptions } from "../sessions/gateway/options.ts";
 import type { LeafOptions } from "../sessions/leaf/options.ts";
 import type { RouteOptions } from "../sessions/route/options.ts";
+import type { TunnelHost } from "../tunnel/host.ts";
 import type { TunnelOptions } from "../tunnel/options.ts";
 import type { CredentialsStatus } from "./auth/credentials-problems.ts";
 import type { AccountsOptions } from "./auth/options.ts";
@@ -62,8 +63,9 @@ export interface Environment extends PeerWorld, PasswordWorld, OperatorWorld {
   /** Flushes connections with at least `leastBytes` pending bytes in the middle of a turn. Absent: they are
    *  flushed at the end of the turn. */
   flushLarge?(leastBytes: number): void;
-  /** Opens or closes the listener on a `tunnel_port`. */
-  setAccepting?(port: number, isAccepting: boolean): void;
+  /** For a tunnel; see TunnelHost. */
+  setAccepting?(port: number | "listen", isAccepting: boolean): void;
+  setEntrance?: TunnelHost["world"]["setEntrance"];
   /** Absent: the process cannot be controlled by messages. */
   readonly control?: ServerCommands;
 }

@@ -198,7 +198,8 @@ class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, Accepte
     const { session } = this;
     const { tunnel } = session.connection;
     const isNotice = session.login!.purpose === "redial";
-    if (isNotice) redialAnnounced(tunnel, session.login!.fields, session.login!.asked, now);
+    if (isNotice && tunnel.visits === null)
+      redialAnnounced(tunnel, session.login!.fields, session.login!.asked, now);
     const { options } = tunnel;
     const info = lineOf("INFO", new Map([["gateway", options.identity.gateway]]), greetingField(options));
     session.connection.dropOpposite();

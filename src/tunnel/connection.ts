@@ -13,11 +13,12 @@ import type { CloseReason, DialFailure } from "../sessions/common/close.ts";
 import type { Connection } from "../sessions/common/session.ts";
 import { offersResumable } from "../sessions/gateway/options.ts";
 import { AcceptedSession } from "./accepted-session.ts";
-import { infoWith, urlsTowards } from "./addresses.ts";
+import { addressesTowards } from "./addresses.ts";
 import type { TunnelRefusal } from "./admission.ts";
 import type { Destination } from "./destination.ts";
 import type { DialedSession } from "./dialed-session.ts";
 import { greetingField } from "./greeting.ts";
+import { lineOf } from "./known-fields.ts";
 import { Relay } from "./relay.ts";
 import type { TunnelSession } from "./session.ts";
 import type { Tunnel } from "./tunnel.ts";
@@ -93,8 +94,9 @@ export class TunnelConnection {
     const { options } = this.tunnel;
     this.dialed = dialed;
     dialed.connection = this;
-    const urls = urlsTowards(accepted.side, this.destination.name, options)!;
-    accepted.egress.text(infoWith(dialed.greeting!, urls, accepted.side === "wan" ? this.#ownFields : {}));
+    const addresses = addressesTowards(accepted.side, dialed.greeting!, options);
+    const own = accepted.side === "wan" ? this.#ownFields : {};
+    accepted.egress.text(lineOf("INFO", dialed.greeting!, { ...addresses, ...own }));
     accepted.handshake.on("Greeted", now);
   }
 
@@ -123,7 +125,7 @@ export class TunnelConnection {
   }
 
   refuse({ reason, why, answer, isUnlisted }: TunnelRefusal, gateway: string, now: Millis): void {
-    if (isUnlisted) this.tunnel.unlisted.note(gateway, "refused", now);
+    if (isUnlisted) this.tunnel.directory.unlisted.note(gateway, "refused", now);
     this.accepted.refuse(reason, why, answer);
   }
 
@@ -168,12 +170,15 @@ export class TunnelConnection {
     this.#closedAt = now;
     this.closedBy = first;
     this.#stopDialing();
+    if (this.ready && first.side === "cluster" && this.tunnel.visits !== null)
+      this.tunnel.cluster.probeSoon();
     if (relay === null) return this.#closeBeforeLogin(first);
     // Before the resumable link has begun, only an -ERR from the peer means that the login was refused.
     const isRefused = dialed!.isOpen ? lastError !== "" : peerError !== null;
     if (first === dialed && !dialed.confirmed && isRefused) this.destination.refused(dialed, now);
     const isOurs = closing === "Not Resumed" || closing === "Over Budget";
     opposite?.close(closing!, isOurs ? `tunnel: ${lastError || closing}` : peerError);
+    this.tunnel.reviewPort(this.destination);
   }
 
   /** The dialer may be anyone, so its -ERR is not passed on, and the end of its connection says nothing about

@@ -2,13 +2,14 @@
 // whether the destination is reachable, and probes it while it is not.
 
 import { type Millis, NEVER } from "../lib/clock.ts";
-import { REDIAL_MILLIS } from "../lib/limits.ts";
+import { REDIAL_MILLIS, REGION_URL_MAX } from "../lib/limits.ts";
 import { shuffled } from "../lib/random.ts";
 import type { DialFailure } from "../sessions/common/close.ts";
 import { pauseFactor } from "../sessions/dialing/outage.ts";
 import { ResumableRemote } from "../sessions/dialing/resumable-remotes.ts";
 import type { ServerUrl } from "../sessions/dialing/server-url.ts";
-import { urlKey } from "../sessions/gateway/options.ts";
+import { isAddress } from "../sessions/dialing/tls-name.ts";
+import { parseGatewayUrl, urlKey } from "../sessions/gateway/options.ts";
 import type { Side } from "./addresses.ts";
 import { Dial, type DialEvents } from "./dial.ts";
 import type { DialedSession } from "./dialed-session.ts";
@@ -25,11 +26,22 @@ const AVOIDED_RANK = 2 ** 32;
  *  the servers that restart next, where they would break again. */
 const REFUSED_MILLIS: Millis = 500;
 
+/** The nats-server of this host is probed at this interval while it is down, so that it is found in the
+ *  second before its first dial; see visits.ts. */
+const OWN_SERVER_MILLIS: Millis = 200;
+
+const HOST_NAME = /^[\w.-]{1,253}$/;
+
 /** `state` is "connected" if the last dial reached the destination, even if no connection is open now. */
 export class Destination extends ResumableRemote<never> {
   /** Why the last login at the destination was refused; null if it was accepted. */
   refusal: (DialFailure & { readonly since: Millis; readonly lastAt: Millis }) | null = null;
+  /** The host names in the URLs, sorted. */
+  hostNames: readonly string[] = [];
+  #configured: readonly ServerUrl[] = [];
+  /** The configured URLs, then the learned ones. */
   #urls: readonly ServerUrl[] = [];
+  readonly #learned = new WeakSet<ServerUrl>();
   /** When each URL last failed, by `urlKey`. */
   readonly #failedAt = new Map<string, Millis>();
   /** The sockets that are being opened, or belong to a connection, by `urlKey`. */
@@ -49,15 +61,45 @@ export class Destination extends ResumableRemote<never> {
     return this.#urls;
   }
 
+  /** false: only gossip names this region. */
+  get isConfigured(): boolean {
+    return this.#configured.length > 0;
+  }
+
   /** If the URLs have changed, they are probed at the next tick. */
-  set urls(urls: readonly ServerUrl[]) {
-    if (urls.map(urlKey).join() !== this.#urls.map(urlKey).join()) this.nextAt = 0;
-    this.#urls = urls;
+  configure(urls: readonly ServerUrl[]): void {
+    if (urls.map(urlKey).join() !== this.#configured.map(urlKey).join()) this.nextAt = 0;
+    this.#configured = urls;
+    this.#setUrls(this.#urls.filter((url) => this.#learned.has(url)));
+  }
+
+  /** Adds announced URLs, as `host:port`. `isComplete`: the region itself has listed all its servers, so the
+   *  URLs that were learned before are forgotten. Source: gateway.md §5.2. */
+  learn(texts: readonly string[], isComplete: boolean): void {
+    const urls = texts.slice(0, REGION_URL_MAX).flatMap((text) => parseGatewayUrl(text) ?? []);
+    if (urls.length === 0) return;
+    if (this.#urls.length === 0) this.nextAt = 0;
+    for (const url of urls) this.#learned.add(url);
+    this.#setUrls([...(isComplete ? [] : this.#urls.filter((url) => this.#learned.has(url))), ...urls]);
+  }
+
+  /** A configured URL is preferred to the same learned one, because it may have a login. */
+  #setUrls(learned: readonly ServerUrl[]): void {
+    const byKey = new Map<string, ServerUrl>();
+    for (const url of [...this.#configured, ...learned]) byKey.getOrInsert(urlKey(url), url);
+    this.#urls = [...byKey.values()].slice(0, this.#configured.length + REGION_URL_MAX);
+    const names = this.#urls
+      .map(({ host }) => host)
+      .filter((host) => !isAddress(host) && HOST_NAME.test(host));
+    this.hostNames = [...new Set(names)].sort();
+    for (const key of this.#failedAt.keys()) if (!byKey.has(key)) this.#failedAt.delete(key);
+    for (const [key, dials] of this.#uses) if (dials.size === 0) this.#uses.delete(key);
   }
 
   /** The configuration key that lists the destination's URLs. */
   get key(): string {
-    return this.side === "cluster" ? "gateway.tunnel.urls" : `gateway.gateways[${this.name}].urls`;
+    if (this.side === "wan") return `gateway.gateways[${this.name}].urls`;
+    return this.tunnel.visits === null ? "gateway.tunnel.urls" : "the file of --write";
   }
 
   /** The destination's name in log lines. */
@@ -125,15 +167,26 @@ export class Destination extends ResumableRemote<never> {
     this.#cancelProbe = this.reach({ greeted, failed: () => this.stop() }, now);
   }
 
+  /** The destination may have stopped. */
+  probeSoon(): void {
+    if (this.state === "connected") this.nextAt = 0;
+  }
+
   /** Ends a probe that is under way. */
   stop(): void {
     this.#cancelProbe?.();
     this.#cancelProbe = null;
   }
 
-  #reached({ dial }: DialedSession, now: Millis): void {
+  #reached({ dial, greeting, serverId }: DialedSession, now: Millis): void {
+    const { directory, visits } = this.tunnel;
     this.#failedAt.delete(urlKey(dial.url));
-    if (this.state === "connected") return;
+    if (this.state !== "connected") this.#endOutage(now);
+    if (this.side === "wan") directory.heard(greeting!, this, now);
+    else visits?.reached(serverId, now);
+  }
+
+  #endOutage(now: Millis): void {
     const took = this.outage.end(now);
     if (took !== null) this.tunnel.host.world.log.info(`Connected to ${this.words} ${took}`);
     if (this.everConnected) this.reconnects++;
@@ -155,7 +208,8 @@ export class Destination extends ResumableRemote<never> {
     }
     // Retry more slowly: a wrong gateway name usually lasts until a configuration changes.
     const slower = reason === "Wrong Gateway" ? pauseFactor(this.outage.attempts) : 1;
-    this.enter("waiting", now + REDIAL_MILLIS * slower);
+    const isOnHop = this.side === "cluster" && this.tunnel.visits !== null;
+    this.enter("waiting", now + (isOnHop ? OWN_SERVER_MILLIS : REDIAL_MILLIS) * slower);
     this.tunnel.reviewPort(this);
   }
 

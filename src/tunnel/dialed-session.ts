@@ -1,6 +1,6 @@
 // The socket of a tunneled connection that leads to the accepting nats-server: it is sent messages, and
 // receives interest. The peer is a server of our cluster, or a tunnel or nats-server of another region. A
-// probe, a redial notice and a resumption use such a socket too, up to the peer's first INFO.
+// probe, a visit, a redial notice and a resumption use such a socket too, up to the peer's first INFO.
 
 import { loginFor } from "../accounts/passwords.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
@@ -57,6 +57,8 @@ export class DialedSession extends TunnelSession {
   confirmed = false;
   /** Dials again while the resumable link has no socket; null without such a link. */
   resumption: Resumption | null = null;
+  /** If set, it gets the peer's further lines, and nothing is passed on. */
+  listener: ((op: Op, now: Millis) => void) | null = null;
   readonly #handshake: DialedHandshake;
 
   /** `local`: our end of the socket. */
@@ -100,8 +102,10 @@ export class DialedSession extends TunnelSession {
   logIn({ asked, fields }: GatewayLogin & { readonly fields: Fields }, now: Millis): void {
     const { url, destination } = this.dial;
     const { options } = destination.tunnel;
-    // Replace the credentials if the URL has its own, or if the peer used a login specific to its region.
-    const isReplaced = url.user !== null || (options.logins.has(asked.gateway) && options.user !== null);
+    // Replace the credentials if the URL has its own, if the peer used a login specific to its region, or if
+    // it is the nats-server of this host, which has none.
+    const isOwnLogin = options.logins.has(asked.gateway) || (options.hop !== null && this.side === "wan");
+    const isReplaced = url.user !== null || (isOwnLogin && options.user !== null);
     const [user, pass] = loginFor(url, options);
     const isOffered = this.side === "wan" && gatewayInfo(this.greeting!).resumableVersion > 0;
     const isResumable = isOffered && !isPlain(this.#resumableOptions());
@@ -142,6 +146,7 @@ export class DialedSession extends TunnelSession {
   protected onLine(op: Op, now: Millis): void {
     if (op === Op.Err) return this.closeForError();
     if (op === Op.Broken) return this.closeForFault(this.reader.fault);
+    if (this.listener !== null) return this.listener(op, now);
     if (!this.confirmed) this.#handshake.on("Answered", now);
     if (this.#handshake.takes(op, now)) return;
     this.notePing(op, now);

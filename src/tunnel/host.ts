@@ -11,6 +11,17 @@ import type { PasswordCheck } from "../sessions/gateway/admission.ts";
 import type { DialRequest } from "../sessions/gateway/remotes.ts";
 import type { LinkOptions } from "../wan/flows/options.ts";
 
+/** Where the nats-server of this host dials a region. */
+export interface HopEntrance {
+  readonly host: string;
+  readonly port: number;
+  /** The region's host names. The listener's certificate needs them, because a nats-server verifies an
+   *  address against the first name that it has learned. Source: gateway.md §6. */
+  readonly names: readonly string[];
+  /** The name of our cluster, under which the TLS of the hop is configured. */
+  readonly cluster: string;
+}
+
 export interface TunnelHost extends SessionCore {
   readonly refusals: Refusals;
   readonly world: {
@@ -20,8 +31,11 @@ export interface TunnelHost extends SessionCore {
     dial(request: DialRequest): void;
     /** Makes one more call of tick() after this time. */
     wakeIn?(millis: Millis): void;
-    /** Opens or closes the listener on a `tunnel_port`. Open connections stay. */
-    setAccepting?(port: number, isAccepting: boolean): void;
+    /** Opens or closes the listener on a `tunnel_port`, or that of `gateway.listen`. Open connections
+     *  stay. */
+    setAccepting?(port: number | "listen", isAccepting: boolean): void;
+    /** Opens a region's listener on the loopback hop, or closes it for null. Returns the error, or null. */
+    readonly setEntrance?: ((region: string, entrance: HopEntrance | null) => string | null) | undefined;
   };
   readonly logins: {
     readonly passwords: {

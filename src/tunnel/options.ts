@@ -3,8 +3,12 @@
 import type { Millis } from "../lib/clock.ts";
 import type { ServerUrl } from "../sessions/dialing/server-url.ts";
 import type { GatewayOptions } from "../sessions/gateway/options.ts";
+import type { LoopbackHop } from "./loopback.ts";
 
 export interface TunnelOptions extends GatewayOptions {
+  /** The addresses between the tunnel and the nats-server of its host; null for a tunnel on a host of its
+   *  own. Only that one needs `ownUrls`, `hosts` and `ports`. */
+  readonly hop: LoopbackHop | null;
   /** The gateway listeners of the nats-servers of our cluster. */
   readonly clusterUrls: readonly ServerUrl[];
   /** Where other regions reach the tunnels of this region. There is at least one. */

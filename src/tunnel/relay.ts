@@ -13,7 +13,7 @@ import { Op } from "../protocol/op.ts";
 import { denyWaiting } from "../sessions/gateway/waiting-denied.ts";
 import type { AcceptedSession } from "./accepted-session.ts";
 import { type AccountRules, type TunnelAccount, TunnelAccounts } from "./accounts.ts";
-import { hasAddresses, infoWith, urlsTowards } from "./addresses.ts";
+import { addressesTowards, hasAddresses } from "./addresses.ts";
 import type { TunnelConnection } from "./connection.ts";
 import { copyLine, copyMessage } from "./copy.ts";
 import type { DialedSession } from "./dialed-session.ts";
@@ -32,6 +32,8 @@ export class Relay {
   readonly #host: TunnelHost;
   readonly #tables: Charge;
   readonly #interest: InterestFilter;
+  /** The id of the system account if Visits reads its messages; otherwise -1. */
+  readonly #observed: number;
 
   constructor(
     private readonly connection: TunnelConnection,
@@ -39,7 +41,10 @@ export class Relay {
     private readonly dialed: DialedSession,
     readonly budget: RegionBudget,
   ) {
-    this.#host = connection.tunnel.host;
+    const { host, visits, options } = connection.tunnel;
+    this.#host = host;
+    const isFromOwn = visits !== null && connection.direction === "outbound";
+    this.#observed = isFromOwn ? host.accounts.idOf(options.systemAccount) : -1;
     // The messages come from the accepted socket's server, so a warning about them names that server.
     const { queue } = dialed.egress;
     if (queue !== null)
@@ -93,6 +98,7 @@ export class Relay {
     const crossing = CROSSINGS[direction][rule >= 0 ? "denied" : "passed"];
     this.#host.meter?.count(crossing, region, account.account, frame, 1);
     if (rule >= 0) return account.countDenied(rule, frame.queuesTo > frame.queuesFrom, now);
+    if (account.account === this.#observed) this.connection.tunnel.visits!.observe(frame, now);
     account.messages++;
     account.bytes += size;
     account.wireBytes += copyMessage(frame, dialed.egress);
@@ -123,8 +129,8 @@ export class Relay {
     this.passLine(op, this.accepted);
   }
 
-  /** Passes on the known fields of an INFO. Gossip about a region without an entry is left out: the
-   *  nats-server would dial that region directly. */
+  /** Passes on the known fields of an INFO. Gossip about a region that the tunnel does not lead to is left
+   *  out: the nats-server would dial that region directly. */
   passInfo(fields: Fields, to: TunnelSession, now: Millis): void {
     if (to.closing !== null || isUnknownCommand(fields)) return;
     const { tunnel } = this.connection;
@@ -133,10 +139,15 @@ export class Relay {
     if (name !== null)
       this.accounts.heard(this.accounts.named(name), command === 2 ? "Start" : "Complete", now);
     if (!hasAddresses(fields)) return to.egress.text(lineOf("INFO", fields));
-    const isOwn = gateway === tunnel.options.identity.gateway;
-    const urls = urlsTowards(to.side, gateway, tunnel.options);
-    if (urls !== null) to.egress.text(infoWith(fields, urls));
-    else if (!isOwn) tunnel.unlisted.note(gateway, "", now);
+    const { direction, destination } = this.connection;
+    const isPassed =
+      to.side === "wan" || tunnel.directory.heard(fields, direction === "outbound" ? destination : null, now);
+    const addresses = isPassed ? addressesTowards(to.side, fields, tunnel.options) : null;
+    if (addresses !== null) to.egress.text(lineOf("INFO", fields, addresses));
+    else if (to.side === "wan") tunnel.directory.unlisted.note(gateway, "", now);
+    // The first INFO of a dialer names its server, so only its URLs are left out.
+    else if (to === this.dialed)
+      to.egress.text(lineOf("INFO", fields, { gateway_urls: undefined, gateway_url: undefined }));
   }
 
   /** Frees the relay's state. Call it after the connection has ended and monitoring has taken its counts. */

@@ -10,7 +10,7 @@ import { type Millis, NEVER } from "../lib/clock.ts";
 import { REGION_CONNECTIONS_MAX } from "../lib/limits.ts";
 import type { Address, Session } from "../sessions/common/session.ts";
 import { type CertificateNames, CLEAR } from "../sessions/common/transport.ts";
-import { optionsOf, pendingMaxOf } from "../sessions/gateway/options.ts";
+import { isRemoved, optionsOf, pendingMaxOf } from "../sessions/gateway/options.ts";
 import { type BudgetUser, RegionBudgets } from "../sessions/gateway/region-budgets.ts";
 import type { DialRequest } from "../sessions/gateway/remotes.ts";
 import { refusalAt } from "./admission.ts";
@@ -18,28 +18,27 @@ import { DIAL_DELAY_MILLIS, TunnelConnection } from "./connection.ts";
 import { Destination } from "./destination.ts";
 import type { Dial } from "./dial.ts";
 import { DialedSession } from "./dialed-session.ts";
+import { Directory } from "./directory.ts";
 import type { TunnelHost } from "./host.ts";
+import { hopAddress } from "./loopback.ts";
 import type { TunnelOptions } from "./options.ts";
 import { RateShares } from "./rate-shares.ts";
 import { endEarlierConnections } from "./redial.ts";
 import { Sightings } from "./sightings.ts";
-
-/** How long an unlisted region is remembered. A refused region dials again each second, but gossip names a
- *  region again only with each new connection. */
-const UNLISTED_MILLIS = { refused: 30_000, gossip: 3_600_000 } as const;
+import { Visits } from "./visits.ts";
 
 /** An estimate of the memory of two idle sessions. */
 const CONNECTION_BYTES = 64 * 1024;
 
 export class Tunnel {
   readonly cluster: Destination;
+  readonly directory = new Directory(this);
   /** The other regions, by name. */
-  readonly regions = new Map<string, Destination>();
+  readonly regions: ReadonlyMap<string, Destination> = this.directory.all;
+  /** null for a tunnel on a host of its own. */
+  readonly visits: Visits | null;
   /** All connections, from the accept until both of their sockets have ended. */
   readonly connections = new Set<TunnelConnection>();
-  /** Regions without an entry in `gateway.gateways`. The detail is "refused" if the region tried to connect,
-   *  and "" if only gossip named it. */
-  readonly unlisted: Sightings;
   /** What the tunnel has left out of INFO and CONNECT. The detail names the socket that received it. */
   readonly unknown = new Sightings((part, peer) =>
     this.host.world.log.warn(`${peer} - This version does not know ${part}, and leaves it out (logged once)`),
@@ -50,6 +49,8 @@ export class Tunnel {
   readonly #rateShares = new RateShares();
   /** Sockets that we have dialed, and that belong to no connection yet. */
   readonly #dialed = new Set<DialedSession>();
+  /** The regions whose listener on the loopback hop could not be opened. */
+  readonly #unopened = new WeakSet<Destination>();
   #isStarted = false;
   #wakesAt: Millis = Number.NEGATIVE_INFINITY;
 
@@ -63,24 +64,24 @@ export class Tunnel {
       () => this.#budgetUsers(),
       host.refusals,
     );
-    this.unlisted = new Sightings((name) =>
-      host.world.log.warn(`Region "${name}" has no entry in gateway.gateways, and is not connected`),
-    );
+    this.visits = options.hop && new Visits(this, options.hop);
     this.#applyOptions();
   }
 
   // ---- called by the network driver ----
 
-  /** A peer has connected to `port`, which is that of `gateway.listen` or a `tunnel_port`. */
+  /** A peer has connected to `port`. `leadsTo` is the region of that listener; absent for
+   *  `gateway.listen`. */
   acceptGateway(
     remote: Address,
     now: Millis,
     certificate: CertificateNames | null,
     port: number,
-    isTunnelPort = false,
+    leadsTo?: string,
   ): Session {
     const { host, options } = this;
-    const region = this.regions.values().find(({ name }) => isTunnelPort && options.ports.get(name) === port);
+    const isTunnelPort = leadsTo !== undefined;
+    const region = isTunnelPort ? this.regions.get(leadsTo) : undefined;
     const socket = host.connection({ remote, now, transport: { ...CLEAR, certificate } }, options.pendingMax);
     const direction = isTunnelPort ? "outbound" : "inbound";
     const connection = new TunnelConnection(this, direction, region ?? this.cluster, socket, port);
@@ -122,6 +123,7 @@ export class Tunnel {
   /** Begins to probe the cluster and the regions. The listeners must accept connections already. */
   start(): void {
     this.#isStarted = true;
+    for (const region of this.regions.values()) this.reviewPort(region);
   }
 
   stop(): void {
@@ -143,18 +145,19 @@ export class Tunnel {
   /** Call it at `deadline`, and several times a second. */
   tick(now: Millis): void {
     if (!this.#isStarted) return;
-    for (const destination of this.#destinations) destination.tick(now);
+    this.cluster.tick(now);
+    this.directory.tick(now);
+    this.visits?.tick(now);
     for (const connection of this.connections) {
       connection.tick(now);
       if (now - connection.accepted.startedAt < DIAL_DELAY_MILLIS) this.#planTick(now);
     }
     for (const session of this.#dialed) if (session.connection !== null) this.#dialed.delete(session);
-    for (const region of this.regions.keys()) this.#divideRate(region, now);
+    for (const region of this.regions.values()) {
+      this.#divideRate(region.name, now);
+      if (this.visits !== null) this.reviewPort(region);
+    }
     this.budgets.tick(now);
-    this.unlisted.forget(({ name, detail, lastAt }) => {
-      const keptMillis = UNLISTED_MILLIS[detail === "refused" ? "refused" : "gossip"];
-      return this.regions.has(name) || now - lastAt >= keptMillis;
-    });
   }
 
   #divideRate(region: string, now: Millis): void {
@@ -196,19 +199,9 @@ export class Tunnel {
   }
 
   #applyOptions(): void {
-    const { host, options, regions } = this;
-    this.cluster.urls = options.clusterUrls;
-    for (const [name, region] of regions) {
-      if (options.ports.has(name)) continue;
-      region.stop();
-      regions.delete(name);
-    }
-    for (const { name, urls } of options.remotes) {
-      const region = regions.get(name) ?? new Destination(this, name, "wan");
-      regions.set(name, region);
-      region.urls = urls;
-      this.reviewPort(region);
-    }
+    const { host, options } = this;
+    this.cluster.configure(options.clusterUrls);
+    this.directory.configure();
     // Intern the configured accounts now, so that their rules apply even if a peer fills the name table.
     const listed = [options.rules.others, ...options.rules.remotes.values()].map((rules) => rules?.accounts);
     for (const name of [options.systemAccount, ...listed.flatMap((each) => [...(each?.keys() ?? [])])])
@@ -218,7 +211,8 @@ export class Tunnel {
   #review(connection: TunnelConnection, before: TunnelOptions): void {
     const { accepted, dialed, relay, region } = connection;
     const { options } = this;
-    if (region !== "" && !this.regions.has(region)) return accepted.close("Configuration Changed");
+    if (isRemoved(before, options, region) && !this.regions.has(region))
+      return accepted.close("Configuration Changed");
     if (dialed?.side === "wan") {
       dialed.egress.pendingMax = pendingMaxOf(options, region);
       dialed.egress.queue!.configure(optionsOf(options.links, region));
@@ -240,11 +234,38 @@ export class Tunnel {
 
   // ---- called by connections and destinations ----
 
-  /** Closes the region's `tunnel_port` while the region is unreachable, and reopens it afterwards. A refused
+  /** Closes the region's listener while the region is unreachable, and reopens it afterwards. A refused
    *  connection is the only thing that makes a nats-server try its next URL at once. */
-  reviewPort({ name, side, outage }: Destination): void {
-    const port = side === "wan" ? this.options.ports.get(name) : undefined;
-    if (port !== undefined) this.host.world.setAccepting?.(port, outage.attempts === 0);
+  reviewPort(region: Destination): void {
+    const { name, side, outage } = region;
+    const { ports, hop, identity } = this.options;
+    const { world } = this.host;
+    if (side === "cluster") {
+      // As without a tunnel, the gateway port is closed while its nats-server is down.
+      if (hop !== null) world.setAccepting?.("listen", outage.attempts === 0);
+      return;
+    }
+    const port = ports.get(name);
+    if (port !== undefined) world.setAccepting?.(port, outage.attempts === 0);
+    if (hop === null || !this.#isStarted) return;
+    const isOpen = outage.attempts === 0 && this.regions.get(name) === region && !this.#isInUse(name);
+    const entrance = isOpen
+      ? { ...hopAddress(hop, name), names: region.hostNames, cluster: identity.gateway }
+      : null;
+    const error = world.setEntrance?.(name, entrance) ?? null;
+    if (error === null) this.#unopened.delete(region);
+    else if (!this.#unopened.has(region)) {
+      this.#unopened.add(region);
+      world.log.error(`Error listening for the connection to "${name}": ${error}; see --loopback-port`);
+    }
+  }
+
+  /** Whether our nats-server has its one connection to the region. The listener is closed meanwhile, since
+   *  the other servers of this machine learn its URLs, and each dial would cost them a second. A paused
+   *  socket does not count, because its end may wait behind unread bytes. */
+  #isInUse(region: string): boolean {
+    const sockets = this.connectionsOf(region, "outbound").map(({ accepted }) => accepted);
+    return sockets.length > 0 && sockets.every(({ closing, awaitsRoom }) => closing === null && !awaitsRoom);
   }
 
   /** Whether we have dialed from this address to this port, which means that the tunnel has dialed itself.
@@ -264,6 +285,7 @@ export class Tunnel {
   identified(connection: TunnelConnection): void {
     const { accepted, region, direction } = connection;
     endEarlierConnections(connection);
+    this.reviewPort(connection.destination);
     if (this.connectionsOf(region, direction).length <= REGION_CONNECTIONS_MAX) return;
     accepted.refuse("Maximum Connections Exceeded", `maximum connections exceeded for "${region}"`);
   }

@@ -51,6 +51,8 @@ export class Member {
   readonly ports: MemberPorts;
   /** Runs in place of the command of its kind, from the next start on. */
   command: readonly string[] | undefined;
+  /** The server starts with this file in place of its own, which that one includes. */
+  startFile: string | undefined;
   #config: string;
   readonly #dir: string;
   #process: ServerProcess | undefined;
@@ -100,7 +102,11 @@ export class Member {
   /** Rewrites the configuration file. */
   async edit(change: (config: JsonObject) => JsonObject): Promise<void> {
     this.#config = `${JSON.stringify(change(this.config), undefined, 2)}\n`;
-    await Bun.write(this.#file, this.#config);
+    await this.write();
+  }
+
+  async write(): Promise<void> {
+    await Bun.write(this.file, this.#config);
   }
 
   /** Rewrites the configuration file and makes the running process reload it. Returns the resulting log
@@ -119,13 +125,13 @@ export class Member {
     await this.start();
   }
 
-  get #file(): string {
+  get file(): string {
     return join(this.#dir, `${this.name.replace("/", "-")}.${isIsthmus(this.kind) ? "yaml" : "conf"}`);
   }
 
   async start(): Promise<void> {
-    const file = this.#file;
-    await Bun.write(file, this.#config);
+    await this.write();
+    const file = this.startFile ?? this.file;
     const cwd = this.kind === "isthmus" && !HAS_STAND_IN ? REPO_ROOT : this.#dir;
     this.#process = await startWithFile(this.command ?? commandFor(this.kind), file, this.name, cwd);
   }

@@ -44,11 +44,11 @@ describe("addresses", () => {
     acceptor.send(gossip("north"));
     world.pass(100);
     expect(addresses(dialer)).toEqual(["west gw.east:7301"]);
-    expect(world.east.tunnel.unlisted.all).toMatchObject([{ name: "north" }]);
+    expect(world.east.tunnel.directory.unlisted.all).toMatchObject([{ name: "north" }]);
     expect(world.log).toContain('Region "north" has no entry in gateway.gateways');
     world.east.reload(listing("west", "north"));
     world.pass(200);
-    expect(world.east.tunnel.unlisted.all).toEqual([]);
+    expect(world.east.tunnel.directory.unlisted.all).toEqual([]);
   });
 
   test("a port that was closed for a region that is down opens when a reload gives it to another region", () => {

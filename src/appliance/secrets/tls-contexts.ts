@@ -52,7 +52,10 @@ export class TlsContexts implements TlsSettings {
     };
     this.routes = this.#listener("routes", cluster?.tls ?? null);
     this.gateways = this.#listener("gateways", gateway?.tls ?? null, gateway?.advertise?.host);
-    this.remotes = this.#all(gateway?.remotes ?? [], ({ name, tls }) => [name, `gateway ${name}`, tls]);
+    // A tunnel dials its nats-server under the name of its own cluster.
+    const own = gateway?.tunnel ? [{ name: gateway.name, tls: gateway.tunnel.hopTls }] : [];
+    const dialed = [...(gateway?.remotes ?? []), ...own];
+    this.remotes = this.#all(dialed, ({ name, tls }) => [name, `gateway ${name}`, tls]);
     this.leafs = this.#leafs(leaf);
     this.webSocket = this.#listener("websocket", webSocket?.tls ?? null);
     this.before = null;

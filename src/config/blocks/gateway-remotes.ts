@@ -9,6 +9,7 @@ import {
 } from "../../border/rules.ts";
 import { namesServer, regionOf } from "../../lib/region-name.ts";
 import type { ByRemote, GatewayOptions } from "../../sessions/gateway/options.ts";
+import { isOnHop } from "../../tunnel/loopback.ts";
 import { type Parsed, parseGatewayUrl, type WrittenGatewayUrl } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { flag, name, port } from "../schema/kinds.ts";
@@ -75,7 +76,14 @@ export type GatewayEntries = Optional<{
   tls: ValueOf<typeof GATEWAY_TLS>;
   link: LinkSettings;
   budget: ValueOf<typeof BUDGET>;
+  tunnel: Optional<{ urls: readonly WrittenGatewayUrl[] }>;
 }>;
+
+/** Whether this is the configuration of `isthmus tunnel run`. Its regions need no `tunnel_port`, and no URL:
+ *  an entry may hold the rules for a region that gossip announces. */
+export function isBesideServer({ tunnel }: GatewayEntries): boolean {
+  return isOnHop(tunnel?.urls?.[0]?.host ?? "");
+}
 
 /** The name of the entry whose rules apply to every remote that has no rules of its own. */
 export const ALL_OTHERS = "*";
@@ -153,7 +161,7 @@ function checkUrls(gateway: GatewayEntries, remote: RemoteSettings, path: Path, 
     [...path, "urls"],
   ];
   const isEmpty = remote.urls !== undefined && remote.urls.length === 0 && locations.isMissing([...many, 0]);
-  if (locations.isMissing(one) && (locations.isMissing(many) || isEmpty)) {
+  if (locations.isMissing(one) && (locations.isMissing(many) || isEmpty) && !isBesideServer(gateway)) {
     locations.onValue(many, 'a remote gateway needs a URL; write urls: ["nats://host:7222"]');
   }
   const isPlain = gateway.tls === undefined && remote.tls === undefined && remote.name !== gateway.name;
@@ -224,7 +232,9 @@ export function sameOperatorOf(entries: readonly RemoteSettings[]): ByRemote<boo
 }
 
 export function buildRemote(gateway: GatewayEntries, remote: RemoteSettings) {
-  const tls = remote.tls ?? gateway.tls;
+  const own = remote.tls ?? gateway.tls;
+  // A nats-server applies the pins of `gateway.tls` to all connections, and ignores those of an entry.
+  const tls = own && isBesideServer(gateway) ? { ...own, pinned_certs: gateway.tls?.pinned_certs } : own;
   return {
     name: remote.name ?? "",
     urls: urlsOf(remote),

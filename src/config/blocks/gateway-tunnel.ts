@@ -3,6 +3,7 @@
 
 import { namesServer } from "../../lib/region-name.ts";
 import { isAccountKey } from "../../protocol/account-identity.ts";
+import type { LoopbackHop } from "../../tunnel/loopback.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { host, name } from "../schema/kinds.ts";
 import { block, key, listOrOne, type ValueOf } from "../schema/schema.ts";
@@ -11,12 +12,14 @@ import {
   ALL_OTHERS,
   type GatewayEntries,
   gatewayUrl,
+  isBesideServer,
   NEXT_DIAL,
   type RemoteSettings,
   urlsOf,
 } from "./gateway-remotes.ts";
 import type { LinkSettings } from "./link.ts";
 import type { Optional, OtherBlocks } from "./other-blocks.ts";
+import type { TlsConfiguration } from "./tls.ts";
 
 export const TUNNEL = block({
   urls: key(
@@ -129,7 +132,7 @@ function checkEntry(gateway: TunnelSettings, entry: RemoteSettings, path: Path, 
   const isRegion = name !== gateway.name && name !== ALL_OTHERS;
   if (namesServer(name))
     locations.onValue([...path, "name"], "a tunnel connects clusters, whose names have no slash");
-  if (isRegion && locations.isMissing(port))
+  if (isRegion && locations.isMissing(port) && !isBesideServer(gateway))
     locations.onKey(path, `needs the port on which this cluster dials ${name}; write tunnel_port: 7301`);
   if (entry.tunnel_port === 0) locations.onValue(port, "must be a fixed port, the same on all tunnels");
   if (!isRegion && entry.tunnel_port !== undefined)
@@ -176,5 +179,8 @@ export function buildTunnel({ name, tunnel }: TunnelSettings, entries: readonly 
       ),
     ),
     systemAccount: tunnel.system_account,
+    /** `isthmus tunnel run` sets both: the addresses and the TLS between the tunnel and its nats-server. */
+    hop: null as LoopbackHop | null,
+    hopTls: null as TlsConfiguration | null,
   };
 }

@@ -17,6 +17,7 @@ import {
   buildRules,
   byRemote,
   checkRemotes,
+  isBesideServer,
   knownHosts,
   loginsOf,
   REMOTE,
@@ -35,7 +36,7 @@ const COUNT_MAX = 2 ** 31 - 1;
 /** Limits for max_pending: at least one message of maximum size must fit; the upper limit bounds memory. */
 const EGRESS = { min: 64 * 1024, max: 16 * 1024 ** 3 };
 
-export const WRITE_TIME = { min: 1, max: 3_600_000 };
+const WRITE_TIME = { min: 1, max: 3_600_000 };
 
 export const GATEWAY = block(
   {
@@ -221,7 +222,7 @@ export function buildGateway(settings: Settings, gateway: GatewaySettings) {
   const hosts = knownHosts(entries);
   // A tunnel also accepts certificates for the hosts of its own nats-servers, because those servers dial its
   // `tunnel_port` listeners.
-  if (tunnel !== null)
+  if (tunnel !== null && !isBesideServer(gateway))
     hosts.set(name, [...(hosts.get(name) ?? []), ...tunnel.clusterUrls.map(({ host }) => host)]);
   return {
     name,

@@ -23,7 +23,8 @@ const NOT_EDITABLE = "Isthmus needs an entry here, but this is a variable; write
 export class ClusterFile {
   readonly root: ConfKey;
   readonly diagnostics: Diagnostic[] = [];
-  readonly #texts = new Map<string, string>();
+  /** The text of the file and of each include, by path. */
+  readonly texts = new Map<string, string>();
   readonly #edits = new Map<string, Edit[]>();
 
   /** Throws ConfigurationError if the text or one of its includes cannot be read. */
@@ -31,10 +32,10 @@ export class ClusterFile {
     text: string,
     readonly source: ConfSource,
   ) {
-    this.#texts.set(source.file, text);
+    this.texts.set(source.file, text);
     const readFile: ConfSource["readFile"] = (file) => {
       const content = source.readFile(file);
-      if ("text" in content) this.#texts.set(file, content.text);
+      if ("text" in content) this.texts.set(file, content.text);
       return content;
     };
     const { root } = parseNatsConf(text, { ...source, readFile, keepsUnset: true });
@@ -54,7 +55,7 @@ export class ClusterFile {
       const lastFirst = edits.toSorted((a, b) => a.offset - b.offset).reverse();
       const apply = (whole: string, { offset, text }: Edit) =>
         whole.slice(0, offset) + text + whole.slice(offset);
-      return [file, lastFirst.reduce(apply, this.#texts.get(file)!)] as const;
+      return [file, lastFirst.reduce(apply, this.texts.get(file)!)] as const;
     });
     return new Map(files);
   }
@@ -62,7 +63,7 @@ export class ClusterFile {
   /** Adds a line at the end of the main file. */
   append(line: string): void {
     const { file } = this.root.location;
-    const text = this.#texts.get(file)!;
+    const text = this.texts.get(file)!;
     // As in JSON, braces may enclose all keys.
     const isBraced = /^(?:\s|(?:#|\/\/).*\n)*\{/.test(text);
     if (isBraced) this.insert(this.#locationOfBrace(file, text), line);
@@ -80,7 +81,7 @@ export class ClusterFile {
 
   /** Returns the offset of a location in its file, the rest of its line, and the indentation of that line. */
   #placeOf({ file, line, column }: FileLocation) {
-    const lines = this.#texts.get(file)?.split("\n") ?? [];
+    const lines = this.texts.get(file)?.split("\n") ?? [];
     const written = lines[line - 1] ?? "";
     const offset = lines.slice(0, line - 1).reduce((sum, each) => sum + each.length + 1, column - 1);
     return { offset, rest: written.slice(column - 1), indent: /^\s*/.exec(written)![0] };

@@ -40,7 +40,7 @@ function* destinationsDown(tunnel: Tunnel, core: Core): Iterable<Found> {
 }
 
 function* unlisted(tunnel: Tunnel, { world }: Core): Iterable<Found> {
-  for (const { name: about, detail, since } of tunnel.unlisted.all) {
+  for (const { name: about, detail, since } of tunnel.directory.unlisted.all) {
     const effect = detail === "refused" ? "its connections are refused" : "this cluster does not learn of it";
     const reason = `region "${about}" has no entry in gateway.gateways, so ${effect}`;
     yield { kind: "region without entry", about, reason, since: timeText(world.clock, since) };
@@ -51,6 +51,8 @@ function* unlisted(tunnel: Tunnel, { world }: Core): Iterable<Found> {
  * Finds a misspelled system account. Without this check, the mistake would show only when the link is full.
  */
 function* systemAccount({ connections, options }: Tunnel, core: Core): Iterable<Found> {
+  // Beside its nats-server, a tunnel reads the name from nats.conf.
+  if (options.hop !== null) return;
   const ready = [...connections].filter((connection) => connection.ready);
   const id = core.accounts.idOf(options.systemAccount);
   if (ready.some(({ relay }) => relay!.accounts.all.has(id))) return;

@@ -14,6 +14,7 @@ import type { Network } from "../network.ts";
 import { freePort, freePorts, loopback, type Ports } from "../ports.ts";
 import type { Site } from "../wan/wan.ts";
 import { accountsOf } from "./description.ts";
+import { HostTunnel } from "./host-tunnel.ts";
 import { type ClientOptions, World } from "./world.ts";
 
 const GATEWAY_LOGIN = { user: "gateway", password: "gateway-pass" };
@@ -23,8 +24,9 @@ export interface SuperClusterLayout {
   readonly regions?: readonly string[];
   /** The nats-servers of each region; 1 if absent. */
   readonly servers?: number;
-  /** The tunnels of each region; 1 if absent. With 0, the region's nats-servers dial by themselves. */
-  readonly tunnels?: number | ((region: string) => number);
+  /** The tunnels of each region; 1 if absent. With 0, the region's nats-servers dial by themselves.
+   *  "beside": each nats-server has one at its own address, and the configuration of plain gateways. */
+  readonly tunnels?: number | "beside" | ((region: string) => number);
   /** The newest release if absent. */
   readonly kind?: Kind | ((region: string) => Kind);
   /** Mutual TLS and GATEWAY_LOGIN on all gateway connections. */
@@ -66,6 +68,7 @@ export class SuperCluster {
   readonly authority: Authority | null;
   readonly #servers = new Map<string, readonly Ports[]>();
   readonly #tunnels = new Map<string, readonly TunnelPlace[]>();
+  readonly #hosts = new Map<Member, HostTunnel>();
   readonly #taps = new Map<string, readonly LinkTap[]>();
   readonly #security = new Map<string, JsonObject>();
   /** By gateway port: its `host:port` across the network. */
@@ -120,6 +123,8 @@ export class SuperCluster {
         members.flatMap(({ ports }) => [ports.client, ports.monitor]),
       );
     }
+    if (this.layout.tunnels === "beside")
+      return void (await this.world.orClose(Promise.all(this.hosts().map((host) => host.enable()))));
     await this.world.startAll(this.servers());
     await this.world.startAll(this.tunnels());
   }
@@ -140,7 +145,23 @@ export class SuperCluster {
   /** The tunnels of a region, or all. */
   tunnels(region?: string): Member[] {
     if (region === undefined) return this.regions.flatMap((each) => this.tunnels(each));
+    if (this.layout.tunnels === "beside") return this.hosts(region).map(({ tunnel }) => tunnel);
     return this.#tunnels.get(region)!.map((_, at) => this.world.member(`gw-${at + 1}.${region}`));
+  }
+
+  /** For each nats-server of a region, or of all: the tunnel that it has, or can get, at its own address. */
+  hosts(region?: string): HostTunnel[] {
+    if (region === undefined) return this.regions.flatMap((each) => this.hosts(each));
+    const { gateway, entry, tunnelTop, tunnelCommand: command } = this.layout;
+    const others = this.regions.filter((other) => other !== region);
+    const gateways = others.map((name) => ({ name, ...entry?.(region, name) }));
+    const additions = { ...tunnelTop, gateway: { gateways, ...gateway } };
+    return this.servers(region).map((server) =>
+      this.#hosts.getOrInsertComputed(
+        server,
+        () => new HostTunnel(this.world, server, { additions, command }),
+      ),
+    );
   }
 
   /** The taps before a region, or all. */
@@ -189,6 +210,7 @@ export class SuperCluster {
     const others = this.regions.filter((other) => other !== region);
     const newPorts = () => new Map(others.map((other) => [other, freePort()]));
     const shared = isTapped || sites || network ? null : newPorts();
+    if (tunnels === "beside") return [];
     return Array.from({ length: typeof tunnels === "number" ? tunnels : tunnels(region) }, (_, at) => {
       const ports = freePorts();
       const host = shared === null ? this.#hostOf(region) : `127.0.0.${at + 1}`;

@@ -58,7 +58,7 @@ export class Deployment implements Measurable {
       kind: setup.kind,
       servers: 2,
       // With a stand-in the gateways are plain, which shows that the tests expect what gateways do.
-      tunnels: (region) => (HAS_STAND_IN ? 0 : region === "east" ? 2 : 1),
+      tunnels: HAS_STAND_IN ? 0 : setup.hasOperator ? "beside" : (region) => (region === "east" ? 2 : 1),
       isSecure: true,
       jetstream: true,
       // As across a WAN; a link as short as these would not compress by itself.

@@ -1,0 +1,116 @@
+// Prepares a host for a tunnel beside its nats-server: finds the addresses that the server would have used,
+// and writes the server's file and the certificate of the loopback hop.
+
+import { createPrivateKey, X509Certificate } from "node:crypto";
+import { mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { hostname } from "node:os";
+import { dirname, resolve } from "node:path";
+import type { GatewayConfiguration } from "../config/blocks/gateway.ts";
+import { buildTls } from "../config/blocks/tls.ts";
+import { readFile } from "../config/load.ts";
+import type { ClusterFile } from "../config/nats-conf/cluster-file.ts";
+import { serverFileText } from "../config/nats-conf/server-file.ts";
+import type { Loaded } from "../config/read/read.ts";
+import { type BoundAddress, formatAddress } from "../config/schema/address.ts";
+import { causeOf, listenError } from "../lib/system-error.ts";
+import { issue, newKey } from "../net/tls/issue.ts";
+import { hopAddress } from "../tunnel/loopback.ts";
+import { gatewayAddress } from "./gateway-address.ts";
+
+/** The first line of each file that a tunnel has written begins with this. */
+const OWN_FILE = "# Written by isthmus";
+
+/**
+ * Writes the nats-server's file to `path`, and the certificate of the loopback hop beside it. Returns a
+ * function that completes each loaded configuration with what was found here. Throws an Error that names the
+ * address or file which cannot be used.
+ */
+export async function prepareHost(
+  conf: ClusterFile,
+  gateway: GatewayConfiguration,
+  path: string,
+): Promise<(loaded: Loaded) => Loaded> {
+  checkLoopbackHop(gateway);
+  const listen = await boundAddress(gateway.listen);
+  const advertise = gatewayAddress({ listen, advertise: gateway.advertise });
+  const [certFile, keyFile] = [`${path}.crt`, `${path}.key`];
+  const before = readFile(path);
+  if (resolve(path) === resolve(conf.source.file) || ("text" in before && !before.text.startsWith(OWN_FILE)))
+    throw new Error(`--write ${path}: a tunnel has not written this file; choose a new one`);
+  keepCertificate(certFile, keyFile, hopAddress(gateway.tunnel!.hop!, gateway.name).host);
+  replaceFile(path, serverFileText(conf, gateway, { path, certFile, keyFile, advertise }));
+  const files = { cert_file: certFile, key_file: keyFile, ca_file: certFile };
+  const choices = { insecure: false, min_version: "1.3", allow_insecure_cipher_suites: false } as const;
+  const hopTls = buildTls({ ...files, ...choices, timeout: gateway.authTimeoutMillis });
+  return (loaded) => {
+    const next = loaded.configuration.gateway!;
+    const completed = { ...next, listen, tunnel: { ...next.tunnel!, hopTls } };
+    const serverName = loaded.configuration.serverName ?? hostname();
+    return { ...loaded, configuration: { ...loaded.configuration, serverName, gateway: completed } };
+  };
+}
+
+/** Returns the address on which a nats-server listens. Go takes IPv6 too for 0.0.0.0, and the first IPv4
+ *  address of a name. */
+async function boundAddress({ host, port }: BoundAddress): Promise<BoundAddress> {
+  if (host === "0.0.0.0")
+    return { host: whyNoListener({ host: "::", port: 0 }) === null ? "::" : host, port };
+  const all = await Bun.dns.lookup(host, { backend: "system" }).catch((error: Error) => {
+    throw new Error(`gateway.listen: the host ${host} is not found: ${causeOf(error)}`);
+  });
+  return { host: (all.find(({ family }) => family === 4) ?? all[0]!).address, port };
+}
+
+/** The nats-server may be running and have its address, so the port is tried at another one. */
+function checkLoopbackHop({ name, remotes, tunnel }: GatewayConfiguration): void {
+  const hop = tunnel!.hop!;
+  const hosts = new Set(
+    [name, ...remotes.map((each) => each.name)].map((each) => hopAddress(hop, each).host),
+  );
+  const why =
+    hosts.size <= remotes.length ? "two regions have the same address" : whyNoListener(hopAddress(hop, ""));
+  if (why === null) return;
+  const remedy = process.platform === "linux" ? "choose another --loopback-port" : "tunnel run needs Linux";
+  throw new Error(`the loopback hop cannot be opened: ${why}; ${remedy}`);
+}
+
+function whyNoListener(address: BoundAddress): string | null {
+  try {
+    Bun.listen({ hostname: address.host, port: address.port, socket: { data() {} } }).stop();
+    return null;
+  } catch (error) {
+    return listenError(formatAddress(address), error).message;
+  }
+}
+
+/** A certificate that fits is kept, because a running nats-server trusts no other. */
+function keepCertificate(certFile: string, keyFile: string, host: string): void {
+  const [cert, key] = [readFile(certFile), readFile(keyFile)];
+  if ("text" in cert && "text" in key && fits(cert.text, key.text, host)) return;
+  const next = newKey();
+  replaceFile(keyFile, next);
+  replaceFile(certFile, issue(next, "authority", [host]));
+}
+
+function fits(cert: string, key: string, host: string): boolean {
+  try {
+    const certificate = new X509Certificate(cert);
+    return certificate.checkPrivateKey(createPrivateKey(key)) && certificate.checkIP(host) !== undefined;
+  } catch {
+    // A damaged file is replaced.
+    return false;
+  }
+}
+
+/** A reader sees the old text or the new one, and only our user may read it. */
+function replaceFile(path: string, text: string): void {
+  const draft = `${path}.new`;
+  try {
+    mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+    rmSync(draft, { force: true });
+    writeFileSync(draft, text, { flag: "wx", mode: 0o600, flush: true });
+    renameSync(draft, path);
+  } catch (error) {
+    throw new Error(`--write: ${path} cannot be written: ${causeOf(error as Error)}`);
+  }
+}

@@ -1,0 +1,86 @@
+// The file with which a nats-server starts beside its tunnel. It includes the user's nats.conf, and replaces
+// its `gateway` block: of two blocks with one name, the later one counts.
+
+import { dirname, relative, resolve } from "node:path";
+import { hopAddress, hopUrls } from "../../tunnel/loopback.ts";
+import type { GatewayConfiguration } from "../blocks/gateway.ts";
+import { type BoundAddress, formatAddress, parseListen } from "../schema/address.ts";
+import { parseDurationMillis } from "../schema/units.ts";
+import type { ClusterFile, ConfKey } from "./cluster-file.ts";
+
+/** The keys that say how the nats-server dials and writes. They stay as they are written. */
+const KEPT_KEYS = ["connect_retries", "connect_backoff", "write_deadline", "write_timeout"];
+
+/** The default of `lame_duck_duration`. Unit: milliseconds. */
+const LAME_DUCK_MILLIS = 120_000;
+
+export interface ServerFile {
+  readonly path: string;
+  /** The files of the loopback hop's certificate, which is its own CA. */
+  readonly certFile: string;
+  readonly keyFile: string;
+  /** The address at which other regions reach this host. */
+  readonly advertise: BoundAddress;
+}
+
+/** Returns the text of the file. It has no password: on the loopback hop, the certificate is the login. */
+export function serverFileText(conf: ClusterFile, gateway: GatewayConfiguration, file: ServerFile): string {
+  const { name, remotes, tunnel, authTimeoutMillis } = gateway;
+  const hop = tunnel!.hop!;
+  const block = conf.root.keys.find((key) => key.name.toLowerCase() === "gateway")!;
+  const [certFile, keyFile] = [quoted(resolve(file.certFile)), quoted(resolve(file.keyFile))];
+  const timeout = `timeout: ${authTimeoutMillis / 1_000}`;
+  // Each region keeps its number of URLs, because a new JetStream waits for as many servers.
+  const entries = remotes
+    .filter(({ urls }) => urls.length > 0)
+    .map((remote) => {
+      const urls = hopUrls(hop, remote.name, remote.urls.length).map((url) => quoted(`nats://${url}`));
+      return `  { name: ${quoted(remote.name)}, urls: [${urls.join(", ")}] }`;
+    });
+  const lines = [
+    `name: ${quoted(name)}`,
+    `listen: ${quoted(formatAddress(hopAddress(hop, name)))}`,
+    `advertise: ${quoted(formatAddress(file.advertise))}`,
+    `authorization { ${timeout} }`,
+    `tls { cert_file: ${certFile}, key_file: ${keyFile}, ca_file: ${certFile}, ${timeout} }`,
+    ...KEPT_KEYS.flatMap((key) => keptLine(block.get(key))),
+    "gateways: [",
+    ...entries,
+    "]",
+  ];
+  // nats-server joins even an absolute path to the folder of the including file.
+  const included = relative(dirname(resolve(file.path)), resolve(conf.source.file));
+  return `# Written by isthmus tunnel run at each start. Edit the included file instead.
+include ${quoted(included)}
+
+${block.name} {
+${lines.map((line) => `  ${line}\n`).join("")}}
+`;
+}
+
+function keptLine({ name, value, text }: ConfKey): string[] {
+  return value === undefined ? [] : [`${name}: ${value.is === "text" ? quoted(text) : text}`];
+}
+
+function quoted(text: string): string {
+  return `"${text.replaceAll(/["\\]/g, "\\$&")}"`;
+}
+
+/** Returns the URL of the nats-server's monitoring, with its base path; null if the file has none. */
+export function monitorUrlOf(root: ConfKey): string | null {
+  const addressIn = ({ text }: ConfKey) => {
+    const parsed = parseListen(/^\d+$/.test(text) ? Number(text) : text);
+    return "value" in parsed && parsed.value.port > 0 ? parsed.value : null;
+  };
+  const plain = addressIn(root.get("http")) ?? addressIn(root.get("http_port", "monitor_port"));
+  const address = plain ?? addressIn(root.get("https")) ?? addressIn(root.get("https_port"));
+  if (address === null) return null;
+  const written = address.host ?? addressIn(root.get("listen"))?.host ?? root.get("host", "net").text;
+  const host = ["", "0.0.0.0", "::"].includes(written) ? "127.0.0.1" : written;
+  const path = root.get("http_base_path").text.replace(/^\/*/, "/").replace(/\/+$/, "");
+  return `${plain === null ? "https" : "http"}://${formatAddress({ host, port: address.port })}${path}`;
+}
+
+export function lameDuckMillisOf(root: ConfKey): number {
+  return parseDurationMillis(root.get("lame_duck_duration").text) ?? LAME_DUCK_MILLIS;
+}

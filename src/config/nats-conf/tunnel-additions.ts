@@ -1,0 +1,87 @@
+// Adds the YAML file of `isthmus tunnel run -c` to the configuration from nats.conf. The file may have only
+// the keys that nats.conf cannot have, so that there is one source for each setting.
+
+import { RULES } from "../blocks/gateway-subjects.ts";
+import type { Locations, Path } from "../schema/diagnostic.ts";
+import { alternative, type ValueKind } from "../schema/schema.ts";
+import type { OpenedValue, WrittenEntry, WrittenValue } from "../schema/written.ts";
+
+const GATEWAY_KEYS = ["link", "budget", "max_pending", "connection_rate", "gateways"];
+const ENTRY_KEYS = ["name", "link", "budget", ...Object.keys(RULES)];
+
+const NOTHING: WrittenValue = {
+  location: { file: "", line: 0, column: 0 },
+  open: (kind) =>
+    alternative(kind, "list").is === "list" ? { is: "list", items: [] } : { is: "map", entries: [] },
+};
+
+/** Returns the value of nats.conf with the additions. The reader reports an addition of a wrong type. */
+export function withAdditions(conf: WrittenValue, added: WrittenValue, locations: Locations): WrittenValue {
+  const open = (kind: ValueKind, path: Path): OpenedValue | null => {
+    const [own, more] = [conf.open(kind, path), added.open(kind, path)];
+    if (more?.is === "scalar" && more.value === null) return own;
+    if (own?.is === "map" && more?.is === "map")
+      return { is: "map", entries: mergedEntries(own.entries, more.entries, path, locations) };
+    if (own?.is !== "list" || more?.is !== "list") return more;
+    const entryKind = alternative(kind, "list");
+    if (entryKind.is !== "list") return more;
+    const nameOf = (item: WrittenValue): unknown => entryName(item, entryKind.entry, path);
+    return { is: "list", items: mergedItems(own.items, more.items, nameOf, locations) };
+  };
+  return { location: conf === NOTHING ? added.location : conf.location, open };
+}
+
+/** `path` is that of the top level, of `gateway`, or of an entry of `gateways`. */
+function mergedEntries(
+  own: readonly WrittenEntry[],
+  more: readonly WrittenEntry[],
+  path: Path,
+  locations: Locations,
+): WrittenEntry[] {
+  const allowed = path.length === 0 ? null : path.length === 1 ? GATEWAY_KEYS : ENTRY_KEYS;
+  const entries = new Map(own.map((entry) => [entry.key.toLowerCase(), entry]));
+  const repeated: WrittenEntry[] = [];
+  const seen = new Set<string>();
+  for (const entry of more) {
+    const key = entry.key.toLowerCase();
+    const known = entries.get(key);
+    if (allowed?.includes(key) === false) {
+      const why = `does not belong in this file, which adds to nats.conf; here it may have ${allowed.join(", ")}`;
+      locations.at(entry.location, [...path, entry.key], why);
+    } else if (seen.has(key)) repeated.push(entry);
+    else if (key !== "gateway" && key !== "gateways") entries.set(key, entry);
+    else
+      entries.set(key, {
+        ...(known ?? entry),
+        value: withAdditions(known?.value ?? NOTHING, entry.value, locations),
+      });
+    seen.add(key);
+  }
+  return [...entries.values(), ...repeated];
+}
+
+/** Of repeated entries in nats.conf, the last one counts, and gets the addition. */
+function mergedItems(
+  own: readonly WrittenValue[],
+  more: readonly WrittenValue[],
+  nameOf: (item: WrittenValue) => unknown,
+  locations: Locations,
+): WrittenValue[] {
+  const items = [...own];
+  const unmatched = new Map(own.map((item, at) => [nameOf(item), at]));
+  for (const item of more) {
+    const name = nameOf(item);
+    const at = unmatched.get(name) ?? items.length;
+    unmatched.delete(name);
+    items[at] = withAdditions(items[at] ?? NOTHING, item, locations);
+  }
+  return items;
+}
+
+function entryName(item: WrittenValue, kind: ValueKind, path: Path): unknown {
+  const opened = item.open(kind, path);
+  if (opened?.is !== "map" || kind.is !== "block") return undefined;
+  const name = opened.entries.find(({ key }) => key.toLowerCase() === "name");
+  const value = name?.value.open(kind.keys["name"]!.kind, path);
+  return value?.is === "scalar" ? value.value : undefined;
+}
