@@ -1,7 +1,7 @@
 // The field of INFO and CONNECT by which two Isthmus servers agree on a resumable link. nats-server ignores
 // fields that it does not know. Specification: docs/develop/protocol/resumable-link.md.
 
-const FIELD = "isthmus_resumable";
+const FIELD = "isthmus_link";
 
 /** The highest version of resumable links that we know. Both ends use the lower of their two versions. */
 const VERSION = 1;

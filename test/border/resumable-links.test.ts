@@ -22,7 +22,7 @@ test("a region gets no more resumable links than its memory holds, before they f
   const isOpen = ["C", ...Array<string>(20).fill("B"), "C"].map((gateway, i) => {
     const session = hub.server.core.acceptGateway({ ip: "10.0.0.1", port: 1 }, hub.server.now);
     const socket = new MemorySocket(hub.driver, session);
-    socket.send(`CONNECT ${JSON.stringify({ gateway, name: `ID${i}`, isthmus_resumable: 1 })}\r\n`);
+    socket.send(`CONNECT ${JSON.stringify({ gateway, name: `ID${i}`, isthmus_link: 1 })}\r\n`);
     hub.settle();
     socket.send(openFrame({ id: String(i).padStart(32, "0"), exists: false, received: 0 }));
     hub.settle();

@@ -112,7 +112,7 @@ export class DrivenServer {
   resumableLogin(lines: string, login: object = {}): Buffer {
     const id = String(++this.#resumable).padStart(32, "0");
     return Buffer.concat([
-      Buffer.from(`${connectOf(`L${this.#resumable}`, { isthmus_resumable: 1, ...login })}\r\n`),
+      Buffer.from(`${connectOf(`L${this.#resumable}`, { isthmus_link: 1, ...login })}\r\n`),
       openFrame({ id, exists: false, received: 0 }),
       Uint8Array.of(Frame.Plain, lines.length >> 8, lines.length),
       Buffer.from(lines),

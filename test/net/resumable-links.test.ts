@@ -20,7 +20,7 @@ test("leaf nodes that all got the offer before one logged in begin no more than 
   expect(leafs.filter(({ session }) => session.closing === null).length).toBe(1_000);
   const again = hub.leaf();
   hub.settle();
-  expect(again.take()).toMatch(/^INFO (?!.*isthmus_resumable)/);
+  expect(again.take()).toMatch(/^INFO (?!.*isthmus_link)/);
 });
 
 test("links that are disconnected hold 128 MiB beside the largest; the login with most bytes loses its own", () => {

@@ -53,7 +53,7 @@ const LEAF: Table = {
   lang: ["nothing: refused", "go"],
   jetstream: ["nothing", true],
   domain: ["nothing", "hub"],
-  isthmus_resumable: ["nothing that is not offered", 2],
+  isthmus_link: ["nothing that is not offered", 2],
 };
 
 const GATEWAY_INFO: Table = {
@@ -66,7 +66,7 @@ const GATEWAY_INFO: Table = {
   gateway_urls: ["where we dial the cluster of that name", ["c:7222"]],
   gateway_nrp: ["which form of mapped replies it gets", false],
   gateway_iom: ["whether it is told all interest at once", false],
-  isthmus_resumable: ["nothing: only its CONNECT begins a resumable link", 2],
+  isthmus_link: ["nothing: only its CONNECT begins a resumable link", 2],
   isthmus_reports: ["whether it gets our report, within its rules", true],
   isthmus_identities: ["whether its accounts wait for a comparison, within its rules", true],
   gateway_cmd: ["nothing before the link is up", 1, 2, 3],

@@ -26,7 +26,7 @@ export class GatewayTap {
 
   #line(towards: "dialer" | "acceptor", line: Line): void {
     const isMessage = line.verb === "RMSG" || line.verb === "HMSG";
-    if (line.verb === "CONNECT") this.connection.isCompressed = line.rest.includes("isthmus_resumable");
+    if (line.verb === "CONNECT") this.connection.isCompressed = line.rest.includes("isthmus_link");
     if (towards === "acceptor") {
       if (isMessage) this.#message(line);
     } else if (isMessage) this.ledger.fail(`${this.acceptor} sent a message as the acceptor`);

@@ -54,7 +54,7 @@ let linkCount = 0;
 /** Logs in as an Isthmus server would, and sends these frames over a resumable link. */
 async function dialResumable(port: number, frames: Buffer): Promise<RawLink> {
   const link = await RawLink.dial(port);
-  link.send(connectLine(US).replace("{", '{"isthmus_resumable":1,'));
+  link.send(connectLine(US).replace("{", '{"isthmus_link":1,'));
   link.send(openFrame({ id: String(++linkCount).padStart(32, "0"), exists: false, received: 0 }));
   link.send(frames);
   return link;

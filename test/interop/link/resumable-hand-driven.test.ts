@@ -32,7 +32,7 @@ guardProcesses();
 async function resumableOf(who: RawIdentity, ...frames: Uint8Array[]): Promise<RawLink> {
   const link = await RawLink.dial(region.member("ISTHMUS").ports.gateway);
   await link.next("INFO");
-  const connect = connectLine(who).replace("}\r\n", ',"isthmus_resumable":1}\r\n');
+  const connect = connectLine(who).replace("}\r\n", ',"isthmus_link":1}\r\n');
   link.send(Buffer.concat([Buffer.from(connect), ...frames]));
   return link;
 }

@@ -77,7 +77,7 @@ describe("a listed region", () => {
     });
     const logins = ["us/1", "us/2", "eu"].map((gateway) => {
       const { session } = server.rawInbound();
-      const connect = { gateway, name: gateway, isthmus_resumable: 1 };
+      const connect = { gateway, name: gateway, isthmus_link: 1 };
       session.read(Buffer.from(`CONNECT ${JSON.stringify(connect)}\r\n`), server.now);
       const request = session.resumable!.request!;
       return request.side === "acceptor" && request.login;
