@@ -30,6 +30,9 @@ const REFUSED_MILLIS: Millis = 500;
  *  second before its first dial; see visits.ts. */
 const OWN_SERVER_MILLIS: Millis = 200;
 
+/** Its absence is logged once a minute. */
+const ABSENT_ATTEMPTS = 300;
+
 const HOST_NAME = /^[\w.-]{1,253}$/;
 
 /** `state` is "connected" if the last dial reached the destination, even if no connection is open now. */
@@ -199,16 +202,21 @@ export class Destination extends ResumableRemote<never> {
 
   #unreached({ reason, why }: DialFailure, now: Millis): void {
     this.reason = reason;
-    this.lastError = `no URL in ${this.key} works: ${why}`;
+    const isOnHop = this.side === "cluster" && this.tunnel.visits !== null;
+    const isAbsent = isOnHop && reason === "Dial Failed";
+    this.lastError = isOnHop
+      ? "the nats-server does not run with the file of --write"
+      : `no URL in ${this.key} works: ${why}`;
+    if (isOnHop && !isAbsent) this.lastError += `, or does not answer: ${why}`;
     const which = this.outage.failed(reason, now);
-    if (which !== null) {
+    // The nats-server starts after its tunnel, so its absence is no error at first.
+    if (which !== null && (!isAbsent || this.outage.attempts % ABSENT_ATTEMPTS === 0)) {
       const line = `Error connecting to ${this.words} (${which}): ${this.lastError}`;
       this.tunnel.host.world.log.error(line, { kind: "gateway", peer: this.name, reason });
       this.history.pushOver({ at: now, what: "dial failed", why: this.lastError });
     }
     // Retry more slowly: a wrong gateway name usually lasts until a configuration changes.
     const slower = reason === "Wrong Gateway" ? pauseFactor(this.outage.attempts) : 1;
-    const isOnHop = this.side === "cluster" && this.tunnel.visits !== null;
     this.enter("waiting", now + (isOnHop ? OWN_SERVER_MILLIS : REDIAL_MILLIS) * slower);
     this.tunnel.reviewPort(this);
   }

@@ -95,9 +95,11 @@ function check(root: ConfKey): void {
       entry.refuse('has no URL; write urls: ["nats://host:7222"]');
   checkStapling(root.get("ocsp"));
   const limits = { max_control_line: SERVER_LINE_BYTES, max_payload: SERVER_PAYLOAD_BYTES };
-  for (const [name, bytesMax] of Object.entries(limits))
-    if (Number(root.get(name).secret) > bytesMax)
-      root.get(name).refuse(`a tunnel drops what is larger than ${bytesMax} bytes; lower this limit`);
+  for (const [name, bytesMax] of Object.entries(limits)) {
+    const key = root.get(name);
+    if (key.value?.is === "integer" && key.value.value > bytesMax)
+      key.refuse(`a tunnel drops what is larger than ${bytesMax} bytes; lower this limit`);
+  }
 }
 
 /** Reads each value, which records an error for an unset variable. */

@@ -18,7 +18,8 @@ export const REMEDIES = {
   "server down": "check that it runs and responds, and the network between the servers",
   "server without gateways":
     "give it a gateway block; to connect a cluster without gateways, remove the routes to it and use sidecars",
-  "cluster down": "check that the nats-servers in gateway.tunnel.urls run and respond",
+  "cluster down":
+    "check that the nats-server runs with the tunnel's file, or that those in gateway.tunnel.urls respond",
   "region without entry":
     "add it to gateway.gateways of all tunnels of this region, with its urls and a tunnel_port, and reload",
   "system account unknown":
