@@ -16,6 +16,7 @@ import { OUTAGE_CASES } from "./outages.ts";
 import { ROUND_TRIP_MILLIS, SERVER_COUNT, TUNNEL_COUNT } from "./regions.ts";
 import { TRANSFER_CASES } from "./transfers.ts";
 import { WAN_BYTES_CASES } from "./wan-bytes.ts";
+import { WAY_IN_CASE } from "./way-in.ts";
 
 /** The first one is that of a quick run. */
 const CASES: readonly Case[] = [
@@ -25,6 +26,7 @@ const CASES: readonly Case[] = [
   ...WAN_BYTES_CASES,
   ...OUTAGE_CASES,
   ...FAILURE_CASES,
+  WAY_IN_CASE,
   COST_CASE,
 ];
 

@@ -11,9 +11,14 @@ export function descriptorsOf(server: Member): string[] {
   return orNone(() => readdirSync(folder)).flatMap((fd) => orNone(() => [readlinkSync(`${folder}/${fd}`)]));
 }
 
-/** The server that has connected from one port of 127.0.0.1 to another. */
-export function ownerOfPort(servers: readonly Member[], from: number, to: number): Member | undefined {
-  const socket = `socket:[${inodeOf(from, to)}]`;
+/** The server that has connected from a port of 127.0.0.1 to a port of `host`. */
+export function ownerOfPort(
+  servers: readonly Member[],
+  from: number,
+  to: number,
+  host = "127.0.0.1",
+): Member | undefined {
+  const socket = `socket:[${inodeOf(from, to, host)}]`;
   return servers.find((server) => descriptorsOf(server).includes(socket));
 }
 
@@ -23,7 +28,7 @@ const [SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST] = [20, 1];
 const LOOPBACK = 0x7f000001;
 
 /** Null if the socket is gone. Source: sock_diag(7). To read /proc/net/tcp instead takes 30 ms or more. */
-function inodeOf(from: number, to: number): number | null {
+function inodeOf(from: number, to: number, host: string): number | null {
   // nlmsghdr and inet_diag_req_v2, for any state and cookie.
   const message = Buffer.alloc(1_024).fill(0xff, 20, 24).fill(0xff, 64, 72);
   message.writeUInt32LE(72, 0);
@@ -32,7 +37,8 @@ function inodeOf(from: number, to: number): number | null {
   message.set([AF_INET, IPPROTO_TCP], 16);
   message.writeUInt16BE(from, 24);
   message.writeUInt16BE(to, 26);
-  for (const at of [28, 44]) message.writeUInt32BE(LOOPBACK, at);
+  message.writeUInt32BE(LOOPBACK, 28);
+  message.set(host.split(".").map(Number), 44);
   const fd = libc.symbols.socket(AF_NETLINK, SOCK_DGRAM, NETLINK_SOCK_DIAG);
   writeSync(fd, message, 0, 72);
   readSync(fd, message);

@@ -250,7 +250,7 @@ describe("passwords", () => {
     expect(world.log).not.toContain(LOGIN.pass);
   });
 
-  test("the hash of a password is never sent, and the tunnels of a region still ask each other", () => {
+  test("the hash of a password is never sent, and the tunnels of a region still notify each other", () => {
     const hash = "$2a$04$abcdefghijklmnopqrstuu";
     const urls = (...hosts: string[]) => hosts.map((host) => `nats://${host}:${GATEWAY_PORT}`);
     const gateways = [

@@ -44,39 +44,42 @@ const UPLOADS_MAX = 2_000;
 describeUnless(whyNoTunnels() ?? whyNoLinux(), "tunnels do what plain gateways do", () => {
   describe("behind a backlog", backlogCases);
 
-  test.each([1, 2])("when a nats-server gives up a full connection, with %d tunnels", async (count) => {
-    const layout = {
-      isSecure: true,
-      tunnels: count,
-      top: () => ({ write_deadline: "1s" }),
-      tunnelTop: { max_backlog: "8MB" },
-    };
-    await using twins = new Twins(layout, 1_000_000);
-    await twins.inBoth(separatePaths);
-    await twins.start();
-    const [plain, tunneled] = await twins.inBoth(async (cluster) => {
-      const seen = { behindNewer: 0, hasLost: true };
-      const kinds = new Set<boolean>();
-      for (let dials = 0; kinds.size < Math.max(1, cluster.tunnels("east").length); dials++) {
-        if (dials === DIALS_MAX) throw new Error("the nats-server does not change between the tunnels");
-        const { behindNewer, lost, isSamePort } = await overflow(cluster);
-        seen.behindNewer += behindNewer;
-        seen.hasLost &&= lost > 0;
-        kinds.add(isSamePort);
-      }
-      return seen;
-    });
-    // The closed socket of a plain gateway still sends its buffer, so a few messages may be late there.
-    expect(tunneled).toEqual({ ...plain!, behindNewer: 0 });
-    expect(plain!.hasLost).toBe(true);
-  });
+  test.each([1, 2, "beside"] as const)(
+    "when a nats-server gives up a full connection, with %p tunnels",
+    async (count) => {
+      const layout = {
+        isSecure: true,
+        tunnels: count,
+        top: () => ({ write_deadline: "1s" }),
+        tunnelTop: { max_backlog: "8MB" },
+      };
+      await using twins = new Twins(layout, 1_000_000);
+      if (count !== "beside") await twins.inBoth(separatePaths);
+      await twins.start();
+      const [plain, tunneled] = await twins.inBoth(async (cluster) => {
+        const seen = { behindNewer: 0, hasLost: true };
+        const kinds = new Set<boolean>();
+        for (let dials = 0; kinds.size < Math.max(1, cluster.tunnels("east").length); dials++) {
+          if (dials === DIALS_MAX) throw new Error("the nats-server does not change between the tunnels");
+          const { behindNewer, lost, isSamePort } = await overflow(cluster);
+          seen.behindNewer += behindNewer;
+          seen.hasLost &&= lost > 0;
+          kinds.add(isSamePort);
+        }
+        return seen;
+      });
+      // The closed socket of a plain gateway still sends its buffer, so a few messages may be late there.
+      expect(tunneled).toEqual({ ...plain!, behindNewer: 0 });
+      expect(plain!.hasLost).toBe(true);
+    },
+  );
 });
 
 function backlogCases(): void {
   let twins: Twins;
   beforeAll(async () => {
     const layout = { jetstream: true, accounts: ["SHOP"], top: () => ({ accounts: ACCOUNTS }) };
-    twins = new Twins(layout, programs.BYTES_PER_SECOND);
+    twins = new Twins({ ...layout, tunnels: "beside" }, programs.BYTES_PER_SECOND);
     await twins.start();
   });
   afterAll(() => twins?.[Symbol.asyncDispose]());

@@ -17,6 +17,9 @@ import { accountsOf } from "./description.ts";
 import { HostTunnel } from "./host-tunnel.ts";
 import { type ClientOptions, World } from "./world.ts";
 
+/** The default of `--loopback-port`. */
+const HOP_PORT = 7219;
+
 const GATEWAY_LOGIN = { user: "gateway", password: "gateway-pass" };
 
 export interface SuperClusterLayout {
@@ -172,7 +175,9 @@ export class SuperCluster {
 
   /** The port on which the first tunnel of a region takes the connections to another one. */
   tunnelPort(region: string, other: string): number {
-    return this.#tunnels.get(region)![0]!.tunnelPorts.get(other)!;
+    return this.layout.tunnels === "beside"
+      ? HOP_PORT
+      : this.#tunnels.get(region)![0]!.tunnelPorts.get(other)!;
   }
 
   /** A client of the region's first server, in the first account by default. */

@@ -3,6 +3,7 @@
 
 import { expect } from "bun:test";
 import type { Member } from "../../../lab/member.ts";
+import { monitor } from "../../../lab/monitoring/endpoints.ts";
 import { type GatewayConnection, inbound, outbound } from "../../../lab/monitoring/gatewayz.ts";
 import { ownerOfPort } from "../../../lab/sockets.ts";
 import type { SuperCluster } from "../../../lab/topology/super-cluster.ts";
@@ -17,10 +18,11 @@ export async function expectTunneled(cluster: SuperCluster): Promise<string[]> {
       const acceptedFrom: (Member | undefined)[] = [];
       for (const server of cluster.servers(region)) {
         const [dialed, accepted] = [await outbound(server, other), await inbound(server, other)];
+        const listener = (await monitor<{ gateway: { host: string; port: number } }>(server, "varz")).gateway;
         const path = `${server.name} to ${other}`;
         expect(dialed?.port, path).toBe(cluster.tunnelPort(region, other));
         const ownerOf = ({ port }: GatewayConnection) =>
-          ownerOfPort(cluster.tunnels(region), port, server.ports.gateway);
+          ownerOfPort(cluster.tunnels(region), port, listener.port, listener.host);
         acceptedFrom.push(...accepted.map(ownerOf));
         ids.push(`${path}: ${[dialed!, ...accepted].map(({ cid }) => cid).sort()}`);
       }

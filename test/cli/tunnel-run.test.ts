@@ -1,0 +1,146 @@
+// `isthmus tunnel run -t`: what it makes of nats.conf and of its own file, and what it refuses.
+
+import { afterAll, describe, expect, test } from "bun:test";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { loadClusterFile, loadConfiguration } from "../../src/config/load.ts";
+import { commandFor, whyAbsent } from "../lab/member.ts";
+import { freePort } from "../lab/ports.ts";
+import { describeUnless, whyNoLinux } from "../lab/skip.ts";
+import { commandLine } from "../support/command-line.ts";
+
+const root = mkdtempSync(join(tmpdir(), "isthmus-tunnel-"));
+afterAll(() => rmSync(root, { recursive: true }));
+
+const WEST = 'gateways: [{ name: west, urls: ["nats://w1:7222", "nats://w2:7222"] }]';
+const gateway = (more = "") => `gateway {\n name: east\n port: 7222\n ${WEST}\n ${more}\n}\n`;
+
+/** Writes the files into a new folder. The one named `tunnel.yaml` is passed as `-c`. */
+async function check(files: Readonly<Record<string, string>>, environment = {}, ...more: string[]) {
+  const folder = mkdtempSync(join(root, "host-"));
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
+  const [conf, written] = [join(folder, "nats.conf"), join(folder, "state", "nats.conf")];
+  const added = "tunnel.yaml" in files ? ["-c", join(folder, "tunnel.yaml")] : [];
+  const words = ["tunnel", "run", "-t", "--json", "--nats-conf", conf, "--write", written, ...added, ...more];
+  const { exitCode, stdout, stderr } = await commandLine(words, environment);
+  return { exitCode, stdout, stderr: stderr.replaceAll(`${folder}/`, ""), conf, written, words };
+}
+
+describeUnless(whyNoLinux() ?? whyAbsent("2.10") ?? whyAbsent("2.15"), "nats-server accepts the file", () => {
+  test.each<[string, Record<string, string>]>([
+    ["a plain block", { "nats.conf": gateway("connect_retries: 5, reject_unknown: true") }],
+    ["no other region", { "nats.conf": 'gateway { name: "prod.eu", listen: "127.0.0.1:7222" }' }],
+    ["JSON", { "nats.conf": '{"gateway": {"name": "east", "port": 7222, "advertise": "e1"}}' }],
+    ["another spelling", { "nats.conf": gateway().replace("gateway {", "Gateway = {") }],
+    [
+      "includes and variables",
+      {
+        "nats.conf": 'include "gateway.conf"\nserver_name: $UNSET_HERE\n',
+        "gateway.conf": gateway("USER: gateway\nauthorization { user: $USER, password: $PASSWORD }"),
+      },
+    ],
+  ])("for %s", async (_, files) => {
+    const { exitCode, stderr, written, conf } = await check(files, { PASSWORD: "top-secret" });
+    expect([exitCode, stderr]).toEqual([0, ""]);
+    const env = { ...process.env, PASSWORD: "top-secret", UNSET_HERE: "e1" };
+    for (const kind of ["2.10", "2.15"] as const) {
+      const tested = Bun.spawnSync([...commandFor(kind), "-t", "-c", written], { env });
+      expect(`${tested.stderr}`).toContain("is valid");
+    }
+    expect(readFileSync(written, "utf8")).not.toContain("top-secret");
+    expect(readFileSync(conf, "utf8")).toBe(files["nats.conf"]!);
+  });
+});
+
+describeUnless(whyNoLinux(), "tunnel run", () => {
+  test("says what enable must know", async () => {
+    const top =
+      'listen: "10.0.0.1:4222"\nhttp_port: 8222\nhttp_base_path: nats/\nlame_duck_duration: "40s"\n';
+    expect(JSON.parse((await check({ "nats.conf": top + gateway() })).stdout)).toEqual({
+      region: "east",
+      listen: "0.0.0.0:7222",
+      regions: ["west"],
+      monitor: "http://10.0.0.1:8222/nats",
+      lame_duck_millis: 40_000,
+    });
+  });
+
+  test("a second start writes the same files, so that the nats-server can still reload", async () => {
+    const { written, words } = await check({ "nats.conf": gateway() });
+    const read = () => ["", ".crt", ".key"].map((end) => readFileSync(written + end, "utf8"));
+    const first = read();
+    expect((await commandLine(words)).exitCode).toBe(0);
+    expect(read()).toEqual(first);
+  });
+
+  test("its own file adds rules to a listed region, and to one that gossip will announce", async () => {
+    const entries = "[{ name: west, deny: [a] }, { name: south, deny: [b] }]";
+    const yaml = `http: 127.0.0.1:8221\ngateway: { link: { max_rate: 1MB }, gateways: ${entries} }`;
+    const { conf, words, stdout } = await check({ "nats.conf": gateway(), "tunnel.yaml": yaml });
+    expect(JSON.parse(stdout).regions).toEqual(["west"]);
+    const tunnel = { natsConf: conf, startTexts: loadClusterFile(conf, {}).texts, loopbackPort: 7219 };
+    const loaded = loadConfiguration(words.at(-1)!, { environment: {}, tunnel }).configuration.gateway!;
+    expect([...loaded.rules.remotes.keys()]).toEqual(["west", "south"]);
+    expect(loaded.remotes.map(({ urls }) => urls.length)).toEqual([2, 0]);
+    expect(loaded.links.others.rateMax).toBe(1 << 20);
+  });
+
+  describe("refuses before it writes", () => {
+    test.each([
+      ["port: 4222", "nats.conf gateway: is missing: a tunnel carries the gateways"],
+      [gateway().replace("7222\n", "-1\n"), "nats.conf:1:1 gateway: a tunnel needs a fixed gateway port"],
+      [gateway("future_key: 1"), "nats.conf:5:2 gateway.future_key: a tunnel cannot apply this key"],
+      [gateway("link { max_rate: 1MB }"), "nats.conf:5:2 gateway.link: a tunnel cannot apply this key"],
+      [
+        gateway("advertise: $NOT_SET"),
+        "nats.conf:5:2 gateway.advertise: Isthmus depends on this value; set NOT_SET",
+      ],
+      [gateway("gateways: [{ name: west }]"), "gateway.gateways[0]: has no URL"],
+      [
+        gateway('tls { cert_file: "/no.pem", key_file: "/no.key" }'),
+        "gateway.tls.cert_file: /no.pem: no such file",
+      ],
+      [gateway("tls { ocsp_peer: true }"), "nats.conf:5:8 gateway.tls.ocsp_peer"],
+      [`ocsp { mode: always }\n${gateway()}`, "nats.conf:1:1 ocsp: a tunnel staples no OCSP response"],
+      [`max_payload: 100MB\n${gateway()}`, "nats.conf:1:1 max_payload: a tunnel drops what is larger"],
+      [`operator: "/no.jwt"\n${gateway()}`, "nats.conf:1:1 operator: /no.jwt: no such file"],
+      [`${gateway()}Gateway { port: 7223 }`, "is written twice"],
+      ["gateway { name: ", "nats.conf:1:"],
+    ])("%j", async (text, error) => {
+      const { exitCode, stderr, written } = await check({ "nats.conf": text });
+      expect([exitCode, stderr, existsSync(written)]).toEqual([1, expect.stringContaining(error), false]);
+    });
+
+    test.each([
+      ["gateway: { listen: 0.0.0.0:7300 }", "tunnel.yaml:1:12 gateway.listen: does not belong in this file"],
+      ["gateway: { gateways: [{ name: west, url: nats://x }] }", "gateway.gateways[0].url: does not belong"],
+      ["gateway: { gateways: 5 }", "gateway.gateways: expected a list"],
+      ["port: 4222", "tunnel.yaml:1:1 port: a tunnel has no clients"],
+    ])("in its own file: %s", async (yaml, error) => {
+      const { exitCode, stderr, written } = await check({ "nats.conf": gateway(), "tunnel.yaml": yaml });
+      expect([exitCode, stderr, existsSync(written)]).toEqual([1, expect.stringContaining(error), false]);
+    });
+
+    test("a loopback port that another program has on all addresses", async () => {
+      using other = Bun.listen({ hostname: "0.0.0.0", port: freePort(), socket: { data() {} } });
+      const { stderr, written } = await check(
+        { "nats.conf": gateway() },
+        {},
+        `--loopback-port=${other.port}`,
+      );
+      expect([stderr, existsSync(written)]).toEqual([
+        expect.stringContaining("another --loopback-port"),
+        false,
+      ]);
+    });
+
+    test("to overwrite a file of the user", async () => {
+      const { conf, words } = await check({ "nats.conf": gateway(), "other.conf": "port: 4222" });
+      for (const file of [conf, conf.replace("nats.conf", "other.conf")])
+        expect((await commandLine([...words, "--write", file])).stderr).toContain(
+          "has not written this file",
+        );
+    });
+  });
+});
