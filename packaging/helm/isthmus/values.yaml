@@ -23,21 +23,12 @@ config:
     # Name of this region, such as east. Required.
     name: ""
     port: 7222
-    # All regions, the same list in every region. Required. The chart runs one server for each URL of this region: at most
-    # two sidecars, or as many tunnels as the cluster has nats-servers. Other regions and the other servers of this one must be
-    # able to reach each URL. For tunnels, each entry also has a tunnel_port of its own, on which other clusters dial their
-    # tunnels for that region. No load balancer has these ports.
+    # All regions, the same list in every region. Required. The chart runs one server for each URL of this region, at most
+    # two: east/0 and east/1. Other regions and the other server of this one must be able to reach each URL.
     gateways: []
     # - { name: east, urls: ["nats://gw-0.east.example.com:7222", "nats://gw-1.east.example.com:7222"] }
-    # Runs tunnels for the gateways of the NATS cluster beside them. The notes of the release have the values for NATS's chart.
-    tunnel: {}
-    #   # The gateway URLs of all its nats-servers: first with their new port, then with the old one.
-    #   urls: ["nats://nats-0.nats-headless:7223", "nats://nats-0.nats-headless:7222"]
-    #   # In operator mode, its public key.
-    #   system_account: SYS
     tls:
       # Secret with tls.crt, tls.key and ca.crt, for gateways and monitoring. Default: cert-manager creates it.
-      # Tunnels need a certificate from the CA of the cluster's gateways.
       secretName: ""
   leafnodes:
     # How Isthmus connects to the NATS cluster beside it: an entry for each account, with the keys of `leafnodes.remotes`.
@@ -75,8 +66,6 @@ container:
     tag: ""
   # Environment variables: a text, or a map such as { valueFrom: … }.
   env: {}
-  # The memory limit is 2Gi. On a full link, a tunnel holds up to max_backlog, and link.resume.max_bytes for each
-  # nats-server and region that it forwards.
   merge: {}
 
 podTemplate:
@@ -97,7 +86,7 @@ podDisruptionBudget:
   enabled: true
   merge: {}
 
-# Gateways are reachable from everywhere, monitoring and tunnel ports from the pods of this Kubernetes cluster, and nothing else.
+# Gateways are reachable from everywhere, monitoring from the pods of this Kubernetes cluster, and nothing else.
 networkPolicy:
   enabled: true
   merge: {}

@@ -15,8 +15,6 @@ import { until } from "../wait.ts";
 
 interface Started {
   readonly isNats?: boolean;
-  /** It has no listener for clients. */
-  readonly isTunnel?: boolean;
   readonly config: string;
   readonly env?: Readonly<Record<string, string>>;
 }
@@ -73,12 +71,12 @@ export class Deployment {
       .replaceAll(/\b(?:0\.0\.0\.0|127\.0\.0\.1):/g, `${this.addressOf(name)}:`);
   }
 
-  async start(name: string, { isNats, isTunnel, config, env = {} }: Started): Promise<ServerProcess> {
+  async start(name: string, { isNats = false, config, env = {} }: Started): Promise<ServerProcess> {
     const file = join(this.dir, `${name}.${isNats ? "conf" : "yaml"}`);
     writeFileSync(file, this.here(name, config));
     const program = isNats
       ? [findNatsServer("2.15")!.path]
-      : [process.execPath, join(REPO_ROOT, "src/main.ts"), ...(isTunnel ? [] : ["-a", this.addressOf(name)])];
+      : [process.execPath, join(REPO_ROOT, "src/main.ts"), "-a", this.addressOf(name)];
     const script = `mount --make-rprivate / && mount --bind ${this.#hosts} /etc/hosts && exec "$@"`;
     const variables = Object.entries(env).map(([key, value]) => `${key}=${value}`);
     const command = ["unshare", "--mount", "sh", "-c", script, "sh", "env", ...variables, ...program];

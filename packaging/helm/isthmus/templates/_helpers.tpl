@@ -32,16 +32,6 @@ labels:
 {{ .Values.config.gateway.tls.secretName | default (printf "%s-tls" (include "isthmus.fullname" .)) }}
 {{- end }}
 
-{{/* The name of the headless service in this Kubernetes cluster. */}}
-{{- define "isthmus.serviceHost" -}}
-{{ include "isthmus.fullname" . }}.{{ .Release.Namespace }}.svc
-{{- end }}
-
-{{/* The host of a URL. */}}
-{{- define "isthmus.host" -}}
-{{ regexReplaceAll ":[0-9]+$" (urlParse .).host "" | trimAll "[]" }}
-{{- end }}
-
 {{/* The servers of this region: one for each URL of its entry in config.gateway.gateways. */}}
 {{- define "isthmus.servers" -}}
 {{- $config := .Values.config }}
@@ -54,31 +44,18 @@ labels:
 {{- fail (printf "config.gateway.gateways: write an entry with name: %s and urls: [nats://HOST:7222, ...], one for each server" $region) }}
 {{- end }}
 {{- $isSidecar := or $config.leafnodes.remotes (dig "leafnodes" "remotes" list $config.merge) | empty | not }}
-{{- $isTunnel := not (empty $config.gateway.tunnel) }}
-{{- if and $isTunnel $isSidecar }}
-{{- fail "config.leafnodes.remotes: a tunnel has no leaf node connections; remove them, or config.gateway.tunnel" }}
-{{- else if $isTunnel }}
-{{- include "isthmus.checkTunnels" (merge (dict "urls" $urls) .) }}
-{{- else if include "isthmus.tunnelPorts" . | fromYaml }}
-{{- fail "config.gateway.tunnel: tunnel_port is only for tunnels; write the cluster's urls and system_account" }}
-{{- else if and (not $isSidecar) (gt (len $urls) 1) }}
+{{- if and (not $isSidecar) (gt (len $urls) 1) }}
 {{- fail "config.leafnodes.remotes: several servers need a NATS cluster beside them; write its urls and account" }}
-{{- else if gt (len $urls) 2 }}
+{{- end }}
+{{- if gt (len $urls) 2 }}
 {{- fail (printf "config.gateway.gateways: a region has at most two sidecars, but the entry %s has %d urls" $region (len $urls)) }}
 {{- end }}
 {{- $servers := list }}
 {{- range $at, $url := $urls }}
 {{- $address := (urlParse $url).host }}
-{{- $server := dict "name" $region "gateway" $region "address" $address "host" (include "isthmus.host" $url) }}
-{{- if $isSidecar }}
-{{- $name := printf "%s/%d" $region $at }}
-{{- $server = merge (dict "name" $name "gateway" $name) $server }}
-{{- else if $isTunnel }}
-{{- $pod := printf "%s-%d" (include "isthmus.fullname" $) $at }}
-{{- $podHost := printf "%s.%s" $pod (include "isthmus.serviceHost" $) }}
-{{- $server = merge (dict "name" (printf "%s.%s" $pod $region) "podHost" $podHost) $server }}
-{{- end }}
-{{- $servers = append $servers $server }}
+{{- $host := regexReplaceAll ":[0-9]+$" $address "" | trimAll "[]" }}
+{{- $name := $isSidecar | ternary (printf "%s/%d" $region $at) $region }}
+{{- $servers = append $servers (dict "name" $name "address" $address "host" $host) }}
 {{- end }}
 {{- dict "list" $servers | toJson }}
 {{- end }}
@@ -96,19 +73,13 @@ labels:
   "https" (printf "0.0.0.0:%v" $config.monitor.port)
   "tls" $certificate
   "gateway" (dict
-    "name" .server.gateway
+    "name" .server.name
     "listen" (printf "0.0.0.0:%v" $config.gateway.port)
     "advertise" .server.address
-    "tls" (merge (dict "ca_file" "/run/secrets/tls/ca.crt") $certificate)
+    "tls" (merge (dict "ca_file" "/run/secrets/tls/ca.crt" "verify_cert_and_check_known_urls" true) $certificate)
     "reject_unknown" true
     "gateways" $config.gateway.gateways)
 }}
-{{- if $config.gateway.tunnel }}
-{{- $_ := mergeOverwrite $written.gateway (include "isthmus.tunnelKeys" . | fromYaml) }}
-{{- else }}
-{{- /* Not for tunnels: the nats-servers of a region dial them too, with certificates for other hosts than its urls. */}}
-{{- $_ := set $written.gateway.tls "verify_cert_and_check_known_urls" true }}
-{{- end }}
 {{- if $accounts }}{{ $_ := set $written "accounts" (uniq $accounts) }}{{ end }}
 {{- if $config.leafnodes.remotes }}{{ $_ := set $written "leafnodes" (dict "remotes" $config.leafnodes.remotes) }}{{ end }}
 {{- mergeOverwrite $written (deepCopy $config.merge) | toYaml }}

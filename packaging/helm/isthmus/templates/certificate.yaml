@@ -1,10 +1,9 @@
 {{- define "isthmus.certificate" -}}
 {{- $isAddress := "^[0-9.]+$|:" }}
-{{- $names := list (include "isthmus.serviceHost" .) }}
+{{- $names := list (printf "%s.%s.svc" (include "isthmus.fullname" .) .Release.Namespace) }}
 {{- $addresses := list }}
 {{- range (include "isthmus.servers" . | fromJson).list }}
 {{- if regexMatch $isAddress .host }}{{ $addresses = append $addresses .host }}{{ else }}{{ $names = append $names .host }}{{ end }}
-{{- with .podHost }}{{ $names = append $names . }}{{ end }}
 {{- end }}
 apiVersion: cert-manager.io/v1
 kind: Certificate

@@ -22,11 +22,7 @@ spec:
   policyTypes: [Ingress]
   ingress:
     - ports: [{ port: gateway }]
-    - ports:
-        - port: monitor
-        {{- range include "isthmus.tunnelPorts" . | fromYaml }}
-        - port: {{ . }}
-        {{- end }}
+    - ports: [{ port: monitor }]
       from: [{ namespaceSelector: {} }]
 {{- end }}
 

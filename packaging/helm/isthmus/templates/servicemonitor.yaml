@@ -13,7 +13,7 @@ spec:
       params: { only: [isthmus] }
       tlsConfig:
         ca: { secret: { name: {{ include "isthmus.tlsSecret" . }}, key: ca.crt } }
-        serverName: {{ include "isthmus.serviceHost" . }}
+        serverName: {{ include "isthmus.fullname" . }}.{{ .Release.Namespace }}.svc
 {{- end }}
 
 {{- if .Values.serviceMonitor.enabled }}

@@ -10,7 +10,7 @@ metadata:
 spec:
   type: LoadBalancer
   externalTrafficPolicy: Local
-  # A new sidecar is ready only after the regions have dialed it, and a new tunnel forwards before it is ready.
+  # A new server is ready only after the regions have dialed it.
   publishNotReadyAddresses: true
   selector:
     statefulset.kubernetes.io/pod-name: {{ include "isthmus.fullname" . }}-{{ .at }}
@@ -18,7 +18,7 @@ spec:
     - { name: gateway, port: {{ .Values.config.gateway.port }}, targetPort: gateway }
 {{- end }}
 
-# For Prometheus, and for the names of the pods, at which nats-servers dial their tunnels.
+# For Prometheus, and for the names of the pods.
 apiVersion: v1
 kind: Service
 metadata:

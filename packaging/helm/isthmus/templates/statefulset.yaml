@@ -16,8 +16,7 @@ env:
 ports:
   - { name: gateway, containerPort: {{ .Values.config.gateway.port }} }
   - { name: monitor, containerPort: {{ .Values.config.monitor.port }} }
-# An update goes on to the next pod when a sidecar has all that its peer has, or a tunnel has reached its cluster.
-# Later outages fail no probe.
+# An update goes on to the other server when this one has all that its peer has. Later outages fail no probe.
 startupProbe:
   httpGet: { path: /livez, port: monitor, scheme: HTTPS }
   periodSeconds: 2
@@ -32,11 +31,6 @@ readinessProbe:
   httpGet: { path: "/readyz?any_rules=1", port: monitor, scheme: HTTPS }
   periodSeconds: 2
   timeoutSeconds: 5
-  {{- if .Values.config.gateway.tunnel }}
-  # The next tunnel must not stop before DNS caches and the load balancer have the address of this pod.
-  # minReadySeconds would not hold back an eviction.
-  initialDelaySeconds: 30
-  {{- end }}
 resources:
   requests: { cpu: 500m, memory: 256Mi }
   limits: { memory: 2Gi }
@@ -71,7 +65,7 @@ spec:
     runAsGroup: 10001
     fsGroup: 10001
     seccompProfile: { type: RuntimeDefault }
-  # The failure of a node must leave a server.
+  # The standby is of no use on the node of the active server.
   affinity:
     podAntiAffinity:
       requiredDuringSchedulingIgnoredDuringExecution:
