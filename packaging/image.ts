@@ -57,6 +57,8 @@ export async function writeImage(executables: Executables, folder: string): Prom
     }
     const annotations = {
       "org.opencontainers.image.ref.name": `isthmus:${PRODUCT_VERSION}`,
+      // The same name in full. Without it, Kubernetes cannot start an image that containerd has imported.
+      "io.containerd.image.name": `docker.io/library/isthmus:${PRODUCT_VERSION}`,
     };
     const image = { ...addDocument(layout, "index", { manifests }), annotations };
     writeFileSync(join(layout, "index.json"), JSON.stringify({ schemaVersion: 2, manifests: [image] }));
