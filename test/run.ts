@@ -5,7 +5,7 @@
 //   all     unit and full
 //   old     all suites with old nats-servers
 //   sim     the simulation with 50 new seeds
-//   kubernetes  the chart against a real API server
+//   kubernetes  the charts on a real node
 //   systemd the packages under a real systemd
 //   FILE…   these files, as they run in the other parts; after the name of a part, as they run in that one
 // Options:
@@ -29,8 +29,7 @@ const UNIT_LANES = 2;
 const REAL_LANES = 4;
 
 /** These run alone, because they load both cores while they compare times or boot machines. */
-const ALONE =
-  /^test\/(?:interop\/(?:attacks\/exhaustion|tunnel\/unauthenticated)\.|kubernetes\/tunnel\.|systemd\/)/;
+const ALONE = /^test\/(?:interop\/(?:attacks\/exhaustion|tunnel\/unauthenticated)\.|kubernetes\/|systemd\/)/;
 
 /** A job that takes longer hangs. The timeout of a test cannot end an endless loop. */
 const JOB_MILLIS = 30 * 60_000;

@@ -1,4 +1,4 @@
-// The chart against a real API server: two regions, each a release beside a nats-server, are installed,
+// The chart on a real node: two regions, each a release beside a nats-server, are installed,
 // upgraded and rolled back under traffic. `bun run test kubernetes` runs it in a private network namespace.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
@@ -9,18 +9,21 @@ import { startWithFile } from "../lab/member.ts";
 import { HEALTHY } from "../lab/monitoring/commands.ts";
 import { guardProcesses, type ServerProcess } from "../lab/process.ts";
 import { describeUnless } from "../lab/skip.ts";
-import { findNatsServer } from "../lab/tools/nats-server.ts";
+import { findNatsServer, REPO_ROOT } from "../lab/tools/nats-server.ts";
 import { underTraffic } from "../lab/traffic/flow.ts";
 import { until } from "../lab/wait.ts";
-import { CHART, Cluster, whyNoCluster } from "./cluster.ts";
+import { Cluster, HOSTS_NETWORK, NODE, whyNoCluster } from "./cluster.ts";
+import { REGISTRY } from "./images.ts";
 
 setDefaultTimeout(400_000);
 
+const CHART = join(REPO_ROOT, "packaging/helm/isthmus");
 const REGIONS = ["east", "west"];
 const gatewayHosts = (region: string) => [0, 1].map((at) => `gw-${at}.${region}.example.com`);
 
-const cluster = new Cluster(REGIONS.flatMap((region) => [`nats.${region}`, ...gatewayHosts(region)]));
-const { api, dir, kubelet, balancers } = cluster;
+const cluster = new Cluster(REGIONS.flatMap(gatewayHosts));
+/** The nats-servers run on the node, outside Kubernetes. */
+const leafPortOf = (region: string) => 7422 + REGIONS.indexOf(region);
 const natsServers: ServerProcess[] = [];
 const clients: NatsConnection[] = [];
 
@@ -34,19 +37,23 @@ guardProcesses();
 /** What a region has before the chart: a namespace, secrets and a nats-server. */
 async function prepare(region: string): Promise<void> {
   const labels = { "pod-security.kubernetes.io/enforce": "restricted" };
-  await api.request("POST", "/api/v1/namespaces", { metadata: { name: region, labels } });
+  await cluster.request("POST", "namespaces", { metadata: { name: region, labels } });
   await cluster.certify(region, "gateway", gatewayHosts(region));
   const secret = { metadata: { name: "nats" }, stringData: { right: "secret", wrong: "guessed" } };
-  await api.request("POST", `/api/v1/namespaces/${region}/secrets`, secret);
-  const host = cluster.hosts[`nats.${region}`]!;
+  await cluster.request("POST", `namespaces/${region}/secrets`, secret);
+  const listen = `${NODE}:${4222 + REGIONS.indexOf(region)}`;
   const users = [{ user: "app", password: "secret" }];
-  const file = join(dir, `${region}.conf`);
+  const file = join(cluster.dir, `${region}.conf`);
   writeFileSync(
     file,
-    JSON.stringify({ host, accounts: { APP: { users } }, leafnodes: { host, port: 7422 } }, null, 1),
+    JSON.stringify(
+      { listen, accounts: { APP: { users } }, leafnodes: { port: leafPortOf(region) } },
+      null,
+      1,
+    ),
   );
   natsServers.push(await startWithFile([findNatsServer("2.15")!.path], file));
-  clients.push(await connect({ servers: host, user: "app", pass: "secret" }));
+  clients.push(await connect({ servers: listen, user: "app", pass: "secret" }));
 }
 
 /** Installs or upgrades the release of a region, and waits for it. A new `round` replaces the pods. */
@@ -59,22 +66,29 @@ function deploy(region: string, { round = 0, password = "right", timeout = "3m" 
   const values = {
     config: {
       gateway: { name: region, gateways, tls: { secretName: "gateway" } },
-      leafnodes: { remotes: [{ urls: [`nats-leaf://nats.${region}:7422`], ...login }] },
+      leafnodes: { remotes: [{ urls: [`nats-leaf://${NODE}:${leafPortOf(region)}`], ...login }] },
       merge: { leafnodes: { cluster_has_no_imports: true } },
     },
     secretNames: ["nats"],
-    container: { image: { registry: "registry.example.com" }, env: { ROUND: String(round) } },
+    container: {
+      image: { registry: REGISTRY },
+      env: { ROUND: String(round) },
+      // All four pods must fit on a small machine.
+      merge: { resources: { requests: { cpu: "100m" } } },
+    },
   };
-  return cluster.deploy(region, "isthmus", CHART, [values], timeout);
+  return cluster.deploy(region, "isthmus", CHART, values, timeout);
 }
 
-const eastPods = () => [0, 1].map((at) => kubelet.containers.get(`east/isthmus-${at}`)!);
+const eastPods = async () => (await cluster.pods("east")).map(({ metadata }) => metadata!.uid);
+const isthmusIn = (pod: number, ...words: string[]) =>
+  cluster.kubectl("east", "exec", `isthmus-${pod}`, "--", "isthmus", ...words);
 const DEPLOYED = { code: 0, out: expect.stringContaining("STATUS: deployed") };
 
 /** Expects that each message arrives once in both directions during `act`. Returns whether each pod of east
  *  was replaced. */
 async function losesNothing(act: () => Promise<unknown>): Promise<boolean[]> {
-  const before = eastPods();
+  const before = await eastPods();
   try {
     const deliveries = await underTraffic([[clients[0]!, clients[1]!]], act, {
       count: 100,
@@ -82,11 +96,39 @@ async function losesNothing(act: () => Promise<unknown>): Promise<boolean[]> {
     });
     for (const each of deliveries) expect(each).toMatchObject({ lost: 0, duplicated: 0 });
   } catch (error) {
-    for (const { process } of new Set([...before, ...kubelet.containers.values()]))
-      console.log(`--- log of ${process!.name}:\n${process!.log.slice(-6_000)}`);
+    for (const region of REGIONS) console.log(await cluster.report(region));
     throw error;
   }
-  return eastPods().map((pod, at) => pod !== before[at]);
+  return (await eastPods()).map((pod, at) => pod !== before[at]);
+}
+
+/** During `act`, load balancers refuse connections for a new pod of east for this time, as during a cloud's
+ *  first health checks. Returns how many they have refused. */
+async function withSlowBalancers(delayMillis: number, act: () => Promise<unknown>): Promise<number> {
+  const addressesIn = async (region: string) =>
+    (await cluster.pods(region)).flatMap(({ status }) => status?.podIP ?? []);
+  const healthy = [...(await addressesIn("east")), ...(await addressesIn("west"))];
+  await cluster.nft(`table ip balancers {
+    set healthy { type ipv4_addr; elements = { ${healthy} }; }
+    chain forward {
+      type filter hook forward priority 0;
+      ct state new ct original ip daddr ${HOSTS_NETWORK} ip daddr != @healthy counter reject with tcp reset;
+    }
+  }`);
+  try {
+    const firstSeen = new Map<string, number>();
+    const done = act();
+    for (; Bun.peek.status(done) === "pending"; await Bun.sleep(500))
+      for (const address of await addressesIn("east")) {
+        if (!firstSeen.has(address)) firstSeen.set(address, performance.now());
+        if (performance.now() - firstSeen.get(address)! >= delayMillis)
+          await cluster.nft(`add element ip balancers healthy { ${address} }`);
+      }
+    await done;
+    return Number(/packets (\d+)/.exec(await cluster.nft("list table ip balancers"))![1]);
+  } finally {
+    await cluster.nft("delete table ip balancers");
+  }
 }
 
 describeUnless(whyNoCluster(), "the chart", () => {
@@ -98,8 +140,8 @@ describeUnless(whyNoCluster(), "the chart", () => {
   test("installs under the pod security standard restricted, before the other region exists", async () => {
     const asRoot = { metadata: { name: "root" }, spec: { containers: [{ name: "root", image: "root" }] } };
     for (const region of REGIONS) expect(await deploy(region)).toMatchObject(DEPLOYED);
-    await expect(api.request("POST", "/api/v1/namespaces/east/pods", asRoot)).rejects.toThrow("PodSecurity");
-    const status = () => eastPods()[0]!.exec("isthmus", "status");
+    await expect(cluster.request("POST", "namespaces/east/pods", asRoot)).rejects.toThrow("PodSecurity");
+    const status = () => isthmusIn(0, "status");
     const isHealthy = async () => HEALTHY.test((await status()).out);
     await until("isthmus status finds nothing", isHealthy, 60_000).catch(() => {});
     const said = await status();
@@ -113,30 +155,28 @@ describeUnless(whyNoCluster(), "the chart", () => {
   });
 
   test("an upgrade loses no message behind load balancers that need 20 s for a new pod", async () => {
-    balancers.delayMillis = 20_000;
     const upgrade = async () => expect(await deploy("east", { round: 2 })).toMatchObject(DEPLOYED);
-    expect(await losesNothing(upgrade).finally(() => (balancers.delayMillis = 0))).toEqual([true, true]);
+    const slowly = async () => expect(await withSlowBalancers(20_000, upgrade)).toBeGreaterThan(0);
+    expect(await losesNothing(slowly)).toEqual([true, true]);
   });
 
   test("an upgrade with a wrong password fails at the first pod, although that was the active one", async () => {
-    expect((await eastPods()[1]!.exec("isthmus", "healthcheck", "--ready", "--json")).out).toContain(
-      '"role":"active"',
-    );
+    expect((await isthmusIn(1, "healthcheck", "--ready", "--json")).out).toContain('"role":"active"');
     const upgrade = async () => {
       const failed = { code: 1, out: expect.stringContaining("UPGRADE FAILED") };
       expect(await deploy("east", { round: 3, password: "wrong", timeout: "40s" })).toMatchObject(failed);
     };
     expect(await losesNothing(upgrade)).toEqual([false, true]);
-    const { out } = await eastPods()[1]!.exec("isthmus", "healthcheck", "--ready", "--timeout", "1");
+    const { out } = await isthmusIn(1, "healthcheck", "--ready", "--timeout", "1");
     expect(out).toMatch(/not connected to the cluster .*Authorization Violation/);
   });
 
   test("a rollback replaces only the bad pod, and loses no message", async () => {
     const rollback = async () =>
-      expect(await api.helm("rollback", "isthmus", "-n", "east", "--wait", "--timeout", "3m")).toMatchObject({
+      expect(await cluster.helm("east", "rollback", "isthmus", "--wait", "--timeout", "3m")).toMatchObject({
         code: 0,
       });
     expect(await losesNothing(rollback)).toEqual([false, true]);
-    expect(await eastPods()[1]!.exec("isthmus", "healthcheck", "--ready")).toEqual({ code: 0, out: "ok\n" });
+    expect(await isthmusIn(1, "healthcheck", "--ready")).toEqual({ code: 0, out: "ok\n" });
   });
 });

@@ -84,7 +84,7 @@ const PARTS: Readonly<Record<string, () => Part>> = {
       ...inOwnNetwork(testJob(file)),
       words: `kubernetes ${file}`,
     })),
-    tools: ["2.15", "helm", "kubernetes"],
+    tools: ["2.15", "helm", "mmdebstrap", "kubernetes"],
   }),
   systemd: () => ({
     unit: [],

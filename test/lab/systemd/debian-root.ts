@@ -1,4 +1,4 @@
-// The files of a minimal Debian with systemd, which mmdebstrap writes into the cache once.
+// The files of a minimal Debian, by default with systemd, which mmdebstrap writes into the cache once.
 
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -13,15 +13,15 @@ const SUITE = "bookworm";
 const PACKAGES = "systemd,dbus,systemd-container,iproute2,rpm,openssl,patch,curl";
 
 /** Returns the folder. The first call takes a minute, and throws the error of apt or mmdebstrap. */
-export async function debianRoot(): Promise<string> {
-  const root = join(CACHE_DIR, `debian-${SUITE}-${Bun.hash.crc32(PACKAGES)}`);
+export async function debianRoot(packages = PACKAGES): Promise<string> {
+  const root = join(CACHE_DIR, `debian-${SUITE}-${Bun.hash.crc32(packages)}`);
   if (existsSync(root)) return root;
   const mmdebstrap = findTool("mmdebstrap");
   if (mmdebstrap === undefined) throw new Error("no mmdebstrap; run: bun test/lab/tools/fetch.ts mmdebstrap");
   mkdirSync(CACHE_DIR, { recursive: true });
   const scratch = mkdtempSync(join(CACHE_DIR, "fetch-"));
   try {
-    const options = ["--quiet", "--variant=apt", `--include=${PACKAGES}`];
+    const options = ["--quiet", "--variant=apt", `--include=${packages}`];
     await $`unshare --mount ${mmdebstrap} ${options} ${SUITE} ${scratch}/root`;
     renameSync(join(scratch, "root"), root);
     return root;

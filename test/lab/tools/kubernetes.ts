@@ -1,13 +1,27 @@
-// The control plane of Kubernetes, against which `bun run test kubernetes` runs the chart.
+// The programs of a Kubernetes node, on which `bun run test kubernetes` runs the charts.
 
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { CACHE_DIR } from "./nats-server.ts";
 import { findTool } from "./promtool.ts";
 
-/** Packages of conda-forge. Its programs are linked statically. */
-export const KUBERNETES_PACKAGES = ["kubernetes-server=1.34", "etcd"];
-export const KUBERNETES_PROGRAMS = ["etcd", "kube-apiserver", "kube-controller-manager"] as const;
+/** Packages of conda-forge. */
+export const KUBERNETES_PACKAGES = [
+  ...["server", "node", "client"].map((part) => `kubernetes-${part}=1.34`),
+  "etcd",
+  "coredns",
+];
+export const KUBERNETES_DIR = join(CACHE_DIR, `kubernetes-${Bun.hash.crc32(KUBERNETES_PACKAGES.join())}`);
+
+/** The container runtime and the network of the node, from Debian. */
+export const NODE_PACKAGES = "containerd,containernetworking-plugins,nftables,iproute2,mount,busybox-static";
+
+/** NATS's chart runs it in each pod. */
+export const RELOADER = "nats-server-config-reloader";
+export const RELOADER_VERSION = "0.23.0";
 
 /** Why Kubernetes can't run on this machine; undefined if it can. */
 export function whyNoKubernetes(): string | undefined {
-  const missing = KUBERNETES_PROGRAMS.find((name) => findTool(name) === undefined);
-  return missing && `no ${missing} in PATH or .cache; run: bun test/lab/tools/fetch.ts kubernetes`;
+  const isThere = existsSync(KUBERNETES_DIR) && findTool(RELOADER) && findTool("mmdebstrap");
+  return isThere ? undefined : "no Kubernetes; run: bun test/lab/tools/fetch.ts kubernetes mmdebstrap";
 }
