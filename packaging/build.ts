@@ -1,8 +1,8 @@
 // `bun run build`: writes all files of a release to dist/: for each platform an executable, a .deb and an
-// .rpm; the container image, the Helm chart, a list of components with their licences, and checksums.
-// Arguments name the platforms to build for, and --to another folder.
+// .rpm; the container image, the Helm chart, the values for NATS's chart, a list of components with their
+// licences, and checksums. Arguments name the platforms to build for, and --to another folder.
 
-import { linkSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, linkSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { PRODUCT_VERSION } from "../src/lib/version.ts";
@@ -12,6 +12,7 @@ import { writeImage } from "./image.ts";
 import { writePackages } from "./packages.ts";
 
 const ROOT = join(import.meta.dir, "..");
+const NATS_VALUES = `isthmus-nats-values-${PRODUCT_VERSION}.yaml`;
 const COMPONENTS = "isthmus.cdx.json";
 const CHECKSUMS = "SHA256SUMS";
 
@@ -63,7 +64,8 @@ async function main(): Promise<void> {
     rmSync(join(folder, "isthmus"), { force: true });
     linkSync(join(folder, name), join(folder, "isthmus"));
   }
-  files.push(...(await writeImage(executables, folder)), packChart(folder), COMPONENTS);
+  files.push(...(await writeImage(executables, folder)), packChart(folder), NATS_VALUES, COMPONENTS);
+  cpSync(join(ROOT, "packaging/helm/nats-tunnel.yaml"), join(folder, NATS_VALUES));
   writeFileSync(join(folder, COMPONENTS), `${JSON.stringify(componentList(), null, 2)}\n`);
   const sums = await Promise.all(
     files.map(async (name) => `${await checksum(join(folder, name))}  ${name}\n`),

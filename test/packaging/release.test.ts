@@ -106,6 +106,7 @@ describeUnless(whyNot, "the release", () => {
       ...ofPlatforms,
       ...(mmdebstrap === undefined ? [] : [IMAGE]),
       CHART,
+      `isthmus-nats-values-${PRODUCT_VERSION}.yaml`,
       "isthmus.cdx.json",
     ]);
     const small = files.slice(-2);
