@@ -1,0 +1,50 @@
+# A nats-server with a tunnel at its gateway address, for one host of a super-cluster. The folder ./nats has that server's
+# nats.conf and certificates, unchanged, and user 10001 can read them. To take the tunnel out, start your old file again.
+#
+#   skopeo copy oci-archive:isthmus-0.6.0-image.tar docker-daemon:isthmus:0.6.0
+#   docker compose -f compose-tunnel.yaml up --detach
+#   docker compose -f compose-tunnel.yaml exec tunnel isthmus status
+name: nats
+
+# The tunnel reads the nats-server's files as that server does. Put the variables of nats.conf here, under `environment`.
+x-both: &both
+  network_mode: service:network
+  user: "10001:10001"
+  working_dir: /etc/nats
+  restart: unless-stopped
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+
+services:
+  # Holds the address and the ports, as in a pod. A container that restarts gets a new network, so if the tunnel held it,
+  # its restart would cut off the nats-server.
+  network:
+    image: nats:2.15-alpine
+    entrypoint: [sleep, infinity]
+    init: true
+    user: "10001:10001"
+    restart: unless-stopped
+    # Clients, routes and gateways.
+    ports: ["4222:4222", "6222:6222", "7222:7222"]
+
+  tunnel:
+    <<: *both
+    image: isthmus:0.6.0
+    pull_policy: never
+    command: [tunnel, run, --nats-conf, /etc/nats/nats.conf, --write, /var/lib/isthmus/nats.conf, --admin, /run/isthmus/admin.sock]
+    # Docker reports a frozen tunnel as unhealthy, but does not restart it.
+    healthcheck: { test: [CMD, isthmus, healthcheck, --live], interval: 30s, start_period: 30s, start_interval: 1s }
+    volumes: ["./nats:/etc/nats:ro", "tunnel:/var/lib/isthmus"]
+    tmpfs: ["/run/isthmus:mode=1777"]
+
+  nats:
+    <<: *both
+    image: nats:2.15-alpine
+    command: [-c, /var/lib/isthmus/nats.conf]
+    # A healthy tunnel has written that file. Compose stops the tunnel last.
+    depends_on: { tunnel: { condition: service_healthy } }
+    # For JetStream, add the volume of its store_dir.
+    volumes: ["./nats:/etc/nats:ro", "tunnel:/var/lib/isthmus:ro"]
+
+volumes: { tunnel: {} }
