@@ -69,6 +69,8 @@ isthmus:
 
       {{- $written := "/var/lib/isthmus/nats.conf" }}
       {{- $files := list "--nats-conf" (index $nats.args $argument) "--write" $written "-c" "/etc/nats-config/isthmus.yaml" }}
+      {{- /* The default port is privileged, to keep out other users of a host. A pod has none. */}}
+      {{- $files = concat $files (list "--loopback-port" "7219") }}
       {{- /* A command needs no open port, but a tenth of a second of processor time, so it runs seldom. */}}
       {{- $check := dict "exec" (dict "command" (list "isthmus" "healthcheck" "--live" "--timeout" "10")) "timeoutSeconds" 15 }}
       {{- $tunnel := mergeOverwrite

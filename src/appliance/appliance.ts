@@ -141,6 +141,7 @@ export class IsthmusServer {
       setEntrance: (region, entrance) => this.#driver.tunnelPorts.setEntrance(region, entrance),
       wakeIn: (millis) => this.#driver.wakeIn(millis),
       readUntil: () => this.#driver.readUntil,
+      serverRestarted: () => this.control.serverRestarted(),
       control: { reload: () => this.control.reloadError(), lameDuck: () => this.lameDuck() },
       ...accountSource(configuration.accounts.operator, log, (key, { jwt, why }) => {
         this.core?.operator?.fetched(key, jwt, why);

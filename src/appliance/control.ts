@@ -16,9 +16,14 @@ import { SecretWatch } from "./secrets/secret-watch.ts";
 /**
  * Loads the configuration. It reads the file again, unless `instead` has a `text` to parse or the `texts` of
  * an earlier load. Rejects with ConfigurationError if the configuration is invalid, or with an Error if it
- * cannot be read.
+ * cannot be read. `hasServerRestarted`: the nats-server beside a tunnel has read its file anew.
  */
-export type Load = (instead: Pick<LoadRequest, "text" | "texts">) => Promise<Loaded>;
+export type Load = (
+  instead: Pick<LoadRequest, "text" | "texts"> & { readonly hasServerRestarted?: boolean },
+) => Promise<Loaded>;
+
+/** secrets: the files with secrets. restart: those, and all of the file of a tunnel's nats-server. */
+type Reloaded = "file" | "secrets" | "restart";
 
 /**
  * The result of a reload: its changes, or the errors of an invalid configuration, or why a valid
@@ -106,13 +111,18 @@ export class Control {
     return this.#nextReload;
   }
 
-  #reloadInTurn(what: "file" | "secrets"): Promise<ReloadResult> {
+  /** Applies the keys of a tunnel's nats.conf that have waited for this restart of its nats-server. */
+  serverRestarted(): void {
+    void this.#reloadInTurn("restart");
+  }
+
+  #reloadInTurn(what: Reloaded): Promise<ReloadResult> {
     const reloading = this.#lastReload.then(() => this.#reload(what));
     this.#lastReload = reloading;
     return reloading;
   }
 
-  async #reload(what: "file" | "secrets"): Promise<ReloadResult> {
+  async #reload(what: Reloaded): Promise<ReloadResult> {
     if (what === "file") this.#nextReload = null;
     const { log } = this.server;
     log.info(
@@ -121,13 +131,14 @@ export class Control {
     const result = await attempt(async () => {
       this.server.requireRunning();
       const before = this.#secrets.states();
-      const next = await this.#loadInTurn(what === "file" ? {} : { texts: this.#texts });
+      const kept = { texts: this.#texts, hasServerRestarted: what === "restart" };
+      const next = await this.#loadInTurn(what === "file" ? {} : kept);
       const applied = await this.server.reload(next);
       this.watchSecrets(next, before);
       this.#failed.secrets = false;
       return applied;
     });
-    this.#failed[what] = !("changes" in result);
+    this.#failed[what === "file" ? what : "secrets"] = !("changes" in result);
     if ("changes" in result) {
       const { changes } = result;
       const { length: count } = changes;

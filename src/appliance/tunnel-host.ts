@@ -44,7 +44,9 @@ export async function prepareHost(
   const hopTls = buildTls({ ...files, ...choices, timeout: gateway.authTimeoutMillis });
   return (loaded) => {
     const next = loaded.configuration.gateway!;
-    const completed = { ...next, listen, tunnel: { ...next.tunnel!, hopTls } };
+    // The addresses stay those of the written file.
+    const { hop, clusterUrls } = gateway.tunnel!;
+    const completed = { ...next, listen, tunnel: { ...next.tunnel!, hop, clusterUrls, hopTls } };
     const serverName = loaded.configuration.serverName ?? hostname();
     return { ...loaded, configuration: { ...loaded.configuration, serverName, gateway: completed } };
   };
@@ -70,7 +72,8 @@ function checkLoopbackHop({ name, remotes, tunnel }: GatewayConfiguration): void
   const why =
     hosts.size <= remotes.length ? "two regions have the same address" : whyNoListener(hopAddress(hop, ""));
   if (why === null) return;
-  const remedy = process.platform === "linux" ? "choose another --loopback-port" : "tunnel run needs Linux";
+  const ofPort = "choose another --loopback-port, or give Isthmus CAP_NET_BIND_SERVICE for one below 1024";
+  const remedy = process.platform === "linux" ? ofPort : "tunnel run needs Linux";
   throw new Error(`the loopback hop cannot be opened: ${why}; ${remedy}`);
 }
 

@@ -1,5 +1,6 @@
 // `isthmus tunnel run`: runs a tunnel at the gateway address of the nats-server on this host.
 
+import type { Load } from "../appliance/control.ts";
 import { TlsContexts } from "../appliance/secrets/tls-contexts.ts";
 import { prepareHost } from "../appliance/tunnel-host.ts";
 import { loadClusterFile, loadConfiguration } from "../config/load.ts";
@@ -55,8 +56,11 @@ export async function tunnelRun({ flags, environment, exit }: Invocation, out: O
   new TlsContexts(loaded.configuration);
   const complete = await prepareHost(conf, gateway, write);
   if (flags["t"] !== "true") {
-    const load = loaderOf(file, options);
-    await runServer(complete(loaded), (instead) => load(instead).then(complete), file, exit);
+    const load: Load = ({ hasServerRestarted, ...instead }) => {
+      if (hasServerRestarted) tunnel.startTexts = loadClusterFile(natsConf, environment).texts;
+      return loaderOf(file, options)(instead).then(complete);
+    };
+    await runServer(complete(loaded), load, file, exit);
     return 0;
   }
   const checked: CheckedTunnel = {

@@ -30,7 +30,7 @@ export interface LoadOptions {
    */
   readonly texts?: ReadonlyMap<string, string> | undefined;
   /** For `isthmus tunnel run`. The loaded file then only adds to `natsConf`. `startTexts`: the texts of that
-   *  file and its includes when the tunnel started. */
+   *  file and its includes when the nats-server started. */
   readonly tunnel?: {
     readonly natsConf: string;
     readonly startTexts: ReadonlyMap<string, string>;

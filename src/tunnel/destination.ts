@@ -143,10 +143,14 @@ export class Destination extends ResumableRemote<never> {
   }
 
   #inOrder(now: Millis): ServerUrl[] {
+    const hasLogin = this.#configured.some(({ user }) => user !== null);
     const rank = (url: ServerUrl): number => {
       const failedAt = this.#failedAt.get(urlKey(url)) ?? Number.NEGATIVE_INFINITY;
       const isAvoided = now - failedAt < AVOIDED_MILLIS;
-      return isAvoided ? AVOIDED_RANK + failedAt : (this.#uses.get(urlKey(url))?.size ?? 0);
+      if (isAvoided) return AVOIDED_RANK + failedAt;
+      // A learned URL has no login, and ours may be a hash.
+      const mayBeRefused = hasLogin && this.#learned.has(url);
+      return (mayBeRefused ? AVOIDED_RANK / 2 : 0) + (this.#uses.get(urlKey(url))?.size ?? 0);
     };
     return shuffled(this.tunnel.host.random, [...this.#urls]).sort((a, b) => rank(a) - rank(b));
   }

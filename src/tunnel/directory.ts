@@ -14,11 +14,6 @@ import type { Tunnel } from "./tunnel.ts";
  *  region again only with each new connection. */
 const UNLISTED_MILLIS = { refused: 30_000, gossip: 3_600_000 } as const;
 
-/** A region of gossip is forgotten after an outage of this length. The nats-server gives it up sooner, by
- *  `connect_retries`. This time is longer than the interval of Visits's questions, so that the region's
- *  return counts as growth there. */
-const FORGOTTEN_MILLIS: Millis = 900_000;
-
 export class Directory {
   readonly all = new Map<string, Destination>();
   /** Regions that the tunnel does not lead to. The detail is "refused" if the region tried to connect, and ""
@@ -70,12 +65,17 @@ export class Directory {
     tunnel.reviewPort(region);
   }
 
-  tick(now: Millis): void {
-    for (const region of this.all.values()) {
-      const isGone = !region.isConfigured && now - (region.outage.since ?? now) >= FORGOTTEN_MILLIS;
-      if (isGone && this.tunnel.connectionsOf(region.name, "inbound").length === 0) this.#remove(region);
-      else region.tick(now);
+  /** Forgets the regions of gossip that are down, and that the nats-server has given up by its
+   *  `connect_retries`. `known`: the regions that it still has. */
+  forgetExcept(known: ReadonlySet<string>): void {
+    for (const [name, region] of this.all) {
+      const isGone = !region.isConfigured && region.outage.attempts > 0 && !known.has(name);
+      if (isGone && this.tunnel.connectionsOf(name, "inbound").length === 0) this.#remove(region);
     }
+  }
+
+  tick(now: Millis): void {
+    for (const region of this.all.values()) region.tick(now);
     this.unlisted.forget(({ name, detail, lastAt }) => {
       const keptMillis = UNLISTED_MILLIS[detail === "refused" ? "refused" : "gossip"];
       return this.all.has(name) || now - lastAt >= keptMillis;

@@ -36,6 +36,8 @@ export interface TunnelHost extends SessionCore {
     setAccepting?(port: number | "listen", isAccepting: boolean): void;
     /** Opens a region's listener on the loopback hop, or closes it for null. Returns the error, or null. */
     readonly setEntrance?: ((region: string, entrance: HopEntrance | null) => string | null) | undefined;
+    /** The nats-server of this host has started again, and has read its file anew. */
+    serverRestarted?(): void;
   };
   readonly logins: {
     readonly passwords: {

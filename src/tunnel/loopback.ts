@@ -4,12 +4,20 @@
 import { digest } from "../lib/digest.ts";
 import type { ServerUrl } from "../sessions/dialing/server-url.ts";
 
-export const LOOPBACK_PORT = 7219;
+/** The default port of the tunnel's listeners. It is privileged, because servers without a tunnel learn
+ *  these addresses too, and dial them on their own hosts, where no user must be able to listen. */
+export const LOOPBACK_PORT = 722;
+
+/** A nats-server may lack the right to a privileged port. It tells nobody of its own address. */
+const PRIVILEGED_PORTS = 1_024;
+const SERVER_PORT = 7219;
 
 export interface LoopbackHop {
   /** Differs between the nats-servers of one machine, so that their addresses do not collide. */
   readonly salt: string;
   readonly port: number;
+  /** The name of the nats-server's own region. */
+  readonly own: string;
 }
 
 /** The addresses are those of 127.192.0.0/10, except the last, which is the broadcast address of 127/8. */
@@ -22,9 +30,13 @@ const IN_RANGE = /^127\.(?:19[2-9]|2\d\d)\.\d+\.\d+(?::\d+)?$/;
 const SPELLINGS = 32;
 
 /** Returns where the nats-server dials `region`. For its own region, returns where it listens. */
-export function hopAddress({ salt, port }: LoopbackHop, region: string): Pick<ServerUrl, "host" | "port"> {
+export function hopAddress(
+  { salt, port, own }: LoopbackHop,
+  region: string,
+): Pick<ServerUrl, "host" | "port"> {
   const index = Buffer.from(digest(salt, `${port}`, region), "base64url").readUInt32BE() % ADDRESS_COUNT;
-  return { host: `127.${192 + (index >> 16)}.${(index >> 8) & 0xff}.${index & 0xff}`, port };
+  const host = `127.${192 + (index >> 16)}.${(index >> 8) & 0xff}.${index & 0xff}`;
+  return { host, port: region === own && port < PRIVILEGED_PORTS ? SERVER_PORT : port };
 }
 
 /** Returns the region's address as `count` different texts `host:port`. They differ in the leading zeros of

@@ -2,10 +2,9 @@
 // *visit*: the tunnel logs in as an inbound gateway, and closes again.
 //
 // - The INFO of a visit gives the server a region's loopback URLs. The server's own file can have only a few,
-//   because a new JetStream counts each as a server. So a new server is visited in the second before it
-// dials. - The server answers each visit with all regions that it knows. That is the only way to learn of a
-// region
-//   that another server of the cluster has announced on a route.
+//   because a new JetStream counts each as a server. So a new server is visited before its first dial.
+// - The server answers each visit with all regions that it knows. That is the only way to learn that a route
+//   has announced a region, or that the server has given one up.
 //
 // Source: gateway.md §5.2. Specification: docs/develop/protocol/tunnel.md §5.
 
@@ -26,12 +25,14 @@ import type { Tunnel } from "./tunnel.ts";
 const ASKER = "isthmus-tunnel";
 
 /** A visit leaves three lines in the server's log, and makes it list its interest. So the tunnel asks when
- *  the super-cluster has grown: twice, since a route announces a region only after it was dialed. */
-const AFTER_GROWTH_MILLIS: readonly Millis[] = [1_000, 5_000];
+ *  the super-cluster has grown or a region has failed: twice, since the server needs some dials to react. */
+const AFTER_CHANGE_MILLIS: readonly Millis[] = [1_000, 5_000];
 
-/** It also asks at these intervals: seldom, or often while it has no outbound connection on which it could
- *  see the growth. */
-const ASK_MILLIS = { connected: 600_000, alone: 10_000 } as const;
+/** It also asks at these intervals: seldom, or often while the server's statistics may not show growth. */
+const ASK_MILLIS = { sure: 300_000, unsure: 10_000 } as const;
+
+/** A server publishes its statistics at least twice in this time. */
+const STATSZ_MILLIS: Millis = 60_000;
 
 const VISIT_MILLIS: Millis = 5_000;
 
@@ -43,8 +44,12 @@ export class Visits {
   #serverId = "";
   /** For each region: its `reconnects` when the running server was given its URLs. */
   #introduced = new WeakMap<Destination, number>();
-  /** The largest number of servers in the super-cluster since the last regular question. */
-  #serversMax = 0;
+  /** The number of servers in the last statistics, and their time. */
+  #servers = 0;
+  #countedAt: Millis = Number.NEGATIVE_INFINITY;
+  /** How many regions are down, and when one last was. A new server can hide behind one that has left. */
+  #regionsDown = 0;
+  #downAt: Millis = Number.NEGATIVE_INFINITY;
   #askedAt: Millis;
   #asksAt: Millis[] = [];
   /** The open visits, each with the time at which it is given up. */
@@ -60,9 +65,10 @@ export class Visits {
   /** The server has greeted a socket with this id, which is new after each of its starts. */
   reached(serverId: string, now: Millis): void {
     if (serverId === this.#serverId) return;
+    if (this.#serverId !== "") this.tunnel.host.world.serverRestarted?.();
     this.#serverId = serverId;
     this.#introduced = new WeakMap();
-    this.#serversMax = 0;
+    this.#servers = 0;
     this.#askSoon(now);
     this.tick(now);
   }
@@ -77,14 +83,14 @@ export class Visits {
     if (!STATSZ.test(latin1TextOf(buf, subjectFrom, subjectTo))) return;
     const found = /"active_servers": ?(\d+)/.exec(latin1TextOf(buf, payloadFrom, payloadFrom + size));
     const servers = Number(found?.[1] ?? 0);
-    if (servers <= this.#serversMax) return;
-    this.#serversMax = servers;
-    this.#askSoon(now);
+    if (servers > this.#servers) this.#askSoon(now);
+    this.#servers = servers;
+    this.#countedAt = now;
   }
 
   /** Keeps the time of the next question, so that steady growth cannot postpone it. */
   #askSoon(now: Millis): void {
-    const [first, ...later] = AFTER_GROWTH_MILLIS.map((millis) => now + millis);
+    const [first, ...later] = AFTER_CHANGE_MILLIS.map((millis) => now + millis);
     this.#asksAt = [Math.min(first!, this.#asksAt[0] ?? NEVER), ...later];
   }
 
@@ -95,16 +101,19 @@ export class Visits {
       if (session.closing !== null) this.#visits.delete(session);
     }
     if (cluster.state !== "connected") return;
-    let isAlone = true;
+    let down = 0;
     for (const region of regions.values()) {
-      if (this.tunnel.connectionsOf(region.name, "outbound").length > 0) isAlone = false;
+      if (region.outage.attempts > 0) down++;
+      else if (this.tunnel.connectionsOf(region.name, "outbound").length > 0) continue;
       // The server may have given up a region of gossip during an outage, so it is introduced again.
-      else if (region.outage.attempts === 0 && this.#introduced.get(region) !== region.reconnects)
-        this.#introduce(region);
+      else if (this.#introduced.get(region) !== region.reconnects) this.#introduce(region);
     }
+    if (down > this.#regionsDown) this.#askSoon(now);
+    if (down > 0) this.#downAt = now;
+    this.#regionsDown = down;
+    const isSure = now - this.#countedAt < STATSZ_MILLIS && now - this.#downAt >= STATSZ_MILLIS;
     if (now >= (this.#asksAt[0] ?? NEVER)) this.#asksAt.shift();
-    else if (now - this.#askedAt >= ASK_MILLIS[isAlone ? "alone" : "connected"]) this.#serversMax = 0;
-    else return;
+    else if (now - this.#askedAt < ASK_MILLIS[isSure ? "sure" : "unsure"]) return;
     this.#askedAt = now;
     this.#visit(ASKER, []);
   }
@@ -122,22 +131,28 @@ export class Visits {
       lineOf("INFO", new Map(), { server_id: name, gateway, gateway_urls: urls }),
       "PING\r\n",
     ];
+    const known = gateway === ASKER ? new Set<string>() : null;
     const greeted = (session: DialedSession, now: Millis): void => {
       this.#visits.set(session, now + VISIT_MILLIS);
       session.useServerLimits();
-      session.listener = (op, at) => this.#answered(session, op, at);
+      session.listener = (op, at) => this.#answered(session, op, known, at);
       this.reached(session.serverId, now);
     };
     new Dial(cluster, cluster.urls[0]!, { greeted, failed: () => cluster.probeSoon() }, lines.join(""));
   }
 
-  /** The gossip ends with the first INFO of another kind, which begins the interest, or else with the
-   *  PONG. */
-  #answered(session: DialedSession, op: Op, now: Millis): void {
+  /** The gossip ends with the first INFO of another kind, which begins the interest, or else with the PONG.
+   *  `known` collects its regions; null if it leaves out the region that is introduced. */
+  #answered(session: DialedSession, op: Op, known: Set<string> | null, now: Millis): void {
+    const { directory } = this.tunnel;
     const info = op === Op.Info ? session.readInfo("later") : null;
     const command = info === null ? 0 : number(info, "gateway_cmd");
-    if (op === Op.Pong || command > GOSSIP_COMMAND) session.close("Client Closed");
-    else if (command === GOSSIP_COMMAND)
-      this.tunnel.directory.learn(text(info!, "gateway"), realUrlsIn(info!), now);
+    if (command === GOSSIP_COMMAND) {
+      known?.add(text(info!, "gateway"));
+      directory.learn(text(info!, "gateway"), realUrlsIn(info!), now);
+    } else if (op === Op.Pong || command > GOSSIP_COMMAND) {
+      if (known !== null) directory.forgetExcept(known);
+      session.close("Client Closed");
+    }
   }
 }

@@ -22,7 +22,8 @@ async function check(files: Readonly<Record<string, string>>, environment = {}, 
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
   const [conf, written] = [join(folder, "nats.conf"), join(folder, "state", "nats.conf")];
   const added = "tunnel.yaml" in files ? ["-c", join(folder, "tunnel.yaml")] : [];
-  const words = ["tunnel", "run", "-t", "--json", "--nats-conf", conf, "--write", written, ...added, ...more];
+  const words = ["tunnel", "run", "-t", "--json", "--nats-conf", conf, "--write", written];
+  words.push("--loopback-port=7219", ...added, ...more);
   const { exitCode, stdout, stderr } = await commandLine(words, environment);
   return { exitCode, stdout, stderr: stderr.replaceAll(`${folder}/`, ""), conf, written, words };
 }
@@ -72,6 +73,15 @@ describeUnless(whyNoLinux(), "tunnel run", () => {
     const first = read();
     expect((await commandLine(words)).exitCode).toBe(0);
     expect(read()).toEqual(first);
+  });
+
+  test("by default, no other user of any host can listen at the URLs that the nats-server spreads", async () => {
+    const { words, written } = await check({ "nats.conf": gateway() });
+    const { stderr } = await commandLine(words.filter((word) => !word.startsWith("--loopback-port")));
+    // Without the right to a privileged port, the tunnel refuses.
+    if (stderr !== "") return expect(stderr).toContain("CAP_NET_BIND_SERVICE");
+    const ports = [...readFileSync(written, "utf8").matchAll(/nats:\/\/[\d.]+:(\d+)/g)];
+    expect(ports.map(([, port]) => Number(port) < 1_024)).toEqual([true, true]);
   });
 
   test("its own file adds rules to a listed region, and to one that gossip will announce", async () => {

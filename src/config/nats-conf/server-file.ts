@@ -11,6 +11,9 @@ import type { ClusterFile, ConfKey } from "./cluster-file.ts";
 /** The keys that say how the nats-server dials and writes. They stay as they are written. */
 const KEPT_KEYS = ["connect_retries", "connect_backoff", "write_deadline", "write_timeout"];
 
+/** While a region is down, a nats-server logs two lines a second for each URL, and a tunnel gives it many. */
+const REPORTS_LINE = "reconnect_error_reports: 30\n";
+
 /** The default of `lame_duck_duration`. Unit: milliseconds. */
 const LAME_DUCK_MILLIS = 120_000;
 
@@ -52,7 +55,7 @@ export function serverFileText(conf: ClusterFile, gateway: GatewayConfiguration,
   const included = relative(dirname(resolve(file.path)), resolve(conf.source.file));
   return `# Written by isthmus tunnel run at each start. Edit the included file instead.
 include ${quoted(included)}
-
+${conf.root.get("reconnect_error_reports").exists ? "" : REPORTS_LINE}
 ${block.name} {
 ${lines.map((line) => `  ${line}\n`).join("")}}
 `;

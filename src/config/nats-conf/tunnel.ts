@@ -28,7 +28,7 @@ const GATEWAY_KEYS = new Set([
 const ENTRY_KEYS = new Set(["name", "url", "urls", "tls"]);
 
 export interface TunnelFiles {
-  /** nats.conf as it was when the tunnel started, and as it is now. */
+  /** nats.conf as it was when the nats-server started, and as it is now. */
   readonly started: ClusterFile;
   readonly current: ClusterFile;
   /** The text of the YAML file; "" without one. */
@@ -51,7 +51,9 @@ export function readTunnel(files: TunnelFiles, source: ConfigurationSource): Loa
   const hop = hopOf(root.get("gateway"), loopbackPort);
   const gateway = withTls(root.get("gateway"), current.root.get("gateway"));
   if (!isDeepStrictEqual(plainOf(gateway), plainOf(current.root.get("gateway").value!)))
-    current.root.get("gateway").warn("has changes besides tls; they take effect when both programs restart");
+    current.root
+      .get("gateway")
+      .warn("has changes besides tls; they take effect when the nats-server restarts");
   const settings = settingsOf(started, gateway, hop);
   started.requireNoError();
   const parse = (locations: Locations): WrittenValue | null => {
@@ -129,7 +131,8 @@ function listenOf(gateway: ConfKey): { host: string; port: number } {
 function hopOf(gateway: ConfKey, port: number): LoopbackHop {
   const listen = listenOf(gateway);
   const host = isLoopback(listen.host) ? listen.host : "";
-  return { salt: `${gateway.get("name").text} ${host}:${listen.port}`, port };
+  const own = gateway.get("name").text;
+  return { salt: `${own} ${host}:${listen.port}`, port, own };
 }
 
 /** Returns a block with the `tls` of its current version, also in its entries. Whether there is TLS stays. */

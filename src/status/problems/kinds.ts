@@ -21,7 +21,7 @@ export const REMEDIES = {
   "cluster down":
     "check that the nats-server runs with the tunnel's file, or that those in gateway.tunnel.urls respond",
   "region without entry":
-    "add it to gateway.gateways of all tunnels of this region, with its urls and a tunnel_port, and reload",
+    "add it to gateway.gateways: in nats.conf, or with its tunnel_port at tunnels on hosts of their own",
   "system account unknown":
     "write the nats-servers' system account in gateway.tunnel.system_account, with an operator its public key, and restart",
   "account fills link":

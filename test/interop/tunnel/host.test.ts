@@ -37,13 +37,13 @@ async function expectPaths(hosts: readonly HostTunnel[]): Promise<void> {
 }
 
 /** Starts the one server of a region that is in no other file, and lists only these servers of east. */
-function startSouth(cluster: SuperCluster, known: readonly Member[]): Promise<Member> {
+function startSouth(cluster: SuperCluster, known: readonly Member[], name = "south-1"): Promise<Member> {
   const ports = freePorts();
   const { accounts, system_account } = known[0]!.config;
   const gateways = [{ name: "east", urls: known.map((each) => `nats://${loopback(each.ports.gateway)}`) }];
   const { advertise: _, ...like } = gatewayOf(known[0]!);
   const gateway = { ...like, name: "south", listen: loopback(ports.gateway), gateways };
-  return cluster.world.run("south-1", "2.15", { accounts, system_account, gateway }, ports);
+  return cluster.world.run(name, "2.15", { accounts, system_account, gateway }, ports);
 }
 
 describeUnless(whyNoTunnels() ?? whyNoLinux(), "tunnels beside their nats-servers", () => {
@@ -110,6 +110,33 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "tunnels beside their nats-server
       await cluster.world.client("south-1", { account: "APP" }),
     );
     expect(await connectionIds(cluster.servers())).toEqual(expect.arrayContaining(ids));
+  });
+
+  test("a region of gossip is forgotten when it has left, and found when it returns elsewhere", async () => {
+    await using cluster = new SuperCluster({ servers: 2, tunnels: 0, isSecure: true });
+    const [first, second] = cluster.hosts("east") as [HostTunnel, HostTunnel];
+    await Promise.all([second.enable(), cluster.world.startAll([first.server, ...cluster.servers("west")])]);
+    await cluster.linked(WAIT_MILLIS);
+    const regions = async () =>
+      (await monitor<Statusz>(second.tunnel, "statusz")).regions.map(({ name }) => name);
+    for (const name of ["south-1", "south-2"]) {
+      const south = await startSouth(cluster, [first.server], name);
+      await until("east-2 dials south", () => outbound(second.server, "south"), 30_000);
+      await south.stop();
+      await until("the tunnel forgets south", async () => !(await regions()).includes("south"), 30_000);
+    }
+  });
+
+  test("a password changes when the nats-server restarts, also if its tunnel does not", async () => {
+    await using cluster = await SuperCluster.up({ tunnels: "beside", isSecure: true });
+    const [[east], [west]] = [cluster.hosts("east"), cluster.hosts("west")] as [[HostTunnel], [HostTunnel]];
+    const changed = withGateway({ authorization: { user: "gateway", password: "the-next-password" } });
+    await east.server.edit(changed);
+    await east.server.restart();
+    await east.tunnel.process.logged(/Authorization Violation|Authentication Failure|wrong password/i);
+    await west.server.edit(changed);
+    await west.server.restart();
+    await cluster.linked(WAIT_MILLIS);
   });
 
   test("a server that no file lists takes over, and its certificate has only its name", async () => {

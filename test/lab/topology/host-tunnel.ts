@@ -5,6 +5,9 @@ import { commandFor, ISTHMUS_COMMAND, type Member } from "../member.ts";
 import { freePorts } from "../ports.ts";
 import type { Keys, World } from "./world.ts";
 
+/** The default port would need root. */
+export const HOP_PORT = 7219;
+
 export interface HostTunnelLayout {
   /** The file of `-c`. */
   readonly additions?: Keys;
@@ -29,7 +32,7 @@ export class HostTunnel {
     this.written = join(world.dir, `${server.name}.tunnel`, "nats.conf");
     const enter = server.command?.slice(0, -commandFor(server.kind).length) ?? [];
     const files = ["--nats-conf", server.file, "--write", this.written];
-    this.tunnel.command = [...enter, ...command, "tunnel", "run", ...files];
+    this.tunnel.command = [...enter, ...command, "tunnel", "run", ...files, `--loopback-port=${HOP_PORT}`];
   }
 
   get isEnabled(): boolean {

@@ -14,11 +14,8 @@ import type { Network } from "../network.ts";
 import { freePort, freePorts, loopback, type Ports } from "../ports.ts";
 import type { Site } from "../wan/wan.ts";
 import { accountsOf } from "./description.ts";
-import { HostTunnel } from "./host-tunnel.ts";
+import { HOP_PORT, HostTunnel } from "./host-tunnel.ts";
 import { type ClientOptions, World } from "./world.ts";
-
-/** The default of `--loopback-port`. */
-const HOP_PORT = 7219;
 
 const GATEWAY_LOGIN = { user: "gateway", password: "gateway-pass" };
 
