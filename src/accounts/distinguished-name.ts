@@ -10,7 +10,10 @@ interface Attribute {
 }
 
 /** The attributes that Go's crypto/x509 supports, in the order in which it formats them. */
-const GO_ORDER = ["SERIALNUMBER", "CN", "POSTALCODE", "STREET", "ST", "L", "OU", "O", "C"];
+const GO_ORDER = ["SERIALNUMBER", "CN", "OU", "O", "POSTALCODE", "STREET", "L", "ST", "C"];
+
+/** Of these, Go keeps only the last value. */
+const SINGLE = ["SERIALNUMBER", "CN"];
 
 /** OpenSSL's names for some of these attributes. */
 const SHORT: Readonly<Record<string, string>> = { STREETADDRESS: "STREET", "2.5.4.17": "POSTALCODE" };
@@ -25,12 +28,27 @@ export function nameKey(text: string): string | null {
   return names === null ? null : keyOf(names);
 }
 
-/** Like nameKey, but ignores attributes that Go does not support. */
-export function knownNameKey(text: string): string | null {
-  const known = (read(text) ?? [])
-    .map((name) => name.filter(({ type }) => GO_ORDER.includes(type)))
-    .filter((name) => name.length > 0);
-  return known.length === 0 ? null : keyOf(known);
+/** Like nameKey, for the subject of a certificate. Null if it has an attribute that nats-server cannot
+ *  compare, such as an e-mail address. */
+export function subjectKey(subject: string): string | null {
+  const names = read(subject);
+  const isKnown = names?.flat().every(({ type }) => type === "DC" || GO_ORDER.includes(type));
+  return isKnown ? keyOf(names!) : null;
+}
+
+/** Returns the texts of a certificate's subject that nats-server compares literally with a user name: the
+ *  attributes of GO_ORDER, first with the domain components appended. Source: checkClientTLSCertSubject. */
+export function subjectTexts(subject: string): string[] {
+  const attributes = (read(subject) ?? []).reverse().flat();
+  const valuesOf = (wanted: string): string[] =>
+    attributes.filter(({ type }) => type === wanted).map(({ value }) => value);
+  const parts = GO_ORDER.map((type) => {
+    const values = SINGLE.includes(type) ? valuesOf(type).slice(-1).filter(Boolean) : valuesOf(type);
+    return values.map((value) => `${type}=${value.replace(/[,+"\\<>;]|^[ #]| $/g, "\\$&")}`).join("+");
+  });
+  const known = parts.filter(Boolean).join(",");
+  const domain = valuesOf("DC").map((value) => `,DC=${value}`);
+  return [...new Set([known + domain.join(""), known])].filter(Boolean);
 }
 
 function keyOf(names: readonly RelativeName[]): string {

@@ -1,7 +1,7 @@
 // All spellings of a certificate's subject are equal, and different subjects are not.
 
 import { describe, expect, test } from "bun:test";
-import { knownNameKey, nameKey } from "../../src/accounts/distinguished-name.ts";
+import { nameKey } from "../../src/accounts/distinguished-name.ts";
 
 describe("a distinguished name is equal", () => {
   test.each([
@@ -47,11 +47,4 @@ test("invalid distinguished names are rejected", () => {
   ]) {
     expect([text, nameKey(text)]).toEqual([text, null]);
   }
-});
-
-test("attributes that nats-server ignores can be ignored", () => {
-  const seen = knownNameKey("emailAddress=b@x,DC=nats,DC=org,CN=bob,O=Acme");
-  expect(seen).toBe(nameKey("CN=bob,O=Acme")!);
-  expect(knownNameKey("DC=nats,DC=org")).toBeNull();
-  expect(knownNameKey("no name")).toBeNull();
 });

@@ -136,7 +136,7 @@ describe("with verify_and_map", () => {
   test("the user is the first matching name of the certificate, then its subject in any spelling", () => {
     expect(login(MAPPED, {}, certificateOf("CN=c,O=Acme", "nobody", "b.x", "a@x"))[0]).toBe("ACC b.x");
     expect(login(MAPPED, {}, certificateOf("CN=c,O=Acme", "nobody"))[0]).toBe("ACC O=Acme,CN=c");
-    expect(login(MAPPED, {}, certificateOf("CN=c,O=Acme,DC=org"))[0]).toBe("ACC O=Acme,CN=c");
+    expect(login(MAPPED, {}, certificateOf("CN=c,O=Acme,DC=org"))[0]).toBe("");
   });
 
   test("a certificate without a matching user is rejected, whatever CONNECT says", () => {

@@ -1,12 +1,12 @@
 // The configured accounts and users, and the check of a client's or leaf node's login against them.
 
-import { knownNameKey, nameKey } from "../../accounts/distinguished-name.ts";
+import { nameKey, subjectKey } from "../../accounts/distinguished-name.ts";
 import { verifyNonce } from "../../accounts/jwt/nkey.ts";
 import type { Credentials, Login, LoginAnswer } from "../../accounts/login.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import { hashBytes } from "../../lib/hash.ts";
 import type { NameTable } from "../../lib/intern.ts";
-import type { CertificateNames } from "../../sessions/common/transport.ts";
+import { alternativeNamesOf, type CertificateNames, userNamesOf } from "../../sessions/common/transport.ts";
 import type { LeafAuthorization } from "../../sessions/leaf/options.ts";
 import { type AccountMember, connectionTypeOf } from "./account-connections.ts";
 import type { AccountsOptions, UserOptions } from "./options.ts";
@@ -120,7 +120,7 @@ export class ConfiguredUsers {
     }
     if (own !== null && own.users.length > 0) {
       const user = mapsCertificates
-        ? ofCertificate(from.certificate, new Names(own.users))
+        ? new Names(own.users).first(userNamesOf(from.certificate))
         : own.users.find((each) => each.user === asked.user);
       return new UnknownUsers(own.users, this.names.seed).login(user, asked, matches, (known) =>
         this.#bound(known.user, known.account ?? own.account),
@@ -213,18 +213,22 @@ class Names<U extends { readonly user: string | null }> {
       if (key !== null && !this.subjects.has(key)) this.subjects.set(key, user);
     }
   }
+
+  /** The user of the first of these names that has one. */
+  first(names: readonly string[]): U | undefined {
+    return names.map((name) => this.plain.get(name)).find((user) => user !== undefined);
+  }
 }
 
-/** Tries the e-mail, DNS and URI names in this order, then the subject, then the subject reduced to the
- *  attributes that nats-server knows. */
+/** Tries the e-mail, DNS and URI names, then the subject in any spelling, then its literal texts. Users of
+ *  `leafnodes.authorization` and of gateways do not have the second step. */
 function ofCertificate<U extends { readonly user: string | null }>(
   certificate: CertificateNames | null,
-  { plain, subjects }: Names<U>,
+  names: Names<U>,
 ): U | undefined {
-  for (const name of certificate?.all ?? []) {
-    const user = plain.get(name);
-    if (user !== undefined) return user;
-  }
-  const subject = certificate?.subject ?? "";
-  return subjects.get(nameKey(subject) ?? "") ?? subjects.get(knownNameKey(subject) ?? "");
+  if (certificate === null) return undefined;
+  const { subject = "" } = certificate;
+  const key = subjectKey(subject);
+  const ofSubject = key === null ? undefined : (names.plain.get(subject) ?? names.subjects.get(key));
+  return names.first(alternativeNamesOf(certificate)) ?? ofSubject ?? names.first(userNamesOf(certificate));
 }

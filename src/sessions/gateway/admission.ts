@@ -3,7 +3,7 @@
 
 import { configuredFor, isOwnRegion, regionOf } from "../../lib/region-name.ts";
 import type { Connect } from "../../protocol/connect.ts";
-import type { CertificateNames } from "../common/transport.ts";
+import { type CertificateNames, userNamesOf } from "../common/transport.ts";
 import { entryOf, type GatewayOptions } from "./options.ts";
 
 /** The credentials that a gateway presented. */
@@ -84,7 +84,7 @@ export function loginRefusal(
   }
   const { user, password } = configuredFor(logins, asked.gateway) ?? options;
   if (verifyAndMap) {
-    const isNamed = user !== null && certificate?.all.includes(user);
+    const isNamed = user !== null && userNamesOf(certificate).includes(user);
     return isNamed ? null : denied("its certificate does not name authorization.user (verify_and_map)");
   }
   if (user === null) return null;

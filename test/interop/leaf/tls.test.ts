@@ -111,6 +111,22 @@ describeUnless(noCertificates, "leafs with TLS", () => {
         expect((await leafs(world.member("HUB"))).map(({ account }) => account)).toEqual(["RED"]);
         await allReach(await world.client("HUB", { account: "RED" }), await world.client("SPOKE"));
       });
+
+      test("verify_and_map compares a subject in Go's order only", async () => {
+        const users = [
+          { user: "O=Acme,CN=spoke", account: "BLUE" },
+          { user: "CN=spoke,O=Acme", account: "RED" },
+        ];
+        const tls = ours.tls("ordered", { subject: "/CN=spoke/O=Acme" });
+        world = await startPair(pair, {
+          hub: {
+            accounts: ["RED", "BLUE"],
+            leafnodes: { tls: { ...certificate.hub, verify_and_map: true }, authorization: { users } },
+          },
+          link: { remote: { tls } },
+        });
+        expect((await leafs(world.member("HUB"))).map(({ account }) => account)).toEqual(["RED"]);
+      });
     },
     (pair) => newest(pair) && mixed(pair),
   );

@@ -238,6 +238,17 @@ describeUnless(noCertificates, "clients with TLS", () => {
         }
       });
 
+      test("verify_and_map compares a subject with an unknown attribute only literally", async () => {
+        const users = ["CN=a,O=Acme", "O=Acme,CN=b", "emailAddress=x@y,CN=c,O=Acme"].map((user) => ({
+          user,
+        }));
+        await start({ ...server, verify_and_map: true }, { authorization: { users } });
+        const named = (name: string) =>
+          trusting(ours.tls(`mail-${name}`, { subject: `/O=Acme/CN=${name}/emailAddress=x@y` }));
+        await expectHeard(await client(named("a")));
+        for (const name of ["b", "c"]) await refused(named(name));
+      });
+
       test("verify_and_map accepts only users named by a certificate, whatever the client sends", async () => {
         const users = [{ user: "alice@example.org" }, { user: "bob", password: "secret" }];
         await start({ ...server, verify_and_map: true }, { authorization: { users } });

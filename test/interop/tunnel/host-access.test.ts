@@ -138,6 +138,33 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a tunnel beside a nats-server", 
     expect(await admitted(host, peers)).toEqual(expected);
   });
 
+  test.each([
+    ["CN=gw,O=Acme", ["first", "last", "domain", "mail", "twoNames", "oneRdn"]],
+    ["O=Acme,CN=gw", []],
+    ["CN=gw,O=Acme,DC=org,DC=acme", ["domain"]],
+    ["SERIALNUMBER=7,CN=\\#g\\,w,OU=b+OU=a,O=Acme,POSTALCODE=1,STREET=s,L=l,ST=t,C=DE", ["all"]],
+  ])("maps subjects to the user %s", async (user, expected) => {
+    const authority = new Authority(world.dir, "gateways");
+    const subjects = {
+      first: "/CN=gw/O=Acme",
+      last: "/O=Acme/CN=gw",
+      domain: "/DC=org/DC=acme/O=Acme/CN=gw",
+      mail: "/O=Acme/CN=gw/emailAddress=gw@example.com",
+      twoNames: "/CN=other/CN=gw/O=Acme",
+      oneRdn: "/CN=gw+O=Acme",
+      all: "/OU=b/CN=#g,w/L=l/C=DE/OU=a/street=s/O=Acme/ST=t/postalCode=1/serialNumber=7",
+    };
+    const peers = Object.entries(subjects).map(([name, subject]) => [
+      name,
+      { gateway: "west", tls: authority.tls(name, { subject }) },
+    ]);
+    const host = hostWith({
+      tls: { ...authority.tls("east"), verify_and_map: true },
+      authorization: { user },
+    });
+    expect(await admitted(host, Object.fromEntries(peers))).toEqual(expected);
+  });
+
   const hasIpv6 = networkInterfaces()["lo"]?.some(({ family }) => family === "IPv6") === true;
   test.each([
     ["127.0.0.2", ["127.0.0.2"]],
