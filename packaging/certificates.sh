@@ -82,7 +82,7 @@ for names in "$@"; do
   sign "$signer" 365 tls.crt "subjectAltName=${alternatives#,}" extendedKeyUsage=serverAuth,clientAuth
   cp ca.crt "$name/"
   [ -n "$region" ] || continue
-  # region.crt is self-signed, as a trust anchor must be. The chain in tls.crt has the same key, signed by ca.crt.
+  # region.crt is self-signed. The chain in tls.crt has the same key, signed by ca.crt.
   cp "$signer.crt" "$name/region.crt"
   quietly openssl req -new -key "$signer.key" -subj "/CN=Isthmus $region" -out "$name/request"
   sign ca 3650 intermediate basicConstraints=critical,CA:TRUE,pathlen:0 keyUsage=keyCertSign subjectKeyIdentifier=hash

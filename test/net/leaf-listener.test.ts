@@ -196,10 +196,10 @@ describeUnless(why, "leafs of our listener", () => {
       socket.write('CONNECT {"name":"S"}\r\n');
       const [answer] = await once(socket, "data");
       expect(`${answer}`).toBe(
-        "-ERR 'Your certificate is refused: unable to verify the first certificate'\r\n",
+        "-ERR 'Your certificate is refused: unable to get local issuer certificate'\r\n",
       );
       await once(socket, "close");
-      await expectRefused(rig.core, /unable to verify/);
+      await expectRefused(rig.core, /local issuer/);
     });
 
     test("if its certificate is not pinned", async () => {

@@ -54,9 +54,11 @@ const CIPHERS = [
 /** Version numbers of the TLS protocol. */
 const VERSIONS = { "1.2": 0x0303, "1.3": 0x0304 };
 
-/** The files as options of Bun and node:tls. */
+/** The files as options of Bun and node:tls. As in nats-server, each certificate of `ca` is a trust anchor,
+ *  also one that is not self-signed. */
 export function fileOptions({ cert, key, ca }: TlsFiles): { cert?: string; key?: string; ca?: string } {
-  return { ...(cert === null || key === null ? {} : { cert, key }), ...(ca === null ? {} : { ca }) };
+  const trusted = ca === null ? {} : { ca, allowPartialTrustChain: true };
+  return { ...(cert === null || key === null ? {} : { cert, key }), ...trusted };
 }
 
 /** Options for both ends of a connection. Some are missing in Bun's types. */

@@ -76,7 +76,7 @@ describeUnless(whyNoIsthmus() ?? why, "a server that is dialed by its address", 
       "altnames",
     ],
     ["has expired", { names: "IP:127.0.0.1", days: -1 }, false, "has expired"],
-    ["is from another authority", { names: "IP:127.0.0.1" }, true, "unable to verify"],
+    ["is from another authority", { names: "IP:127.0.0.1" }, true, "local issuer"],
   ])("is refused with a certificate that %s", async (_what, certified, isForeign, error) => {
     const authority = new Authority(dir, "authority");
     const issuer = isForeign ? new Authority(dir, "foreign") : authority;

@@ -165,6 +165,18 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a tunnel beside a nats-server", 
     expect(await admitted(host, Object.fromEntries(peers))).toEqual(expected);
   });
 
+  test("trusts an intermediate CA in ca_file, but not its root", async () => {
+    const root = new Authority(world.dir, "root");
+    const intermediate = new Authority(world.dir, "intermediate", root);
+    const peers = {
+      issued: { gateway: "west", tls: intermediate.tls("issued") },
+      ofRoot: { gateway: "west", tls: root.tls("ofRoot") },
+      ofSibling: { gateway: "west", tls: root.chained("ofSibling", "sha256") },
+      expired: { gateway: "west", tls: intermediate.tls("expired", { days: -1 }) },
+    };
+    expect(await admitted(hostWith({ tls: intermediate.tls("east") }), peers)).toEqual(["issued"]);
+  });
+
   const hasIpv6 = networkInterfaces()["lo"]?.some(({ family }) => family === "IPv6") === true;
   test.each([
     ["127.0.0.2", ["127.0.0.2"]],

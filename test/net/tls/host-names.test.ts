@@ -66,6 +66,6 @@ describeUnless(whyNoCertificates(), "the certificate of a dialed server", () => 
   test.each(["*.nats-headless", "nats-0.nats-headless"])("for %s must still verify", async (name) => {
     const [host, names] = ["nats-0.nats-headless", `DNS:${name}`];
     expect(await dial(host, { names, days: -1 })).toContain("has expired");
-    expect(await dial(host, { names }, true)).toContain("unable to verify");
+    expect(await dial(host, { names }, true)).toContain("local issuer");
   });
 });
