@@ -47,9 +47,11 @@ export class Authority {
   /** A tls block for a server at 127.0.0.1, with a certificate for both server and client use. */
   tls(holder: string, certified: Certified = {}): JsonObject {
     const { subject = `/CN=${holder}`, names = HERE, days = 30, digest = "sha256" } = certified;
+    const { usage = "extendedKeyUsage=serverAuth,clientAuth", isRsa = false } = certified;
+    const key = isRsa ? ["-newkey", "rsa:2048", "-nodes"] : FRESH_KEY;
     const file = (suffix: string) => join(this.#dir, `${this.#name}-${holder}.${suffix}`);
-    openssl(["req", ...FRESH_KEY, "-subj", subject, "-keyout", file("key"), "-out", file("csr")]);
-    const extensions = `subjectAltName=${names}\nextendedKeyUsage=serverAuth,clientAuth\n`;
+    openssl(["req", ...key, "-subj", subject, "-keyout", file("key"), "-out", file("csr")]);
+    const extensions = `subjectAltName=${names}\n${usage}\n`;
     const signer = ["-CA", this.certificate, "-CAkey", this.#key, "-CAcreateserial"];
     openssl(
       [
@@ -108,6 +110,9 @@ export interface Certified {
   readonly days?: number;
   /** The hash in its signature, as openssl names it. */
   readonly digest?: string;
+  /** Its usage extensions, in openssl's syntax. */
+  readonly usage?: string;
+  readonly isRsa?: boolean;
 }
 
 const FRESH_KEY = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"];

@@ -1,7 +1,7 @@
 // Finds out whether peers will refuse a certificate of this server, before a handshake shows it.
 
 import type { Millis } from "../../lib/clock.ts";
-import { leadsToAuthority, validityOf } from "../../net/tls/certificate.ts";
+import { leadsToAuthority, missingUsageOf, validityOf } from "../../net/tls/certificate.ts";
 import type { TlsFiles } from "../../net/tls/options.ts";
 import { isAddress } from "../../sessions/dialing/tls-name.ts";
 import type { TlsUse } from "./tls-contexts.ts";
@@ -20,6 +20,16 @@ export function checkReplacement(inUse: TlsFiles, next: TlsFiles, date: Millis):
   if (isForeign(next) && leadsToAuthority(inUse)) {
     throw new Error(`the certificate ${FOREIGN}; add its authority to ca_file on all servers first`);
   }
+}
+
+/**
+ * Throws an Error if a gateway's certificate would work with a nats-server, but fail each handshake with the
+ * Isthmus of another region. `who` is that of TlsUse.
+ */
+export function checkUsage({ who, tls }: Pick<TlsUse, "who" | "tls">, { cert }: TlsFiles): void {
+  const missing = cert !== null && who.startsWith("gateway") ? missingUsageOf(cert) : null;
+  if (missing === null) return;
+  throw new Error(`Isthmus in other regions would refuse ${tls.certFile}; issue it again with ${missing}`);
 }
 
 /**

@@ -7,6 +7,7 @@ import {
   aboutCertificate,
   certificateWarnings,
   checkReplacement,
+  checkUsage,
   dateProblem,
   dateText,
   dropsAuthority,
@@ -107,10 +108,11 @@ export class CertificateWatch {
   #renew(one: Shared): void {
     try {
       const renewed = one.uses
-        .map(({ tls, context }) => ({ context, options: tlsOptions(tls) }))
+        .map((use) => ({ ...use, options: tlsOptions(use.tls) }))
         .filter(({ context, options }) => !context.hasOptions(options));
-      for (const { context, options } of renewed) {
+      for (const { context, options, ...use } of renewed) {
         checkOptions(options);
+        checkUsage(use, options);
         checkReplacement(context.files, options, dateOf(this.clock));
       }
       this.replace(one.uses, () => {

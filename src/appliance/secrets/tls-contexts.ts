@@ -11,6 +11,7 @@ import type { ResolverTls } from "../../net/account-fetch.ts";
 import { TlsContext } from "../../net/tls/context.ts";
 import { checkOptions, type TlsFiles, type TlsOptions } from "../../net/tls/options.ts";
 import type { LeafTls, ListenerTls, TlsSettings } from "../../net/tls/settings.ts";
+import { checkUsage } from "./certificate-checks.ts";
 
 /** A tls block and its context. */
 export interface TlsUse {
@@ -115,6 +116,7 @@ export class TlsContexts implements TlsSettings {
     try {
       const options = tlsOptions(tls);
       checkOptions(options);
+      checkUsage({ who, tls }, options);
       const context = known ?? new TlsContext(options);
       if (!context.hasOptions(options)) this.#renewals.push(() => context.renew(options));
       this.uses.push({ who, tls, context, advertised });

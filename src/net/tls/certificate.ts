@@ -23,7 +23,7 @@ function addressInUrl(address: string): string {
   return address.includes(":") ? new URL(`http://[${address}]`).hostname.slice(1, -1) : address;
 }
 
-/** Returns the subject as nats-server writes it, last part first; "" if the certificate has none. Bun gives
+/** Returns the subject as in RFC 4514, last part first; "" if the certificate has none. Bun gives
  *  undefined for a missing subject, although its types say string. */
 export function subjectOf(certificate: X509Certificate): string {
   const { subject }: Partial<X509Certificate> = certificate;
@@ -84,6 +84,24 @@ function certificatesIn(pem: string | null): X509Certificate[] {
 function hasSigned(issuer: X509Certificate, certificate: X509Certificate): boolean {
   if (issuer.fingerprint256 === certificate.fingerprint256) return true;
   return certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
+}
+
+/** The first byte of the key usage extension, in DER read as Latin-1. Bun has no accessor for it. */
+const KEY_USAGE = /\x06\x03\x55\x1d\x0f(?:\x01\x01.)?\x04.\x03..(.)/s;
+const DIGITAL_SIGNATURE = 0x80;
+
+/** The OIDs of extended key usages. */
+const PURPOSES = { any: "2.5.29.37.0", needed: ["1.3.6.1.5.5.7.3.1", "1.3.6.1.5.5.7.3.2"] };
+
+/** Returns the usage that the first certificate in `pem` lacks, if nats-server accepts it from a peer and
+ *  Bun's TLS library does not; else null. */
+export function missingUsageOf(pem: string): string | null {
+  const { raw, keyUsage: purposes = [] } = new X509Certificate(pem);
+  const bits = KEY_USAGE.exec(raw.toString("latin1"))?.[1]?.charCodeAt(0) ?? DIGITAL_SIGNATURE;
+  if ((bits & DIGITAL_SIGNATURE) === 0) return "the key usage digitalSignature";
+  const reliesOnAny =
+    purposes.includes(PURPOSES.any) && PURPOSES.needed.some((oid) => !purposes.includes(oid));
+  return reliesOnAny ? "the extended key usages serverAuth and clientAuth" : null;
 }
 
 /** SHA-256 of the public key info, hex. */

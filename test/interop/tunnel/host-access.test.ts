@@ -177,6 +177,18 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a tunnel beside a nats-server", 
     expect(await admitted(hostWith({ tls: intermediate.tls("east") }), peers)).toEqual(["issued"]);
   });
 
+  test.each([
+    ["keyUsage=critical,keyEncipherment", "digitalSignature"],
+    ["extendedKeyUsage=anyExtendedKeyUsage", "serverAuth and clientAuth"],
+  ])("does not start with a certificate that has only %s", async (usage, missing) => {
+    const tls = new Authority(world.dir, "gateways").tls("east", { usage, isRsa: true });
+    const { server, tunnel } = hostWith({ tls });
+    await server.start();
+    const { exitCode, stderr } = Bun.spawnSync([...tunnel.command!, "-t"]);
+    expect(exitCode).toBe(1);
+    expect(`${stderr}`).toMatch(new RegExp(`${tls["cert_file"]}; issue it again with .*${missing}`));
+  });
+
   const hasIpv6 = networkInterfaces()["lo"]?.some(({ family }) => family === "IPv6") === true;
   test.each([
     ["127.0.0.2", ["127.0.0.2"]],
