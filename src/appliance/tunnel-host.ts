@@ -32,7 +32,8 @@ export async function prepareHost(
 ): Promise<(loaded: Loaded) => Loaded> {
   checkLoopbackHop(gateway);
   const listen = await boundAddress(gateway.listen);
-  const advertise = gatewayAddress({ listen, advertise: gateway.advertise });
+  // A nats-server advertises a name as it is written, and its certificate may be for that name only.
+  const advertise = gatewayAddress(gateway.listen.host === "0.0.0.0" ? { ...gateway, listen } : gateway);
   const [certFile, keyFile] = [`${path}.crt`, `${path}.key`];
   const before = readFile(path);
   if (resolve(path) === resolve(conf.source.file) || ("text" in before && !before.text.startsWith(OWN_FILE)))
@@ -46,7 +47,7 @@ export async function prepareHost(
     const next = loaded.configuration.gateway!;
     // The addresses stay those of the written file.
     const { hop, clusterUrls } = gateway.tunnel!;
-    const completed = { ...next, listen, tunnel: { ...next.tunnel!, hop, clusterUrls, hopTls } };
+    const completed = { ...next, listen, advertise, tunnel: { ...next.tunnel!, hop, clusterUrls, hopTls } };
     const serverName = loaded.configuration.serverName ?? hostname();
     return { ...loaded, configuration: { ...loaded.configuration, serverName, gateway: completed } };
   };

@@ -3,6 +3,7 @@
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { X509Certificate } from "node:crypto";
+import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { connect } from "node:net";
 import { networkInterfaces } from "node:os";
@@ -187,6 +188,23 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a tunnel beside a nats-server", 
     const { exitCode, stderr } = Bun.spawnSync([...tunnel.command!, "-t"]);
     expect(exitCode).toBe(1);
     expect(`${stderr}`).toMatch(new RegExp(`${tls["cert_file"]}; issue it again with .*${missing}`));
+  });
+
+  test("advertises the name on which it listens", async () => {
+    const host = hostWith({}, "localhost");
+    const advertised = async (): Promise<string> => {
+      const socket = connect(host.server.ports.gateway, "127.0.0.1");
+      const [info] = await within("INFO arrives", once(socket, "data"), 20_000).finally(() =>
+        socket.destroy(),
+      );
+      return JSON.parse(`${info}`.slice("INFO ".length)).gateway_url;
+    };
+    await host.server.start();
+    const plain = await advertised();
+    await host.enable();
+    await untilServing(host);
+    expect([plain, await advertised()]).toEqual([`localhost:${host.server.ports.gateway}`, plain]);
+    await host.server.process.logged(new RegExp(`Advertise address .* is set to ${plain}`));
   });
 
   const hasIpv6 = networkInterfaces()["lo"]?.some(({ family }) => family === "IPv6") === true;
