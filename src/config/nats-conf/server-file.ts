@@ -24,6 +24,8 @@ export interface ServerFile {
   readonly keyFile: string;
   /** The address at which other regions reach this host. */
   readonly advertise: BoundAddress;
+  /** The hosts in the regions' URLs that have exactly one address. */
+  readonly singleHosts: ReadonlySet<string>;
 }
 
 /** Returns the text of the file. It has no password: on the loopback hop, the certificate is the login. */
@@ -33,11 +35,16 @@ export function serverFileText(conf: ClusterFile, gateway: GatewayConfiguration,
   const block = conf.root.keys.find((key) => key.name.toLowerCase() === "gateway")!;
   const [certFile, keyFile] = [quoted(resolve(file.certFile)), quoted(resolve(file.keyFile))];
   const timeout = `timeout: ${authTimeoutMillis / 1_000}`;
-  // Each region keeps its number of URLs, because a new JetStream waits for as many servers.
+  // Each region keeps its number of URLs, because a new JetStream waits for as many servers. Up to 2.12 it
+  // counts their addresses instead, so a name with several or none stays. The server gets no further than
+  // the TLS handshake there, and learns the loopback URLs from the tunnel.
   const entries = remotes
     .filter(({ urls }) => urls.length > 0)
     .map((remote) => {
-      const urls = hopUrls(hop, remote.name, remote.urls.length).map((url) => quoted(`nats://${url}`));
+      const onHop = hopUrls(hop, remote.name, remote.urls.length);
+      const urls = remote.urls.map((url, at) =>
+        quoted(`nats://${file.singleHosts.has(url.host) ? onHop[at] : formatAddress(url)}`),
+      );
       return `  { name: ${quoted(remote.name)}, urls: [${urls.join(", ")}] }`;
     });
   const lines = [
