@@ -14,15 +14,11 @@ import type { Loaded } from "../config/read/read.ts";
 import { type BoundAddress, formatAddress } from "../config/schema/address.ts";
 import { causeOf, listenError } from "../lib/system-error.ts";
 import { issue, newKey } from "../net/tls/issue.ts";
-import { isAddress } from "../sessions/dialing/tls-name.ts";
 import { hopAddress } from "../tunnel/loopback.ts";
 import { gatewayAddress } from "./gateway-address.ts";
 
 /** The first line of each file that a tunnel has written begins with this. */
 const OWN_FILE = "# Written by isthmus";
-
-/** How long the start waits for the addresses of other regions. Unit: milliseconds. */
-const LOOKUP_MILLIS = 2_000;
 
 /**
  * Writes the nats-server's file to `path`, and the certificate of the loopback hop beside it. Returns a
@@ -43,8 +39,7 @@ export async function prepareHost(
   if (resolve(path) === resolve(conf.source.file) || ("text" in before && !before.text.startsWith(OWN_FILE)))
     throw new Error(`--write ${path}: a tunnel has not written this file; choose a new one`);
   keepCertificate(certFile, keyFile, hopAddress(gateway.tunnel!.hop!, gateway.name).host);
-  const singleHosts = await singleHostsOf(gateway);
-  replaceFile(path, serverFileText(conf, gateway, { path, certFile, keyFile, advertise, singleHosts }));
+  replaceFile(path, serverFileText(conf, gateway, { path, certFile, keyFile, advertise }));
   const files = { cert_file: certFile, key_file: keyFile, ca_file: certFile };
   const choices = { insecure: false, min_version: "1.3", allow_insecure_cipher_suites: false } as const;
   const hopTls = buildTls({ ...files, ...choices, timeout: gateway.authTimeoutMillis });
@@ -67,18 +62,6 @@ async function boundAddress({ host, port }: BoundAddress): Promise<BoundAddress>
     throw new Error(`gateway.listen: the host ${host} is not found: ${causeOf(error)}`);
   });
   return { host: (all.find(({ family }) => family === 4) ?? all[0]!).address, port };
-}
-
-/** Returns the hosts of the regions' URLs that are known to have exactly one address. */
-async function singleHostsOf({ remotes }: GatewayConfiguration): Promise<Set<string>> {
-  const single = new Set<string>();
-  const hosts = new Set(remotes.flatMap(({ urls }) => urls.map(({ host }) => host)));
-  const lookups = [...hosts].map(async (host) => {
-    if (isAddress(host) || (await Bun.dns.lookup(host, { backend: "system" })).length === 1) single.add(host);
-  });
-  const late = new Promise((resolve) => setTimeout(resolve, LOOKUP_MILLIS).unref());
-  await Promise.race([Promise.allSettled(lookups), late]);
-  return single;
 }
 
 /** The nats-server may be running and have its address, so the port is tried at another one. */

@@ -76,7 +76,7 @@ describeUnless(whyNoLinux(), "tunnel run", () => {
   });
 
   test("by default, no other user of any host can listen at the URLs that the nats-server spreads", async () => {
-    const { words, written } = await check({ "nats.conf": gateway() });
+    const { words, written } = await check({ "nats.conf": gateway().replaceAll("//w", "//192.0.2.") });
     const { stderr } = await commandLine(words.filter((word) => !word.startsWith("--loopback-port")));
     // Without the right to a privileged port, the tunnel refuses.
     if (stderr !== "") return expect(stderr).toContain("CAP_NET_BIND_SERVICE");

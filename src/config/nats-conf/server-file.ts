@@ -2,6 +2,7 @@
 // its `gateway` block: of two blocks with one name, the later one counts.
 
 import { dirname, relative, resolve } from "node:path";
+import { isAddress } from "../../sessions/dialing/tls-name.ts";
 import { hopAddress, hopUrls } from "../../tunnel/loopback.ts";
 import type { GatewayConfiguration } from "../blocks/gateway.ts";
 import { type BoundAddress, formatAddress, parseListen } from "../schema/address.ts";
@@ -24,8 +25,6 @@ export interface ServerFile {
   readonly keyFile: string;
   /** The address at which other regions reach this host. */
   readonly advertise: BoundAddress;
-  /** The hosts in the regions' URLs that have exactly one address. */
-  readonly singleHosts: ReadonlySet<string>;
 }
 
 /** Returns the text of the file. It has no password: on the loopback hop, the certificate is the login. */
@@ -36,14 +35,14 @@ export function serverFileText(conf: ClusterFile, gateway: GatewayConfiguration,
   const [certFile, keyFile] = [quoted(resolve(file.certFile)), quoted(resolve(file.keyFile))];
   const timeout = `timeout: ${authTimeoutMillis / 1_000}`;
   // Each region keeps its number of URLs, because a new JetStream waits for as many servers. Up to 2.12 it
-  // counts their addresses instead, so a name with several or none stays. The server gets no further than
-  // the TLS handshake there, and learns the loopback URLs from the tunnel.
+  // counts their addresses instead, so a name stays. The server gets no further than the TLS handshake
+  // there, and learns the loopback URLs from the tunnel.
   const entries = remotes
     .filter(({ urls }) => urls.length > 0)
     .map((remote) => {
       const onHop = hopUrls(hop, remote.name, remote.urls.length);
       const urls = remote.urls.map((url, at) =>
-        quoted(`nats://${file.singleHosts.has(url.host) ? onHop[at] : formatAddress(url)}`),
+        quoted(`nats://${isAddress(url.host) ? onHop[at] : formatAddress(url)}`),
       );
       return `  { name: ${quoted(remote.name)}, urls: [${urls.join(", ")}] }`;
     });

@@ -290,7 +290,7 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a tunnel beside a nats-server", 
 
     // A nats-server does not reload its gateway's login either.
     await server.edit(withGateway({ authorization: { user: "gateway", password: "new" } }));
-    await tunnel.process.logged(/take effect when both programs restart/, 30_000);
+    await tunnel.process.logged(/take effect when the nats-server restarts/, 30_000);
     expect((await asked(stays)).isAdmitted).toBe(true);
 
     await Bun.write(server.file, "gateway { name: ");
