@@ -13,14 +13,15 @@ import { Stage } from "../lib/staged.ts";
 import { NATS_VERSION, PRODUCT_VERSION } from "../lib/version.ts";
 import { OtherServers } from "../monitoring/common/other-servers.ts";
 import { runAtOnce } from "../monitoring/common/slices.ts";
-import type { MonitorSource } from "../monitoring/common/source.ts";
+import { isOfRouter, type MonitorSource } from "../monitoring/common/source.ts";
 import { History } from "../monitoring/history/history.ts";
 import { ProcessMeter } from "../monitoring/process-meter.ts";
 import { MonitorServer } from "../monitoring/server.ts";
 import { type SystemService, startSystemAccount } from "../monitoring/system-account/service.ts";
 import { Driver } from "../net/driver.ts";
 import { SYSTEM_SOCKETS } from "../net/link/sockets.ts";
-import { Core } from "../server/core.ts";
+import { type AnyCore, createCore } from "../server/any-core.ts";
+import type { Core } from "../server/core.ts";
 import { digestOfRules } from "../server/gateways/rules-digest.ts";
 import { wouldInterrupt } from "../server/interruptions.ts";
 import type { PlannedCause } from "../sidecar/failover/status.ts";
@@ -52,10 +53,11 @@ const STOP_GRACE_MILLIS = 2_000;
 
 /** The parts created from a configuration. */
 interface StartedParts {
-  readonly core: Core;
+  readonly core: AnyCore;
   /** Also serves the admin socket, with or without a monitoring port. */
   readonly monitor: MonitorServer;
-  readonly system: SystemService;
+  /** null in a tunnel. */
+  readonly system: SystemService | null;
   readonly losses: LossWatch;
 }
 
@@ -127,7 +129,7 @@ export class IsthmusServer {
     const { ports, use } = this.#listeners.stage(configuration, this.#tls);
     use();
     const credentials = this.#credentials.read(configuration);
-    const core = new Core(coreOptions(withPorts(configuration, ports), this.#serverId, credentials), {
+    const core = createCore(coreOptions(withPorts(configuration, ports), this.#serverId, credentials), {
       clock: this.#clock,
       random: this.#random,
       log,
@@ -144,22 +146,19 @@ export class IsthmusServer {
       serverRestarted: () => this.control.serverRestarted(),
       control: { reload: () => this.control.reloadError(), lameDuck: () => this.lameDuck() },
       ...accountSource(configuration.accounts.operator, log, (key, { jwt, why }) => {
-        this.core?.operator?.fetched(key, jwt, why);
+        this.router?.operator?.fetched(key, jwt, why);
         this.#driver.turn();
       }),
     });
     this.#driver.core = core;
-    logMachineWarnings(log, core);
+    if (!core.isTunnel) logMachineWarnings(log, core);
     const history = new History(core);
     this.control.history = history;
     const losses = new LossWatch(core, configuration);
     const source = this.#monitorSource(core, history, losses);
     const monitor = new MonitorServer(source);
-    const system = startSystemAccount(
-      source,
-      () => monitor.listener,
-      () => this.#driver.planTurn(),
-    );
+    const planTurn = () => this.#driver.planTurn();
+    const system = isOfRouter(source) ? startSystemAccount(source, () => monitor.listener, planTurn) : null;
     this.#started = { core, monitor, system, losses };
     if (configuration.admin !== null) {
       this.#adminSocket = new AdminSocket(configuration.admin, adminServer(this, monitor));
@@ -193,8 +192,13 @@ export class IsthmusServer {
   }
 
   /** The message core; null before the start. */
-  get core(): Core | null {
+  get core(): AnyCore | null {
     return this.#started?.core ?? null;
+  }
+
+  /** The same, but null in a tunnel. */
+  get router(): Core | null {
+    return this.core?.isTunnel === false ? this.core : null;
   }
 
   /** Internal state, for diagnosis. */
@@ -248,7 +252,8 @@ export class IsthmusServer {
     this.log.info("Entering lame duck mode, stop accepting new clients");
     for (const kind of ["client", "websocket", "leaf"] as const) this.#driver.stopListener(kind);
     const { core, system } = this.#started;
-    system.lameDuck();
+    if (core.isTunnel) return void this.stop();
+    system?.lameDuck();
     const { lameDuck } = this.#loaded.configuration;
     core.lameDuck(lameDuck, this.#clock.now(), () => void this.stop());
     this.#driver.planTurn();
@@ -332,7 +337,7 @@ export class IsthmusServer {
     this.#credentials.watch(credentials);
     core.reconfigure(options);
     this.#driver.limitRates();
-    for (const key of core.operator?.restore(accountFiles) ?? []) {
+    for (const key of this.router?.operator?.restore(accountFiles) ?? []) {
       changes.push({ key: `account ${key}`, what: "changed", effect: "now", ...CHECKS_AGAIN });
     }
     this.#driver.turn();
@@ -344,13 +349,13 @@ export class IsthmusServer {
   }
 
   /** Reads, writes and opens everything that the configuration needs. If it throws, nothing has changed. */
-  #prepare({ configuration: next }: Loaded, { core, monitor }: StartedParts) {
+  #prepare({ configuration: next }: Loaded, { monitor }: StartedParts) {
     this.requireRunning();
     const { configuration: before } = this.#loaded;
     const stage = new Stage();
     try {
       const { tls, credentials } = this.#checkFiles(next);
-      const accountFiles = core.operator?.resolver.read() ?? [];
+      const accountFiles = this.router?.operator?.resolver.read() ?? [];
       stage.add(this.#serverLog.stage(before.log, next.log));
       const monitoring = stage.add(monitor.stage(monitorOptions(next, tls)));
       const { ports } = stage.add(this.#listeners.stage(next, tls));
@@ -367,7 +372,7 @@ export class IsthmusServer {
     }
   }
 
-  #monitorSource(core: Core, history: History, { incidents }: LossWatch): MonitorSource {
+  #monitorSource(core: AnyCore, history: History, { incidents }: LossWatch): MonitorSource {
     const meter = new ProcessMeter();
     return {
       core,

@@ -4,7 +4,7 @@
 import type { AppliedPlan } from "../config/plan.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
 import type { Log } from "../lib/log.ts";
-import type { Core } from "../server/core.ts";
+import type { AnyCore } from "../server/any-core.ts";
 import type { Pair } from "../sidecar/failover/failover.ts";
 import { lossLine } from "../sidecar/failover/status.ts";
 import type { SwitchoverResult } from "./switch-over.ts";
@@ -26,8 +26,8 @@ export interface ReloadingServer {
  * other regions. A reload must wait for its end, because the reload could not apply new rules to these
  * groups. The wait ends, because each step of a switchover has a time limit.
  */
-export function isInSwitchover({ pair, switchoverGroups }: Core): boolean {
-  return pair !== null && pair.deadline !== NEVER && switchoverGroups.size > 0;
+export function isInSwitchover(core: AnyCore): boolean {
+  return core.pair !== null && core.pair.deadline !== NEVER && core.switchoverGroups.size > 0;
 }
 
 /**

@@ -9,7 +9,7 @@ import type { Millis } from "../lib/clock.ts";
 import type { Log } from "../lib/log.ts";
 import { TimeBudget } from "../monitoring/common/time-budget.ts";
 import type { History } from "../monitoring/history/history.ts";
-import type { Core } from "../server/core.ts";
+import type { AnyCore } from "../server/any-core.ts";
 import { ruleTrialOf } from "../status/traffic/rule-trial.ts";
 import { SecretWatch } from "./secrets/secret-watch.ts";
 
@@ -35,7 +35,7 @@ type ReloadResult = AppliedPlan | { readonly diagnostics: readonly Diagnostic[] 
 interface Controlled {
   readonly log: Log;
   /** null before the start. */
-  readonly core: Core | null;
+  readonly core: AnyCore | null;
   /** Throws an Error if the server is shutting down. */
   requireRunning(): void;
   /** Applies a configuration completely or not at all. Throws an Error with the reason. */

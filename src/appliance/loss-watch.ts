@@ -2,7 +2,7 @@
 
 import type { Configuration } from "../config/blocks/config.ts";
 import type { Millis } from "../lib/clock.ts";
-import type { Core } from "../server/core.ts";
+import type { AnyCore } from "../server/any-core.ts";
 import { Incidents } from "../status/incidents/incidents.ts";
 import { type StateFile, stateFileOf } from "./state-file.ts";
 
@@ -14,7 +14,7 @@ export class LossWatch {
   readonly #timer: Timer;
 
   /** Reads the state file, and begins to check. */
-  constructor(core: Core, configuration: Configuration) {
+  constructor(core: AnyCore, configuration: Configuration) {
     this.incidents = new Incidents(core);
     this.#file = stateFileOf(configuration, core, this.incidents);
     this.#file?.restore();

@@ -6,14 +6,16 @@ import type { Configuration } from "../config/blocks/config.ts";
 import { NEVER } from "../lib/clock.ts";
 import type { Driver } from "../net/driver.ts";
 import { tryGatewayHandshake } from "../net/gateway-dialer.ts";
+import type { AnyCore } from "../server/any-core.ts";
 import type { Core } from "../server/core.ts";
+import type { TunnelCore } from "../server/tunnel-core.ts";
 import { tlsNameOf } from "../sessions/dialing/tls-name.ts";
 import type { ProbeTarget } from "../status/login-probes.ts";
 import { isAccountUp } from "../status/problems/links.ts";
-import { outageAt, socketsTo } from "../status/tunnel-outages.ts";
+import { outageAt, socketsTo } from "../tunnel/outages.ts";
 
-export function probeTargets(core: Core, driver: Driver, configuration: Configuration): ProbeTarget[] {
-  const gateways = [...ownGateways(core, driver), ...tunnelDestinations(core, driver)];
+export function probeTargets(core: AnyCore, driver: Driver, configuration: Configuration): ProbeTarget[] {
+  const gateways = core.isTunnel ? tunnelDestinations(core, driver) : ownGateways(core, driver);
   return [...hubs(core, configuration), ...gateways.filter(({ peer }) => driver.gatewayTls(peer).context)];
 }
 
@@ -21,7 +23,7 @@ export function probeTargets(core: Core, driver: Driver, configuration: Configur
  * Returns one target for all remotes that have the same TLS files and URLs. It uses the `inspect` remote's
  * login if possible, because the hub sends little interest to that login.
  */
-function hubs({ leafs }: Core, { leaf }: Configuration): ProbeTarget[] {
+function hubs({ leafs }: AnyCore, { leaf }: Configuration): ProbeTarget[] {
   const targets = new Map<string, ProbeTarget>();
   for (const remote of leafs?.remotes.all ?? []) {
     const { session, options, name: peer } = remote;
@@ -46,9 +48,8 @@ function ownGateways({ remotes }: Core, driver: Driver): ProbeTarget[] {
 /**
  * Includes destinations without an open connection, because the tunnel must be able to dial them at any time.
  */
-function tunnelDestinations({ tunnel }: Core, driver: Driver): ProbeTarget[] {
-  const all = tunnel === null ? [] : [tunnel.cluster, ...tunnel.regions.values()];
-  return all.flatMap((destination) => {
+function tunnelDestinations({ tunnel }: TunnelCore, driver: Driver): ProbeTarget[] {
+  return [tunnel.cluster, ...tunnel.regions.values()].flatMap((destination) => {
     if (outageAt(destination) !== null) return [];
     const { name, outage, urls } = destination;
     const sockets = socketsTo(destination);

@@ -6,10 +6,9 @@ import { open, rename, rm, utimes } from "node:fs/promises";
 import { join } from "node:path";
 import type { Configuration } from "../config/blocks/config.ts";
 import type { Millis } from "../lib/clock.ts";
-import type { Core } from "../server/core.ts";
+import type { AnyCore } from "../server/any-core.ts";
 import type { Duty, Incidents } from "../status/incidents/incidents.ts";
 import { readState, STATE_BYTES_MAX, stateText } from "../status/incidents/saved-state.ts";
-import { gatewayOptionsOf, updateCounts, usageOf } from "../status/region-links.ts";
 
 const FILE_NAME = "isthmus-state.json";
 
@@ -26,10 +25,10 @@ const STOP_MILLIS: Millis = 2_000;
 /** Returns null without a state folder. */
 export function stateFileOf(
   { stateDir, serverName }: Pick<Configuration, "stateDir" | "serverName">,
-  core: Core,
+  core: AnyCore,
   incidents: Incidents,
 ): StateFile | null {
-  const owner = `${gatewayOptionsOf(core)?.identity.gateway ?? ""} ${serverName ?? ""}`;
+  const owner = `${core.regions.options?.identity.gateway ?? ""} ${serverName ?? ""}`;
   return stateDir === null ? null : new StateFile(join(stateDir, FILE_NAME), owner, core, incidents);
 }
 
@@ -43,7 +42,7 @@ export class StateFile {
   constructor(
     private readonly path: string,
     private readonly owner: string,
-    private readonly core: Core,
+    private readonly core: AnyCore,
     private readonly incidents: Incidents,
   ) {}
 
@@ -55,7 +54,7 @@ export class StateFile {
       const state = readState(text, this.owner);
       incidents.log.learn(state.incidents);
       incidents.restarted({ ...state, aliveAt: modifiedAt });
-      if (gatewayOptionsOf(core) !== null) usageOf(core).restore(state.usage);
+      if (core.regions.options !== null) core.regions.usage.restore(state.usage);
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException;
       if (code === "ENOENT" || code === "ENOTDIR") return;
@@ -91,8 +90,8 @@ export class StateFile {
     const { core, owner, path } = this;
     const { log } = this.incidents;
     this.#saved = { at: core.now(), version: log.version, duty };
-    updateCounts(core);
-    const usage = gatewayOptionsOf(core) === null ? [] : usageOf(core).rows();
+    core.regions.updateCounts();
+    const usage = core.regions.options === null ? [] : core.regions.usage.rows();
     const text = stateText({ owner, duty, hasStopped, incidents: log.all, usage });
     const written = (): void => {
       if (this.#isFailing) core.world.log.info(`The state file ${path} is written again`);

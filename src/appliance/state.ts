@@ -2,9 +2,9 @@
 
 import { pick } from "../monitoring/common/pick.ts";
 import type { Sliced } from "../monitoring/common/slices.ts";
+import type { AnyCore } from "../server/any-core.ts";
 import type { Core } from "../server/core.ts";
 import type { Session } from "../sessions/common/session.ts";
-import { connectionsOf } from "../status/region-links.ts";
 import type { IsthmusServer } from "./appliance.ts";
 
 /** Maximum number of connections listed, those with the most pending bytes first. */
@@ -27,23 +27,30 @@ export function* stateOf(appliance: IsthmusServer): Sliced<object> {
   };
 }
 
-function* coreState(core: Core): Sliced<object> {
+function* coreState(core: AnyCore): Sliced<object> {
   const sessions = [...core.sessions.values()];
   const waiting = yield* pick(sessions, {
     order: [({ egress }) => egress.pendingBytes],
     limit: SESSIONS_MAX,
   });
-  const gateways = connectionsOf(core);
+  const gateways = core.regions.connections;
   const outbound = gateways.filter(({ direction }) => direction === "outbound").length;
   return {
     connections: sessions.length,
-    clients: core.clients.all.size,
     inbound_gateways: gateways.length - outbound,
     outbound_gateways: outbound,
-    leafs: core.leafs?.all.size ?? 0,
     dirty_egress: core.dirties.list.length,
-    reaper_idle: core.cleanup.isIdle,
     lost_bytes: core.past.lostBytes,
+    ...(core.isTunnel ? {} : yield* routerState(core)),
+    sessions: waiting.items.map((session) => sessionState(session, core.now())),
+  };
+}
+
+function* routerState(core: Core): Sliced<object> {
+  return {
+    clients: core.clients.all.size,
+    leafs: core.leafs?.all.size ?? 0,
+    reaper_idle: core.cleanup.isIdle,
     interest: {
       rows: core.store.rows(),
       accounts: core.users.own.size,
@@ -53,7 +60,6 @@ function* coreState(core: Core): Sliced<object> {
       cached_answers: core.forwarder.cache.count,
       mapped_replies_lost: core.forwarder.lostResponses,
     },
-    sessions: waiting.items.map((session) => sessionState(session, core.now())),
   };
 }
 

@@ -3,6 +3,7 @@
 import type { Clock, Millis } from "../lib/clock.ts";
 import type { Core } from "../server/core.ts";
 import { peerWithOtherRules } from "../server/gateways/rules-digest.ts";
+import type { TunnelCore } from "../server/tunnel-core.ts";
 import type { MessageLoss, PlannedCause } from "../sidecar/failover/status.ts";
 
 /**
@@ -29,14 +30,15 @@ export interface SwitchoverResult {
  * take over after the stop anyway.
  */
 export async function switchOver(
-  core: Pick<Core, "pair" | "tunnel" | "gateways" | "rulesDigest"> | null,
+  core: Pick<Core, "isTunnel" | "pair" | "gateways" | "rulesDigest"> | TunnelCore | null,
   cause: PlannedCause,
   clock: Clock,
   planTurn: () => void,
   rules?: string,
 ): Promise<SwitchoverResult> {
+  if (core?.isTunnel) return { refusal: TUNNELS_ARE_ACTIVE, loss: null };
   const pair = core?.pair ?? null;
-  if (pair === null) return { refusal: core?.tunnel ? TUNNELS_ARE_ACTIVE : NO_STANDBY, loss: null };
+  if (pair === null) return { refusal: NO_STANDBY, loss: null };
   while (pair.isSwitchingOver && pair.status.role === "joining") await Bun.sleep(LOOK_MILLIS);
   const wanted = rules ?? core!.rulesDigest.of(core!.gateways!.options);
   const standby = pair.status.role === "active" ? peerWithOtherRules(pair, wanted, clock.now()) : null;

@@ -1,7 +1,7 @@
 // A tap on a connection as JSON lines, for the admin socket. It ends when the client disconnects.
 
 import { dateOf } from "../lib/clock.ts";
-import type { Core } from "../server/core.ts";
+import type { AnyCore } from "../server/any-core.ts";
 import { Tap, type TapOptions, type TapSink } from "../server/tap.ts";
 import type { TapEvent } from "../server/tap-events.ts";
 
@@ -24,7 +24,10 @@ const TAPS_MAX = 4;
 export class Taps {
   #open = 0;
 
-  open(core: Core | null, options: TapStreamOptions): ReadableStream<Uint8Array> | { readonly why: string } {
+  open(
+    core: AnyCore | null,
+    options: TapStreamOptions,
+  ): ReadableStream<Uint8Array> | { readonly why: string } {
     if (this.#open >= TAPS_MAX) return { why: `the limit of ${TAPS_MAX} taps is reached` };
     const stream = core === null ? null : tapStream(core, options, () => this.#open--);
     if (stream === null)
@@ -36,7 +39,7 @@ export class Taps {
 
 /** null if there is no such link. `done` is called once, at the end. */
 function tapStream(
-  core: Core,
+  core: AnyCore,
   options: TapStreamOptions,
   done: () => void,
 ): ReadableStream<Uint8Array> | null {

@@ -6,8 +6,10 @@ import type { Accstatz } from "../monitoring-api/shapes/clients.ts";
 import { jsonInSlices } from "./common/answer-text.ts";
 import { declared, type GivenOptions, NO_OPTIONS, type Option } from "./common/options.ts";
 import { type BodyShape, RequestError } from "./common/request-body.ts";
+import { head } from "./common/response.ts";
 import type { Sliced } from "./common/slices.ts";
 import type { MonitorListener, MonitorSource } from "./common/source.ts";
+import { isOfRouter, type RouterSource } from "./common/source.ts";
 import { ACCOUNTZ_OPTIONS, accountDetail, accountz } from "./endpoints/accountz.ts";
 import { ACCSTATZ_OPTIONS, accstatz } from "./endpoints/accstatz.ts";
 import { CONNZ_OPTIONS, connz } from "./endpoints/connz.ts";
@@ -19,7 +21,7 @@ import { LEAFZ_OPTIONS, leafz } from "./endpoints/leafz.ts";
 import { ROUTEZ_OPTIONS, routez } from "./endpoints/routez.ts";
 import { SERVERSZ_OPTIONS, serversz } from "./endpoints/serversz.ts";
 import { statusz } from "./endpoints/statusz.ts";
-import { SUBSZ_OPTIONS, subsz } from "./endpoints/subsz.ts";
+import { SUBSZ_OPTIONS, sublistStats, subsz } from "./endpoints/subsz.ts";
 import { TRAFFICZ_OPTIONS, trafficz } from "./endpoints/trafficz.ts";
 import {
   debugVars,
@@ -82,6 +84,9 @@ const HTML = "text/html; charset=utf-8";
 const TEXT = "text/plain; charset=utf-8";
 export const JSON_TYPE = "application/json";
 
+const NO_CONNECTIONS = { num_connections: 0, total: 0, connections: [] };
+const NO_LEAFS = { leafnodes: 0, leafs: [], remotes: [] };
+
 export const REQUESTS: readonly MonitorRequest[] = [
   row({ path: "/" }, NO_OPTIONS, (_source, _options, { listener }) => indexPage(listener.basePath)),
   row({ path: "/statusz", title: "Regions and problems" }, NO_OPTIONS, statusz),
@@ -89,13 +94,29 @@ export const REQUESTS: readonly MonitorRequest[] = [
     varz(source, listener),
   ),
   row({ path: "/gatewayz", title: "Gateways", server: "GATEWAYZ" }, GATEWAYZ_OPTIONS, gatewayz),
-  row({ path: "/connz", title: "Connections", server: "CONNZ" }, CONNZ_OPTIONS, connz),
-  row({ path: "/subsz", title: "Subscriptions", server: "SUBSZ" }, SUBSZ_OPTIONS, subsz),
-  row({ path: "/accountz", title: "Accounts", server: "ACCOUNTZ" }, ACCOUNTZ_OPTIONS, accountz),
+  row(
+    { path: "/connz", title: "Connections", server: "CONNZ" },
+    CONNZ_OPTIONS,
+    ofRouter(connz, NO_CONNECTIONS),
+  ),
+  row(
+    { path: "/subsz", title: "Subscriptions", server: "SUBSZ" },
+    SUBSZ_OPTIONS,
+    ofRouter(subsz, sublistStats(0)),
+  ),
+  row(
+    { path: "/accountz", title: "Accounts", server: "ACCOUNTZ" },
+    ACCOUNTZ_OPTIONS,
+    ofRouter(accountz, { accounts: [] }),
+  ),
   row({ path: "/accstatz", title: "Account statistics" }, ACCSTATZ_OPTIONS, accstatz),
   row({ server: "ACCSTATZ", account: "PING.STATZ" }, ACCSTATZ_OPTIONS, accstatzUnlessEmpty),
-  row({ path: "/routez", title: "Routes", server: "ROUTEZ" }, ROUTEZ_OPTIONS, routez),
-  row({ path: "/leafz", title: "Leaf nodes", server: "LEAFZ" }, LEAFZ_OPTIONS, leafz),
+  row(
+    { path: "/routez", title: "Routes", server: "ROUTEZ" },
+    ROUTEZ_OPTIONS,
+    ofRouter(routez, { num_routes: 0, routes: [] }),
+  ),
+  row({ path: "/leafz", title: "Leaf nodes", server: "LEAFZ" }, LEAFZ_OPTIONS, ofRouter(leafz, NO_LEAFS)),
   row({ path: "/serversz", title: "Servers of the super-cluster" }, SERVERSZ_OPTIONS, serversz),
   row({ path: "/eventz", title: "Events" }, NO_OPTIONS, eventz),
   // The JSON is not indented, because that would put each number on its own line.
@@ -146,8 +167,8 @@ export function requestAt(path: string): MonitorRequest | undefined {
 }
 
 /** Builds a response. It is a generator if the response has a long list, and otherwise a plain function. */
-type Show<T> = (
-  source: MonitorSource,
+type Show<T, Source = MonitorSource> = (
+  source: Source,
   options: T,
   context: RequestContext,
 ) => Sliced<object | null> | object | null;
@@ -161,6 +182,13 @@ function row<T>(names: RequestNames, options: Option<T> & BodyShape, show: Show<
       return shown instanceof Iterator ? yield* shown as Sliced<object | null> : shown;
     },
   };
+}
+
+/** Shows what only a router has. A tunnel answers with the fields of `empty`, so that tools need not know
+ *  what they ask. */
+function ofRouter<T>(show: Show<T, RouterSource>, empty: object): Show<T> {
+  return (source, options, context) =>
+    isOfRouter(source) ? show(source, options, context) : { ...head(source), ...empty };
 }
 
 function probe<T>(
@@ -179,10 +207,10 @@ function probe<T>(
 function ofAccount<T>(
   name: string,
   options: Option<T> & BodyShape,
-  show: Show<NoInfer<T> & { readonly account: string }>,
+  show: Show<NoInfer<T> & { readonly account: string }, RouterSource>,
 ): MonitorRequest {
   return row({ account: `*.${name}` }, options, (source, read, context) =>
-    show(source, { ...read, account: context.account }, context),
+    isOfRouter(source) ? show(source, { ...read, account: context.account }, context) : null,
   );
 }
 

@@ -1,6 +1,7 @@
 // Drives the core with real sockets and timers. Opens listeners and outbound connections, and flushes all
 // output at the end of each event loop turn.
 
+import { assert } from "../lib/assert.ts";
 import type { Clock, Millis } from "../lib/clock.ts";
 import { configuredFor } from "../lib/region-name.ts";
 import { type PortOwner, type Staged, takePort } from "../lib/staged.ts";
@@ -23,7 +24,7 @@ import { Listener } from "./listener.ts";
 import { ConnectionRates } from "./rate-limit.ts";
 import { ResumableLinks } from "./resumable-links.ts";
 import { dialRoute } from "./route-dialer.ts";
-import type { LeafDialTarget, ServerCore } from "./server-core.ts";
+import type { LeafDialTarget, RouterCore, ServerCore } from "./server-core.ts";
 import { ServerLinks } from "./server-links.ts";
 import { Ticker, type TickerHost } from "./ticker.ts";
 import { TlsContext, type TlsDetails } from "./tls/context.ts";
@@ -87,6 +88,12 @@ export class Driver implements TickerHost {
     this.resumableLinks = new ResumableLinks(this);
     this.#serverLinks = new ServerLinks(sockets, clock);
     this.#ticker = new Ticker(clock, this);
+  }
+
+  /** The core, for connections that only a router has. */
+  get router(): RouterCore {
+    assert("acceptClient" in this.core, "a tunnel has only gateway connections");
+    return this.core as RouterCore;
   }
 
   /** Applies new TLS settings to new connections, and closes open connections that they would refuse. */
@@ -286,7 +293,7 @@ export class Driver implements TickerHost {
     // Deferred input is read after the flush, so that it does not delay messages that are ready to be sent.
     if (!this.#deferred.isIdle) this.#deferred.read(this.clock.now() - begun);
     this.inputBudget.renew();
-    const isCleaning = this.core.cleanup.step();
+    const isCleaning = this.core.cleanup?.step() ?? false;
     const hasMore = isCleaning || list.length > 0 || !this.#deferred.isIdle || !this.outputBudget.isIdle;
     if (hasMore) this.planTurn();
     return hasMore;

@@ -10,8 +10,7 @@ import { addressOf, localAddressOf } from "./socket-handlers.ts";
 
 /** Reports the result by calling the core's dialed() or dialFailed(), exactly once. */
 export function dialGateway(driver: Driver, request: DialRequest): void {
-  const { clock } = driver;
-  const core = driver.core.tunnel ?? driver.core;
+  const { clock, core } = driver;
   const { context } = driver.gatewayTls(request.remote);
   const tls = context && { context, names: [request.tlsName, request.url.host] as const };
   const attempt = new DialAttempt(driver, request, (why) => core.dialFailed(request, why, clock.now()));

@@ -30,7 +30,7 @@ export class LeafDialer {
   ) {
     this.#names = [request.tlsName, request.url.host];
     this.#attempt = new DialAttempt(driver, request.remote, (why) =>
-      driver.core.leafDialFailed(request, why, driver.clock.now()),
+      driver.router.leafDialFailed(request, why, driver.clock.now()),
     );
   }
 
@@ -86,7 +86,7 @@ export class LeafDialer {
     if (secure) link.tls = hub.detailsOf(socket);
     else link.startTls = () => this.#startTls(socket);
     link.startResumable = () => driver.resumableLinks.begin(link);
-    const session = driver.core.leafDialed(request, addressOf(socket), driver.clock.now(), {
+    const session = driver.router.leafDialed(request, addressOf(socket), driver.clock.now(), {
       secure,
       webSocket: false,
       certificate: secure ? hub.namesOf(socket) : null,

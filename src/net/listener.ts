@@ -174,7 +174,7 @@ export class Listener implements PortOwner {
     const { clock, core, connectionRates, descriptors } = this.driver;
     const rate = connectionRates[this.kind];
     // A tunnel dials a second socket for each accepted one, and that dial must not fail or take the reserve.
-    if (descriptors.isReserved(fdOf(socket) * (core.tunnel ? 2 : 1))) {
+    if (descriptors.isReserved(fdOf(socket) * (core.socketsPerPeer ?? 1))) {
       descriptors.logRefusal(clock.now(), core.world.log);
       rate.refused++;
       // Closed without an error message: waiting for the peer to read it would keep the descriptor in use.
@@ -223,12 +223,11 @@ export class Listener implements PortOwner {
   protected session(address: Address, transport: SessionTransport): Session {
     const { core, clock } = this.driver;
     const now = clock.now();
-    if (this.kind === "client") return core.acceptClient(address, now, transport);
-    if (this.kind === "gateway" && core.tunnel)
-      return core.tunnel.acceptGateway(address, now, transport.certificate, this.port);
-    if (this.kind === "gateway") return core.acceptGateway(address, now, transport.certificate);
-    if (this.kind === "route") return core.routes.opened(null, address, now);
-    return core.acceptLeaf(address, now, transport);
+    if (this.kind === "gateway") return core.acceptGateway(address, now, transport.certificate, this.port);
+    const { router } = this.driver;
+    if (this.kind === "client") return router.acceptClient(address, now, transport);
+    if (this.kind === "route") return router.routes.opened(null, address, now);
+    return router.acceptLeaf(address, now, transport);
   }
 
   #handshakeFailed(link: Link, { ip, port }: Address, why: string, isEncrypted: boolean): void {

@@ -8,9 +8,11 @@ import { addressOf } from "./socket-handlers.ts";
 
 /** Reports the result to `core.routes`, once. */
 export function dialRoute(driver: Driver, remote: RouteRemote): void {
-  const { clock, core } = driver;
+  const { clock, router } = driver;
   const { url } = remote;
-  const attempt = new DialAttempt(driver, remote, (why) => core.routes.dialFailed(remote, why, clock.now()));
+  const attempt = new DialAttempt(driver, remote, (why) =>
+    router.routes.dialFailed(remote, why, clock.now()),
+  );
   const { context } = driver.routeTls;
   const tls = context && { context, names: [remote.tlsName, url.host] as const };
   attempt.connect(url, tls, DIAL_MILLIS, (socket) => {
@@ -18,6 +20,6 @@ export function dialRoute(driver: Driver, remote: RouteRemote): void {
     const { data: link } = socket;
     if (context !== null) link.tls = context.detailsOf(socket);
     link.tlsPolicy = () => driver.routeTls;
-    driver.bind(link, core.routes.opened(remote, addressOf(socket), clock.now()));
+    driver.bind(link, router.routes.opened(remote, addressOf(socket), clock.now()));
   });
 }

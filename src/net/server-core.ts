@@ -19,7 +19,9 @@ export interface LeafDialTarget {
   readonly tlsName: string;
 }
 
-export interface LeafCore {
+/** What the listeners and dialers of clients, leaf nodes and routes call. A tunnel has none of them. */
+export interface RouterCore extends ServerCore {
+  readonly routes: RouteCore;
   acceptLeaf(remote: Address, now: Millis, transport: SessionTransport): Session;
   /** The connection is open; `transport` says whether TLS is done. */
   leafDialed(request: LeafDialTarget, remote: Address, now: Millis, transport: SessionTransport): Session;
@@ -49,16 +51,16 @@ interface GatewayCore {
   dialFailed(request: DialRequest, why: string, now: Millis): void;
 }
 
-export interface ServerCore extends LeafCore, GatewayCore {
-  /** The tunnel, if this server is one. It then handles all gateway connections. */
-  readonly tunnel: GatewayCore | null;
+/** What a router and a tunnel both offer. */
+export interface ServerCore extends GatewayCore {
+  /** The sockets that each accepted gateway connection needs; absent: 1. */
+  readonly socketsPerPeer?: number;
   readonly world: { readonly log: Log };
   readonly dirties: DirtyList;
   readonly arena: Arena;
   /** Removes interest of closed connections for a short time, at the end of each turn; true while there is
    *  more. */
-  readonly cleanup: { step(): boolean };
-  readonly routes: RouteCore;
+  readonly cleanup?: { step(): boolean };
   start(now: Millis): void;
   /** All open connections. */
   readonly sessions: { values(): Iterable<Session> };

@@ -24,7 +24,7 @@ class TunnelListener extends Listener {
 
   protected override session(address: Address, { certificate }: SessionTransport): Session {
     const { core, clock } = this.driver;
-    return core.tunnel!.acceptGateway(address, clock.now(), certificate, this.port, this.region);
+    return core.acceptGateway(address, clock.now(), certificate, this.port, this.region);
   }
 }
 

@@ -15,10 +15,10 @@ const PREAMBLE = /^WebSocket connection to '[^']*' failed: /;
 
 /** Reports the result by calling the core's leafDialed() or leafDialFailed(), exactly once. */
 export function dialWebSocket(driver: Driver, request: LeafDialTarget, tls: LeafDialTls): void {
-  const { core, clock } = driver;
+  const { router, clock } = driver;
   const { remote, url } = request;
   const { options } = remote;
-  const attempt = new DialAttempt(driver, remote, (why) => core.leafDialFailed(request, why, clock.now()));
+  const attempt = new DialAttempt(driver, remote, (why) => router.leafDialFailed(request, why, clock.now()));
   const proxy = options.proxy === null ? null : proxyAddress(options.proxy);
   if (typeof proxy === "string") return attempt.fail(proxy);
   // The upgrade is part of the wait for the first INFO, as in nats-server.
@@ -43,7 +43,7 @@ interface WebSocketDial {
 }
 
 function open({ driver, request, tls, attempt }: WebSocketDial, host: string, unreached: Unreached): void {
-  const { core, clock } = driver;
+  const { router, clock } = driver;
   const { options } = request.remote;
   const { url } = request;
   const secure = url.scheme === "wss" ? tls.hub.webSocketClient([request.tlsName, url.host]) : null;
@@ -67,7 +67,7 @@ function open({ driver, request, tls, attempt }: WebSocketDial, host: string, un
     if (!attempt.succeed()) return;
     const transport = { secure: secure !== null, webSocket: true, certificate: null };
     const address = { ip: host, port: url.port };
-    driver.bind(link, core.leafDialed(request, address, clock.now(), transport));
+    driver.bind(link, router.leafDialed(request, address, clock.now(), transport));
   };
   socket.onmessage = ({ data }: MessageEvent<ArrayBuffer | string>) => {
     const chunk = typeof data === "string" ? Buffer.from(data) : new Uint8Array(data);

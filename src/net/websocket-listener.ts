@@ -167,12 +167,12 @@ class WebSocketLink extends Link {
     if (refusal !== null) return this.#refuse(refusal);
     if (isEarly) return this.#refuse({ status: 400, why: "client sent data before handshake is complete" });
     const isLeaf = isLeafRequest(request);
-    if (isLeaf && !core.acceptsLeafs) return this.#refuse(NO_LEAFS);
+    if (isLeaf && !this.driver.router.acceptsLeafs) return this.#refuse(NO_LEAFS);
     this.#accept(request, isLeaf);
   }
 
   #accept(request: Request, isLeaf: boolean): void {
-    const { core, clock } = this.driver;
+    const { router, clock } = this.driver;
     const deflate = this.options().compression && offersDeflate(request);
     const key = request.headers.get("sec-websocket-key") ?? "";
     const accept = createHash("sha1")
@@ -197,8 +197,8 @@ class WebSocketLink extends Link {
     });
     const transport = { ...this.#tls!, webSocket: true };
     const session = isLeaf
-      ? core.acceptLeaf(this.#address, clock.now(), transport)
-      : core.acceptClient(this.#address, clock.now(), transport);
+      ? router.acceptLeaf(this.#address, clock.now(), transport)
+      : router.acceptClient(this.#address, clock.now(), transport);
     this.driver.bind(this, session);
   }
 

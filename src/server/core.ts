@@ -1,12 +1,8 @@
-// The whole server without its sockets: connects sessions, interest and forwarder. Both `net` and the
-// tests drive it.
+// A router without its sockets: connects sessions, interest and forwarder. Every server that is not a tunnel
+// is a router. Both `net` and the tests drive it.
 
-import { SharedFilters } from "../accounts/permissions/permission.ts";
-import { Refusals } from "../border/budgets/refusals.ts";
 import { ReplyKeys } from "../border/reply-keys.ts";
-import type { TrafficMeter } from "../border/traffic-meter.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
-import type { Random } from "../lib/random.ts";
 import { regionOf } from "../lib/region-name.ts";
 import { S2Buffers } from "../protocol/s2/s2-buffers.ts";
 import { Forwarder } from "../routing/forward.ts";
@@ -16,8 +12,7 @@ import type { RoutingHost } from "../routing/receivers/host.ts";
 import { NONE } from "../routing/receivers/targets.ts";
 import type { ClientSession } from "../sessions/client/session.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
-import { DirtyList, Egress } from "../sessions/common/egress.ts";
-import type { Address, Connection, Session } from "../sessions/common/session.ts";
+import type { Address, Session } from "../sessions/common/session.ts";
 import type { SwitchoverGroup } from "../sessions/common/switchover-group.ts";
 import { type CertificateNames, CLEAR, type SessionTransport } from "../sessions/common/transport.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
@@ -29,16 +24,11 @@ import { ClashWatch } from "../sidecar/clashes/clash-watch.ts";
 import { NameClashes } from "../sidecar/clashes/name-clashes.ts";
 import { Failover, type Pair } from "../sidecar/failover/failover.ts";
 import { Inspector } from "../sidecar/inspector/inspector.ts";
-import { Tunnel } from "../tunnel/tunnel.ts";
-import { Backpressure } from "../wan/backpressure.ts";
-import { BacklogBound } from "../wan/flows/backlog-bound.ts";
-import { FlowQueue } from "../wan/flows/flow-queue.ts";
-import type { LinkOptions } from "../wan/flows/options.ts";
 import { ConfiguredUsers } from "./auth/configured-users.ts";
 import { Logins } from "./auth/logins.ts";
 import { Clients } from "./clients.ts";
 import { ClosedReceivers } from "./closed-receivers.ts";
-import type { OpenSocket, PeerContext } from "./common/context.ts";
+import type { PeerContext } from "./common/context.ts";
 import { InterestCleanup } from "./common/interest-cleanup.ts";
 import { System } from "./common/system.ts";
 import { attempt, deadlineOfSessions, tickSessions } from "./deadlines.ts";
@@ -47,28 +37,22 @@ import { Gateways } from "./gateways/gateways.ts";
 import { RulesDigest } from "./gateways/rules-digest.ts";
 import { LameDuck, type LameDuckTimes } from "./lame-duck.ts";
 import { Leafs } from "./leafs/leafs.ts";
-import { logLostBytes } from "./lost-bytes.ts";
 import { CoreMemory } from "./memory.ts";
 import { Operator } from "./operator/operator.ts";
 import type { CoreOptions, Environment } from "./options.ts";
 import { Readiness } from "./readiness.ts";
+import type { RegionView } from "./region-view.ts";
+import { RouterRegions } from "./router-regions.ts";
 import { Routes } from "./routes/routes.ts";
-import { PastTraffic, type Totals, totalsOf } from "./statistics/totals.ts";
-import { TunnelStatistics } from "./statistics/tunnel-statistics.ts";
 
 /** The empty set, returned for a kind of connection that is not configured. */
 const NO_SESSIONS: ReadonlySet<never> = Object.freeze(new Set<never>());
 
 export class Core extends CoreMemory implements PeerContext, RoutingHost {
+  readonly isTunnel = false;
   readonly switchoverGroups = new Map<number, SwitchoverGroup>();
-  readonly random: Random;
-  readonly filters = new SharedFilters();
   readonly replyKeys = new ReplyKeys(() => this.failover.key);
   readonly s2Buffers = new S2Buffers();
-  readonly refusals = new Refusals();
-  readonly backpressure = new Backpressure();
-  readonly backlogBound: BacklogBound = new BacklogBound(this);
-  meter: TrafficMeter | null = null;
   users: ConfiguredUsers;
   /** null: accounts and users come from the configuration. */
   readonly operator: Operator | null;
@@ -80,8 +64,7 @@ export class Core extends CoreMemory implements PeerContext, RoutingHost {
   readonly system: System;
   readonly cleanup: InterestCleanup;
   readonly gateways: Gateways | null;
-  readonly tunnel: Tunnel | null;
-  readonly tunnelStatistics: TunnelStatistics | null;
+  readonly regions: RegionView = new RouterRegions(this);
   readonly inspector: Inspector;
   readonly failover: Failover;
   /** null unless the gateway name has the form `region/server`. */
@@ -91,25 +74,13 @@ export class Core extends CoreMemory implements PeerContext, RoutingHost {
   readonly routes: Routes;
   /** null: not in lame duck mode. */
   lame: LameDuck | null = null;
-  readonly dirties = new DirtyList();
-  readonly sessions = new Map<number, Session>();
   readonly clients: Clients;
   readonly logins: Logins;
-  /** Counters of closed connections. */
-  readonly past = new PastTraffic(this.accounts);
-  totalConnections = 0;
-  readonly startedAt: Millis;
   readonly #closedReceivers = new ClosedReceivers(this);
   readonly rulesDigest = new RulesDigest();
-  #lastId = 0;
 
-  constructor(
-    public options: CoreOptions,
-    readonly world: Environment,
-  ) {
-    super(options, world.random);
-    this.startedAt = world.clock.now();
-    this.random = world.random;
+  constructor(options: CoreOptions, world: Environment) {
+    super(options, world);
     this.interest = new Propagator(this);
     this.cleanup = new InterestCleanup(this.store, this.interest, world.log);
     this.logins = new Logins(this, world);
@@ -121,8 +92,6 @@ export class Core extends CoreMemory implements PeerContext, RoutingHost {
     this.forwarder = new Forwarder(this, cluster, options.client.serverId, options.cacheSlots);
     this.system = new System(this, this.users.system);
     this.gateways = options.gateway === null ? null : new Gateways(this, options.gateway);
-    this.tunnel = options.tunnel ? new Tunnel(this, options.tunnel) : null;
-    this.tunnelStatistics = this.tunnel && new TunnelStatistics(this, this.tunnel);
     this.inspector = new Inspector(this);
     this.failover = new Failover(failoverHostOf(this));
     this.pair = this.failover.pair;
@@ -180,7 +149,6 @@ export class Core extends CoreMemory implements PeerContext, RoutingHost {
     this.leafs?.remotes.start(now);
     this.routes.remotes.start(now);
     this.pair?.start(now);
-    this.tunnel?.start();
     this.#dialAll(now);
   }
 
@@ -205,20 +173,7 @@ export class Core extends CoreMemory implements PeerContext, RoutingHost {
   get #timedParts(): ({ readonly deadline?: Millis; tick(now: Millis): void } | null | undefined)[] {
     const { failover, inspector, clashWatch, pair, operator, system, gateways, routes, lame } = this;
     const duplicates = this.leafs?.duplicates;
-    return [
-      failover,
-      inspector,
-      clashWatch,
-      pair,
-      operator,
-      system,
-      gateways,
-      duplicates,
-      routes,
-      lame,
-      this.tunnel,
-      this.tunnelStatistics,
-    ];
+    return [failover, inspector, clashWatch, pair, operator, system, gateways, duplicates, routes, lame];
   }
 
   /** The earliest of all deadlines; 0 while interest of closed connections is still being removed. */
@@ -237,7 +192,6 @@ export class Core extends CoreMemory implements PeerContext, RoutingHost {
     this.users = new ConfiguredUsers(options.accounts, this.accounts);
     this.operator?.reconfigure(options.accounts.operator?.preload ?? []);
     if (options.gateway !== null) this.gateways?.reconfigure(options.gateway, now);
-    if (options.tunnel) this.tunnel?.reconfigure(options.tunnel);
     this.#reconfigureLeafs(options, now);
     this.routes.reconfigure(options.route ?? null, now);
     for (const account of this.users.own) {
@@ -268,15 +222,18 @@ export class Core extends CoreMemory implements PeerContext, RoutingHost {
     this.lame = new LameDuck(this.world, [...this.sessions.values()], times, now, over);
   }
 
-  /** Closes all connections; the caller then flushes them and closes their sockets. */
-  stop(): void {
+  override stop(): void {
     this.system.events?.stopping(this.now());
     this.pair?.stop();
-    this.tunnel?.stop();
     this.remotes?.stop();
     this.leafs?.remotes.stop();
     this.routes.remotes.stop();
-    for (const session of this.sessions.values()) session.close("Server Shutdown");
+    super.stop();
+  }
+
+  /** Why this server must not forward, because another one has its name; null without such a conflict. */
+  get nameConflict(): string | null {
+    return this.failover.conflicts.problem;
   }
 
   /** A region has connected or disconnected, or a reload has changed the regions that accounts reach. */
@@ -285,21 +242,16 @@ export class Core extends CoreMemory implements PeerContext, RoutingHost {
     this.failover.regionsChanged();
   }
 
-  now(): Millis {
-    return this.world.clock.now();
-  }
-
   get ownAccounts(): ReadonlySet<number> {
     return this.users.own;
   }
 
-  hasAccount(account: number): boolean {
-    return this.users.own.has(account);
+  isSystem(account: number): boolean {
+    return account === this.users.system;
   }
 
-  isSystem(account: number): boolean {
-    const { tunnel } = this.options;
-    return tunnel ? this.accounts.text(account) === tunnel.systemAccount : account === this.users.system;
+  get systemAccountName(): string {
+    return this.accounts.text(this.users.system);
   }
 
   /** Remembers a new subscription, so that replies to it are routed back to this cluster. */
@@ -346,10 +298,8 @@ export class Core extends CoreMemory implements PeerContext, RoutingHost {
     return this.leafs?.leaf(id);
   }
 
-  ended(session: Session, reason: CloseReason, now: Millis): void {
-    this.sessions.delete(session.id);
-    logLostBytes(session, reason);
-    this.past.add(session, reason, this.users.own, now);
+  override ended(session: Session, reason: CloseReason, now: Millis): void {
+    super.ended(session, reason, now);
     this.#closedReceivers.add(session, now);
     this.system.ended(session, reason, now);
   }
@@ -357,33 +307,5 @@ export class Core extends CoreMemory implements PeerContext, RoutingHost {
   /** Whether leaf nodes may connect, over any transport. */
   get acceptsLeafs(): boolean {
     return (this.options.leaf?.listen ?? null) !== null;
-  }
-
-  /** Returns a new id, unique among connections and owners of interest. */
-  nextId(): number {
-    return ++this.#lastId;
-  }
-
-  /** Registers and counts a new connection. */
-  opened<S extends Session>(session: S): S {
-    this.totalConnections++;
-    this.sessions.set(session.id, session);
-    return session;
-  }
-
-  connection(
-    { remote, now, transport = CLEAR }: OpenSocket,
-    pendingMax: number,
-    link: LinkOptions | null = null,
-    namesAccounts = false,
-  ): Connection {
-    const queue = link && new FlowQueue(this, link, namesAccounts);
-    const egress = new Egress(this.arena, this.dirties, pendingMax, queue);
-    return { id: this.nextId(), egress, remote, transport, log: this.world.log, now };
-  }
-
-  /** Messages and bytes of all connections, open and closed. */
-  totals(): Totals {
-    return totalsOf(this.past.counters, this.sessions.values());
   }
 }

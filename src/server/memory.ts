@@ -1,22 +1,18 @@
-// The buffers and tables of a server, which all its parts share.
+// The buffers and tables of a router, which all its parts share.
 
 import { Generations } from "../interest/generation.ts";
 import { InterestStore } from "../interest/store.ts";
 import { Arena, arenaBytes } from "../lib/arena.ts";
 import { NameTable } from "../lib/intern.ts";
-import { ACCOUNT_COUNT_MAX, QUEUE_COUNT_MAX } from "../lib/limits.ts";
-import type { Random } from "../lib/random.ts";
-import { Frame } from "../protocol/frame.ts";
+import { QUEUE_COUNT_MAX } from "../lib/limits.ts";
 import { FastPathMemory } from "../routing/fast-path/memory.ts";
 import { ReplyWindow } from "../routing/receivers/reply-window.ts";
 import { SubscriptionTable } from "../sessions/client/subscriptions.ts";
-import type { CoreOptions } from "./options.ts";
+import { BaseCore } from "./base-core.ts";
+import type { CoreOptions, Environment } from "./options.ts";
 
-export class CoreMemory {
-  readonly frame = new Frame();
+export abstract class CoreMemory extends BaseCore {
   readonly arena: Arena;
-  readonly seed: number;
-  readonly accounts: NameTable;
   readonly queues: NameTable;
   readonly store: InterestStore;
   readonly generations: Generations;
@@ -25,8 +21,8 @@ export class CoreMemory {
   readonly subscriptions: SubscriptionTable;
   readonly replyWindow: ReplyWindow;
 
-  constructor(options: CoreOptions, random: Random) {
-    this.seed = random.uint32();
+  constructor(options: CoreOptions, world: Environment) {
+    super(options, world);
     // Must be created first: only the first few WebAssembly memories of a process grow without being copied.
     this.store = new InterestStore(this.seed);
     const memory = arenaBytes(options.arenaBytes);
@@ -36,9 +32,12 @@ export class CoreMemory {
       this.fastPathMemory?.generations,
       this.fastPathMemory?.subjectGenerations,
     );
-    this.accounts = new NameTable(this.seed, ACCOUNT_COUNT_MAX, (id) => this.generations.bump(id));
     this.replyWindow = new ReplyWindow(this.seed);
     this.queues = new NameTable(this.seed, QUEUE_COUNT_MAX);
     this.subscriptions = new SubscriptionTable(this.store);
+  }
+
+  protected override accountForgotten(account: number): void {
+    this.generations.bump(account);
   }
 }

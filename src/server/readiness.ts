@@ -6,7 +6,6 @@ import { regionOf } from "../lib/region-name.ts";
 import type { Remote } from "../sessions/dialing/remotes.ts";
 import type { LeafRemote } from "../sessions/leaf/remotes.ts";
 import type { Failover, Pair } from "../sidecar/failover/failover.ts";
-import type { Tunnel } from "../tunnel/tunnel.ts";
 import type { GatewayState } from "./gateways/reached-regions.ts";
 import { peerWithOtherRules, type RulesDigest } from "./gateways/rules-digest.ts";
 import type { Leafs } from "./leafs/leafs.ts";
@@ -26,7 +25,6 @@ interface Parts {
   readonly pair: Pair | null;
   readonly leafs: Leafs | null;
   readonly routes: Routes;
-  readonly tunnel: Tunnel | null;
   readonly gateways: GatewayState | null;
   readonly rulesDigest: RulesDigest;
   readonly options: Pick<CoreOptions, "credentialsFiles">;
@@ -65,9 +63,7 @@ export class Readiness {
   /** Returns what this server would have to wait for if it had never been ready; null if nothing is
    *  missing. */
   missing(): string | null {
-    const { pair, tunnel } = this.core;
-    if (tunnel !== null && tunnel.cluster.state !== "connected")
-      return `not connected to the cluster${detail(tunnel.cluster)}`;
+    const { pair } = this.core;
     return this.#whyNoCluster() ?? (pair === null ? this.#behindBoxes() : this.#behindPeer(pair));
   }
 

@@ -1,11 +1,11 @@
 // Whether a configured region or hub is connected, and if not, why and since when.
 
 import { NEVER } from "../lib/clock.ts";
+import type { RegionRemote } from "../server/region-view.ts";
 import { GatewayOutbound } from "../sessions/gateway/outbound.ts";
 import type { LeafRemote } from "../sessions/leaf/remotes.ts";
 import { Destination } from "../tunnel/destination.ts";
-import type { RegionRemote } from "./region-links.ts";
-import { outageAt, type RemoteOutage } from "./tunnel-outages.ts";
+import { outageAt, type RemoteOutage } from "../tunnel/outages.ts";
 
 export type AnyRemote = RegionRemote | LeafRemote;
 

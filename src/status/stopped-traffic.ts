@@ -7,9 +7,8 @@ import type { Permission } from "../accounts/permissions/permission.ts";
 import { configuredRules, type GatewayRuleOptions } from "../border/rules.ts";
 import type { Millis } from "../lib/clock.ts";
 import { regionOf } from "../lib/region-name.ts";
-import type { Core } from "../server/core.ts";
+import type { AnyCore } from "../server/any-core.ts";
 import type { Direction, GatewayAccount } from "../server/statistics/region-connection.ts";
-import { connectionsOf, gatewayOptionsOf, statesOf } from "./region-links.ts";
 
 /** The rate before a reload is the median of up to this many samples, so that a burst does not raise it. */
 const SAMPLES_MAX = 12;
@@ -53,8 +52,8 @@ export class StoppedTraffic {
   #rules: GatewayRuleOptions | undefined;
   #sampledAt: Millis;
 
-  constructor(private readonly core: Core) {
-    this.#rules = gatewayOptionsOf(core)?.rules;
+  constructor(private readonly core: AnyCore) {
+    this.#rules = core.regions.options?.rules;
     this.#sampledAt = core.now();
   }
 
@@ -75,14 +74,14 @@ export class StoppedTraffic {
   /** Call it every five seconds. */
   sample(): void {
     const { core } = this;
-    const [now, rules, rulesBefore] = [core.now(), gatewayOptionsOf(core)?.rules, this.#rules];
+    const [now, rules, rulesBefore] = [core.now(), core.regions.options?.rules, this.#rules];
     if (rules === undefined || rulesBefore === undefined || now === this.#sampledAt) return;
     const connectionsBefore = this.#connections;
     this.#count();
     const interrupted = new Set<string>();
     for (const [connection, link] of connectionsBefore)
       if (!this.#connections.has(connection)) interrupted.add(link);
-    const regions = statesOf(core);
+    const regions = core.regions.states();
     for (const [key, flow] of this.#flows) {
       const rate = (1_000 * flow.messages) / (now - this.#sampledAt);
       flow.messages = 0;
@@ -98,7 +97,7 @@ export class StoppedTraffic {
       if (isInterrupted || regions.get(flow.region)?.state !== "up") flow.rates = [];
       // Forget a flow that may have moved to another server. A sidecar's flows move when it stops forwarding.
       // In a tunnel, a nats-server whose connection has closed may have reconnected through another tunnel.
-      const hasMoved = core.tunnel === null ? core.pair?.isForwarding === false : isInterrupted;
+      const hasMoved = core.isTunnel ? isInterrupted : core.pair?.isForwarding === false;
       if (hasMoved || isOver(flow, now)) this.#flows.delete(key);
     }
     this.#rules = rules;
@@ -107,9 +106,9 @@ export class StoppedTraffic {
 
   #count(): void {
     const { core } = this;
-    core.forwarder.flushCounters();
+    core.regions.updateCounts();
     this.#connections = new Map();
-    for (const { gateway, direction, accounts, senders, session, tunneled } of connectionsOf(core)) {
+    for (const { gateway, direction, accounts, senders, session, tunneled } of core.regions.connections) {
       const region = regionOf(gateway);
       const link = linkKey({ region, direction });
       this.#connections.set(tunneled ?? session, link);
@@ -119,7 +118,7 @@ export class StoppedTraffic {
         if (messages === 0) continue;
         this.#counted.set(state, state.messages);
         const account = core.accounts.text(id);
-        if (account === core.tunnel?.options.systemAccount) continue;
+        if (account === core.regions.exemptAccount) continue;
         const flow = { region, direction, account, gateway, messages: 0, rates: [], narrowed: null };
         this.#flows.getOrInsert(`${link} ${account}`, flow).messages += messages;
       }

@@ -3,8 +3,8 @@
 
 import { printable, printableName } from "../lib/printable.ts";
 import type { DeniedMessages } from "../monitoring-api/shapes/statusz.ts";
-import type { Core } from "../server/core.ts";
 import { partsOfAccountKey } from "../server/statistics/totals.ts";
+import type { TunnelCore } from "../server/tunnel-core.ts";
 import type { TunnelSession } from "../tunnel/session.ts";
 import type { Tunnel } from "../tunnel/tunnel.ts";
 
@@ -26,13 +26,13 @@ export function dialersOf(tunnel: Tunnel): Record<string, string[]> {
 }
 
 /** Returns the messages denied since the start, with one entry for each region and direction. */
-export function deniedMessagesOf({ past, accounts, tunnelStatistics }: Core): DeniedMessages[] {
+export function deniedMessagesOf({ past, accounts, regions }: TunnelCore): DeniedMessages[] {
   const counts: Denied[] = [];
   for (const [key, { refused, refusedJobs: jobs }] of past.accounts) {
     const messages = sumOf(refused.values());
     if (messages > 0) counts.push({ ...partsOfAccountKey(key), messages, jobs });
   }
-  for (const { gateway, direction, tunneled } of tunnelStatistics!.connections) {
+  for (const { gateway, direction, tunneled } of regions.connections) {
     for (const { account, denied, deniedJobs: jobs } of tunneled!.relay!.accounts.all.values()) {
       if (denied === null) continue;
       counts.push({

@@ -1,10 +1,9 @@
 // What a tunnel uses of its server: buffers, tables, password checks and sockets.
 
-import type { Refusals } from "../border/budgets/refusals.ts";
 import type { Clock, Millis } from "../lib/clock.ts";
 import type { Log } from "../lib/log.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
-import type { SessionCore } from "../sessions/common/core.ts";
+import type { SessionBase } from "../sessions/common/core.ts";
 import type { Connection, Session } from "../sessions/common/session.ts";
 import type { SessionTransport } from "../sessions/common/transport.ts";
 import type { PasswordCheck } from "../sessions/gateway/admission.ts";
@@ -22,8 +21,7 @@ export interface HopEntrance {
   readonly cluster: string;
 }
 
-export interface TunnelHost extends SessionCore {
-  readonly refusals: Refusals;
+export interface TunnelHost extends SessionBase {
   readonly world: {
     readonly clock: Clock;
     readonly log: Log;

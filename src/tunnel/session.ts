@@ -23,7 +23,7 @@ const COPIED_LINES = 256;
  *  minute. */
 const SILENT_MILLIS: Millis = 300_000;
 
-export abstract class TunnelSession extends ProtocolSession {
+export abstract class TunnelSession extends ProtocolSession<TunnelHost> {
   readonly label = "gid";
   /** The nats-server that this socket leads to, from its INFO; "" until the INFO arrives. */
   serverId = "";
@@ -42,7 +42,7 @@ export abstract class TunnelSession extends ProtocolSession {
   constructor(
     connection: Connection,
     options: TunnelOptions,
-    override readonly core: TunnelHost,
+    core: TunnelHost,
     readonly side: Side,
   ) {
     super(connection, options, core, GATEWAY);

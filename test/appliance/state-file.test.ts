@@ -8,7 +8,6 @@ import { stateFileOf } from "../../src/appliance/state-file.ts";
 import { loadText } from "../../src/config/load.ts";
 import { Incidents } from "../../src/status/incidents/incidents.ts";
 import { STATE_BYTES_MAX } from "../../src/status/incidents/saved-state.ts";
-import { usageOf } from "../../src/status/region-links.ts";
 import { TestServer } from "../support/test-server.ts";
 
 const root = mkdtempSync(join(tmpdir(), "isthmus-state-"));
@@ -24,7 +23,7 @@ function started(stateDir: string | null, serverName = "one") {
   const file = stateFileOf({ stateDir, serverName }, server.core, incidents)!;
   file?.restore();
   const warnings = () => server.log.filter((line) => line.includes("state file"));
-  return { server, incidents, file, usage: usageOf(server.core), warnings };
+  return { server, incidents, file, usage: server.core.regions.usage, warnings };
 }
 
 test("the records and the bytes of earlier months outlast a stop", async () => {

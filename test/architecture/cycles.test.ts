@@ -24,10 +24,11 @@ test("no files of config/blocks import each other, not even types", () => {
   expect(cyclesOf(blocks.map(({ path, file }) => [path, file]))).toEqual([]);
 });
 
-test("no part of the server imports the core", () => {
-  const users = imports.filter(({ file }) => file === "src/server/core.ts").map(({ path }) => path);
+test("no part of the server imports a core", () => {
+  const isCore = (file: string): boolean => /^src\/server\/(any-|tunnel-)?core\.ts$/.test(file);
+  const users = imports.filter(({ file }) => isCore(file)).map(({ path }) => path);
   expect(users).toContain("src/appliance/appliance.ts");
-  expect(users.filter((path) => path.startsWith("src/server/"))).toEqual([]);
+  expect(users.filter((path) => path.startsWith("src/server/") && !isCore(path))).toEqual([]);
 });
 
 test("a cycle is found over several steps, and two ways to one node are none", () => {

@@ -9,7 +9,7 @@ import { SeededRandom } from "../../src/lib/random.ts";
 import { NoErrors } from "../../src/lib/unexpected.ts";
 import { OtherServers } from "../../src/monitoring/common/other-servers.ts";
 import { runAtOnce } from "../../src/monitoring/common/slices.ts";
-import type { MonitorSource } from "../../src/monitoring/common/source.ts";
+import type { RouterSource } from "../../src/monitoring/common/source.ts";
 import { History } from "../../src/monitoring/history/history.ts";
 import { Core } from "../../src/server/core.ts";
 import type { CoreOptions } from "../../src/server/options.ts";
@@ -201,7 +201,7 @@ export class MonitoredInstance {
   readonly leafDials: LeafDialRequest[] = [];
   readonly history: History;
   readonly incidents: Incidents;
-  readonly source: MonitorSource;
+  readonly source: RouterSource;
   notReady: string | null = null;
   #port = 40_000;
 

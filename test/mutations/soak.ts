@@ -45,7 +45,7 @@ export const SOAK_MUTATIONS: readonly SoakMutation[] = [
   },
   {
     what: "a leak: a kilobyte stays of each connection",
-    file: "src/server/core.ts",
+    file: "src/server/base-core.ts",
     from: "this.sessions.delete(session.id);",
     to: "this.sessions.delete(session.id); (this.leaked ??= []).push(new Uint8Array(1000));",
     options: ["--hours=0", "--only=crowd"],

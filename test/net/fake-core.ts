@@ -7,7 +7,7 @@ import { Log } from "../../src/lib/log.ts";
 import { NoErrors } from "../../src/lib/unexpected.ts";
 import { Driver } from "../../src/net/driver.ts";
 import { SYSTEM_SOCKETS } from "../../src/net/link/sockets.ts";
-import type { LeafDialTarget, ServerCore } from "../../src/net/server-core.ts";
+import type { LeafDialTarget, RouterCore } from "../../src/net/server-core.ts";
 import type { TlsContext } from "../../src/net/tls/context.ts";
 import type { LeafTls, ListenerTls, TlsSettings } from "../../src/net/tls/settings.ts";
 import type { CloseReason } from "../../src/sessions/common/close.ts";
@@ -81,8 +81,7 @@ export class FakeSession extends Session {
 
 type Script = (session: FakeSession) => void;
 
-export class FakeCore implements ServerCore {
-  readonly tunnel = null;
+export class FakeCore implements RouterCore {
   readonly acceptsLeafs = true;
   readonly clock: Clock = { now: () => performance.now() };
   readonly lines: string[] = [];

@@ -1,10 +1,11 @@
 // Lets a simulated server look for lost messages, as src/appliance does.
 
+import type { AnyCore } from "../../src/server/any-core.ts";
 import { Incidents } from "../../src/status/incidents/incidents.ts";
 import type { SimulatedServer } from "./server.ts";
 
 /** Until the server's process ends. */
-export function watchLosses({ core, process }: SimulatedServer): Incidents {
+export function watchLosses({ core, process }: SimulatedServer<AnyCore>): Incidents {
   const incidents = new Incidents(core);
   const check = (): void => {
     incidents.check();

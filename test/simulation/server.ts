@@ -5,7 +5,8 @@ import { Log } from "../../src/lib/log.ts";
 import { makeServerId, type Random } from "../../src/lib/random.ts";
 import { NoErrors } from "../../src/lib/unexpected.ts";
 import { Driver } from "../../src/net/driver.ts";
-import { Core } from "../../src/server/core.ts";
+import { type AnyCore, createCore } from "../../src/server/any-core.ts";
+import type { Core } from "../../src/server/core.ts";
 import type { CoreOptions } from "../../src/server/options.ts";
 import { ALL_CLEAR } from "../net/fake-core.ts";
 import { type ClockError, SimulatedProcess } from "./process.ts";
@@ -16,8 +17,8 @@ export const ROUTE_PORT = 6222;
 export const GATEWAY_PORT = 7222;
 export const LEAF_PORT = 7422;
 
-export abstract class SimulatedServer {
-  core!: Core;
+export abstract class SimulatedServer<Of extends AnyCore = Core> {
+  core!: Of;
   process!: SimulatedProcess;
   driver!: Driver;
   isUp = false;
@@ -38,7 +39,7 @@ export abstract class SimulatedServer {
     const process = new SimulatedProcess(world, random, host, clockError);
     const driver = new Driver(process, ALL_CLEAR, process);
     const sink = { write: (_: string, _at: number, text: string) => world.trace.add(`${host}: ${text}`) };
-    const core = new Core(this.coreOptions(makeServerId(random)), {
+    const core = createCore(this.coreOptions(makeServerId(random)), {
       clock: process,
       random,
       log: new Log(sink, process, "info", new NoErrors()),
@@ -52,11 +53,11 @@ export abstract class SimulatedServer {
       passwordMatches: (given, wanted) => allOf(wanted).includes(given),
     });
     driver.core = core;
-    driver.listen("client", host, CLIENT_PORT);
-    if (core.gateways !== null || core.tunnel !== null) driver.listen("gateway", host, GATEWAY_PORT);
-    if (core.acceptsLeafs) driver.listen("leaf", host, LEAF_PORT);
+    if (!core.isTunnel) driver.listen("client", host, CLIENT_PORT);
+    if (core.regions.options !== null) driver.listen("gateway", host, GATEWAY_PORT);
+    if (!core.isTunnel && core.acceptsLeafs) driver.listen("leaf", host, LEAF_PORT);
     if (core.options.route != null) driver.listen("route", host, ROUTE_PORT);
-    this.core = core;
+    this.core = core as Of;
     this.process = process;
     this.driver = driver;
     this.isUp = true;

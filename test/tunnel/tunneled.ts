@@ -6,6 +6,7 @@
 import { coreOptions } from "../../src/appliance/core-options.ts";
 import { readConfiguration } from "../../src/config/read/read.ts";
 import type { CoreOptions } from "../../src/server/options.ts";
+import type { TunnelCore } from "../../src/server/tunnel-core.ts";
 import type { Tunnel } from "../../src/tunnel/tunnel.ts";
 import { connectLine, infoLine, type RawIdentity } from "../lab/raw/raw-gateway.ts";
 import { ALL_CLEAR } from "../net/fake-core.ts";
@@ -70,7 +71,7 @@ export class Peer {
   }
 }
 
-export class SimulatedTunnel extends SimulatedServer {
+export class SimulatedTunnel extends SimulatedServer<TunnelCore> {
   constructor(
     world: World,
     host: string,
@@ -80,7 +81,7 @@ export class SimulatedTunnel extends SimulatedServer {
   }
 
   get tunnel(): Tunnel {
-    return this.core.tunnel!;
+    return this.core.tunnel;
   }
 
   protected coreOptions(serverId: string): CoreOptions {

@@ -32,7 +32,7 @@ const PAUSE_MILLIS_PER_FILE: Millis = 10;
 
 interface WatchingServer {
   readonly log: Log;
-  readonly core: Core | null;
+  readonly router: Core | null;
   useCredentials(credentials: CredentialsSet): void;
 }
 
@@ -87,7 +87,7 @@ export class CredentialsWatch {
    * account under this name.
    */
   readonly #mayChange: TenantCheck = (account, clusterAccount) => {
-    const { gateways, leafs } = this.server.core!;
+    const { gateways, leafs } = this.server.router!;
     if (gateways?.identities.isExpected(account, clusterAccount) === true) return true;
     const hasForwarded = leafs?.remotes.all.some(
       (each) => each.options.account === account && each.everConnected,
@@ -105,7 +105,7 @@ export class CredentialsWatch {
     const isQuiet = isRecent && now.folders === this.#read.folders && faultsOf(before) === "";
     const next = isQuiet ? before : await readInSlices(before, this.#mayChange);
     if (this.#newest !== before) return;
-    const { pair } = this.server.core!;
+    const { pair } = this.server.router!;
     // Apply no changes during a switchover, which works on a fixed list of connections.
     if (pair?.isSwitchingOver === true) return this.watch(before);
     if (!isQuiet) this.#read = now;
@@ -132,7 +132,7 @@ export class CredentialsWatch {
   }
 
   #outdated({ logins }: CredentialsSet): LeafRemote[] {
-    return (this.server.core!.leafs?.remotes.all ?? []).filter(({ options }) => {
+    return (this.server.router!.leafs?.remotes.all ?? []).filter(({ options }) => {
       const newest = logins.get(options.credentialsFile ?? "");
       return newest !== undefined && newest.jwt !== options.credentials?.jwt;
     });

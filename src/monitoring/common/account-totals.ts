@@ -1,6 +1,6 @@
 // The accounts on the links to other regions, each summed over the open and the closed connections.
 
-import type { Core } from "../../server/core.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 import type {
   Direction,
   GatewayAccount,
@@ -15,7 +15,6 @@ import {
   gatewayKey,
   partsOfAccountKey,
 } from "../../server/statistics/totals.ts";
-import { stillCounted } from "../../status/region-links.ts";
 import { forEachInSlices, type Sliced } from "./slices.ts";
 
 /**
@@ -30,7 +29,7 @@ export interface LinkAccount {
 }
 
 /** Returns the accounts of these open connections, and of all closed ones. */
-export function* linkAccounts(core: Core, open: readonly RegionConnection[]): Sliced<LinkAccount[]> {
+export function* linkAccounts(core: AnyCore, open: readonly RegionConnection[]): Sliced<LinkAccount[]> {
   const byLink = Map.groupBy(open, ({ gateway, direction }) => gatewayKey(gateway, direction));
   const found = new Map<string, LinkAccount>();
   const add = ({ gateway, direction, account }: Omit<LinkAccount, "connections">): void => {
@@ -52,7 +51,7 @@ export function* linkAccounts(core: Core, open: readonly RegionConnection[]): Sl
  * slices. `states` has the account's state on each connection that is still open.
  */
 export function totalsOfAccount(
-  core: Core,
+  core: AnyCore,
   { gateway, direction, account, connections }: LinkAccount,
 ): { totals: AccountTotals; states: GatewayAccount[] } {
   const before = core.past.accounts.get(accountKey(gateway, direction, account));
@@ -60,7 +59,7 @@ export function totalsOfAccount(
   const id = core.accounts.idOf(account);
   // Id 0 is returned for an unknown name, but a tunnel also counts its nameless accounts under that id. So
   // only the account "" may read the state of id 0.
-  const open = id === 0 && account !== "" ? [] : stillCounted(core, connections);
+  const open = id === 0 && account !== "" ? [] : core.regions.stillCounted(connections);
   const states = open.flatMap(({ accounts }) => accounts.get(id) ?? []);
   for (const state of states) addAccount(totals, state);
   return { totals, states };

@@ -4,6 +4,7 @@ import type { Running } from "../../config/running.ts";
 import type { BoundAddress } from "../../config/schema/address.ts";
 import type { Lasting } from "../../lib/lasting.ts";
 import type { Historyz, ServerEvent } from "../../monitoring-api/shapes/history.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 import type { Core } from "../../server/core.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import type { IncidentLog } from "../../status/incidents/incident-log.ts";
@@ -47,8 +48,8 @@ export interface HistorySource {
   events(): readonly ServerEvent[];
 }
 
-export interface MonitorSource {
-  readonly core: Core;
+export interface MonitorSource<Of extends AnyCore = AnyCore> {
+  readonly core: Of;
   /** The other servers, as learned from the system account. */
   readonly servers: OtherServers;
   readonly history: HistorySource;
@@ -67,6 +68,13 @@ export interface MonitorSource {
   tls(session: Session): TlsFigures | null;
   /** Connections rejected by the rate limit, by listener; absent: there is no limit. */
   refusedConnections?(): Readonly<Record<string, number>>;
+}
+
+/** The source of what only a router has. */
+export type RouterSource = MonitorSource<Core>;
+
+export function isOfRouter(source: MonitorSource): source is RouterSource {
+  return !source.core.isTunnel;
 }
 
 /** The monitoring listener's own fields in /varz. */

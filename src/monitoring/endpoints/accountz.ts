@@ -7,7 +7,7 @@ import { pick } from "../common/pick.ts";
 import { QueryError } from "../common/query.ts";
 import { head } from "../common/response.ts";
 import type { Sliced } from "../common/slices.ts";
-import type { MonitorSource } from "../common/source.ts";
+import type { RouterSource } from "../common/source.ts";
 import { accountFields, nameTag } from "./account-jwt.ts";
 import { isPaged, listingOptions, selectionOf } from "./listing.ts";
 import { countSubscriptions, sublistStats } from "./subsz.ts";
@@ -25,7 +25,7 @@ export const ACCOUNTZ_OPTIONS = declared(
 
 type AccountzOptions = OptionValue<typeof ACCOUNTZ_OPTIONS>;
 
-export function* accountz(source: MonitorSource, { account, listing }: AccountzOptions): Sliced<Accountz> {
+export function* accountz(source: RouterSource, { account, listing }: AccountzOptions): Sliced<Accountz> {
   const { core } = source;
   const system = core.accounts.text(core.users.system);
   const fields = { ...head(source), system_account: system };

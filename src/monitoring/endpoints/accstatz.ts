@@ -2,11 +2,11 @@
 
 import type { AccountStat, Accstatz, DataStatsByKind } from "../../monitoring-api/shapes/clients.ts";
 import { addVolume } from "../../routing/receivers/targets.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 import type { Core } from "../../server/core.ts";
 import { AccountVolumes } from "../../server/statistics/account-volumes.ts";
 import { Kind } from "../../sessions/common/kind.ts";
 import type { Session } from "../../sessions/common/session.ts";
-import { connectionsOf } from "../../status/region-links.ts";
 import { linkAccounts, totalsOfAccount } from "../common/account-totals.ts";
 import { declared, flag, type OptionValue, texts } from "../common/options.ts";
 import { pick } from "../common/pick.ts";
@@ -43,7 +43,7 @@ export function* accstatz(
 ): Sliced<Accstatz> {
   const { core } = source;
   const wanted = new Set(accounts);
-  const { named, traffic } = yield* core.tunnel === null ? ownAccounts(core, unused) : tunneledAccounts(core);
+  const { named, traffic } = yield* core.isTunnel ? tunneledAccounts(core) : ownAccounts(core, unused);
   const used = named.filter(([name]) => wanted.size === 0 || wanted.has(name));
   const selection = selectionOf(listing, ORDERS, ([name]) => [name]);
   const { items, total } = yield* pick(used, selection);
@@ -78,10 +78,10 @@ function* ownAccounts(core: Core, unused: boolean): Sliced<Accounts> {
  * The accounts seen on a tunnel's connections. Their ids are released when those connections close, so this
  * function numbers the accounts itself.
  */
-function* tunneledAccounts(core: Core): Sliced<Accounts> {
+function* tunneledAccounts(core: AnyCore): Sliced<Accounts> {
   const byName = new Map<string, Named>();
   const traffic = new AccountVolumes();
-  yield* forEachInSlices(yield* linkAccounts(core, connectionsOf(core)), (each) => {
+  yield* forEachInSlices(yield* linkAccounts(core, core.regions.connections), (each) => {
     const { account, direction } = each;
     const named = byName.get(account) ?? [account, byName.size, { clients: 0, leafs: 0, subscriptions: 0 }];
     byName.set(account, named);

@@ -12,7 +12,7 @@ import type {
   TrafficFields,
   WireFields,
 } from "../../monitoring-api/shapes/parts.ts";
-import type { Core } from "../../server/core.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 import type { EndedSession } from "../../server/statistics/ended.ts";
 import type { ClientSession } from "../../sessions/client/session.ts";
 import { Kind } from "../../sessions/common/kind.ts";
@@ -160,7 +160,7 @@ function ratio(name: keyof WireFields, plainBytes: number, wireBytes: number): P
 }
 
 /** Selects the connections of an account; "" is for all accounts. */
-export function inAccount(core: Core, name: string): (session: { readonly account: number }) => boolean {
+export function inAccount(core: AnyCore, name: string): (session: { readonly account: number }) => boolean {
   if (name === "") return () => true;
   const account = core.accounts.idOf(name);
   return (session) => account !== 0 && session.account === account;
@@ -168,7 +168,7 @@ export function inAccount(core: Core, name: string): (session: { readonly accoun
 
 /** Returns the leaf node connections whose handshake is done, and that are neither closing nor waiting to be
  *  resumed. They are sorted by id. */
-export function linkedLeafs(core: Core): LeafSession[] {
+export function linkedLeafs(core: AnyCore): LeafSession[] {
   return [...(core.leafs?.all ?? [])].filter(isLinked).sort((a, b) => a.id - b.id);
 }
 

@@ -31,7 +31,7 @@ import { pick } from "../common/pick.ts";
 import { QueryError, type Subs } from "../common/query.ts";
 import { Budget, head, omitEmpty, page } from "../common/response.ts";
 import { forEachInSlices, Pace, rowsOf, type Sliced } from "../common/slices.ts";
-import type { MonitorSource } from "../common/source.ts";
+import type { RouterSource } from "../common/source.ts";
 import { identityFields, nameTag } from "./account-jwt.ts";
 import { connectionFields, inAccount, linkedLeafs, tlsFields } from "./connection.ts";
 import { orderNamed } from "./listing.ts";
@@ -86,7 +86,7 @@ function kindOf(name: string): typeof Kind.Client | typeof Kind.Leaf | null {
   throw new QueryError(`invalid kind: ${name}, must be Client or Leafnode`);
 }
 
-export function* connz(source: MonitorSource, options: ConnzOptions): Sliced<Connz> {
+export function* connz(source: RouterSource, options: ConnzOptions): Sliced<Connz> {
   checkCombination(options);
   const { core } = source;
   const now = core.now();
@@ -158,7 +158,7 @@ function* interestedIn(core: Core, entries: readonly Listed[], filter: string): 
   return found;
 }
 
-function entryFields(source: MonitorSource, entry: Listed, options: ConnzOptions, now: Millis): Client {
+function entryFields(source: RouterSource, entry: Listed, options: ConnzOptions, now: Millis): Client {
   const { core } = source;
   const { session, stop, reason } = entry;
   const account = core.accounts.text(session.account);

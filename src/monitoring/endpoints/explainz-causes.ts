@@ -4,8 +4,9 @@ import { bytesOf } from "../../lib/bytes.ts";
 import type { ProblemGroup, Report } from "../../protocol/report.ts";
 import { matches } from "../../protocol/subject/match.ts";
 import type { Core } from "../../server/core.ts";
+import type { ServerReport } from "../../server/region-view.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
-import { isStandby, lacksAccount, type ServerReport } from "../../status/problems/all-regions.ts";
+import { isStandby, lacksAccount } from "../../status/problems/all-regions.ts";
 
 interface ReportedCause {
   readonly reason:

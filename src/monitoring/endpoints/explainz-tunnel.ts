@@ -6,11 +6,10 @@ import { rulesOf } from "../../border/rules.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { ExplainedRegion, ExplainedSubject, Explainz } from "../../monitoring-api/shapes/explainz.ts";
 import { behindPrefixes, isRaftSubject } from "../../protocol/subject/reserved.ts";
-import type { Core } from "../../server/core.ts";
+import type { TunnelCore } from "../../server/tunnel-core.ts";
 import { shownMode } from "../../sessions/gateway/outbound-account.ts";
-import { linkOptionsOf } from "../../status/region-links.ts";
-import { outageAt, socketsTo } from "../../status/tunnel-outages.ts";
 import type { Destination } from "../../tunnel/destination.ts";
+import { outageAt, socketsTo } from "../../tunnel/outages.ts";
 import { Lane } from "../../wan/flows/lane.ts";
 import { DEFAULT_LANE } from "../../wan/flows/options.ts";
 import { QueryError } from "../common/query.ts";
@@ -28,14 +27,14 @@ interface Asked extends Pick<Explainz, "account" | "subject" | "from" | "size"> 
 /** Accepts any account name, because a tunnel has no list of accounts. Throws QueryError for a kind of sender
  *  that a tunnel does not have. */
 export function explainTunnel(
-  core: Core,
+  core: TunnelCore,
   asked: Asked,
 ): ExplainedSubject & Pick<Explainz, "receivers" | "bytes"> {
   if (asked.from === "leaf" || asked.from === "route")
     throw new QueryError(
       "a tunnel gets messages from its cluster (client), or from another region (gateway)",
     );
-  const regions = [...core.tunnel!.regions.values()];
+  const regions = [...core.tunnel.regions.values()];
   if (asked.from === "gateway") {
     const denied = regions.flatMap(({ name }) => {
       const rule = denyingRule(core, name, "in", asked);
@@ -51,7 +50,7 @@ export function explainTunnel(
   return { gateways, receivers: cost.receivers, bytes: cost.bytes };
 }
 
-function explainRegion(core: Core, region: Destination, asked: Asked, cost: Cost): ExplainedRegion {
+function explainRegion(core: TunnelCore, region: Destination, asked: Asked, cost: Cost): ExplainedRegion {
   const { name } = region;
   const { account, subject, reply, size } = asked;
   const sockets = socketsTo(region);
@@ -64,7 +63,7 @@ function explainRegion(core: Core, region: Destination, asked: Asked, cost: Cost
   if (rule !== "") return explainedRegion(name, "refused", { mode, rule });
   if (outage !== null && sockets.length === 0) return explainedRegion(name, "down", { code: outage.reason });
   const isRefusedThere =
-    account !== core.tunnel!.options.systemAccount &&
+    account !== core.tunnel.options.systemAccount &&
     sockets.some(({ report }) => report !== null && isDenied(report, account, bytesOf(subject)));
   if (isRefusedThere) return explainedRegion(name, "refused-there", { mode });
   if (states.length > 0 && states.every((state) => state.mode === "NoInterest"))
@@ -81,20 +80,25 @@ function explainRegion(core: Core, region: Destination, asked: Asked, cost: Cost
  * Returns the name of the rule that denies the message; "" if the message passes. The lookup by account id
  * misses no rule, because every account that a rule names has an id.
  */
-function denyingRule(core: Core, region: string, way: "in" | "out", { account, subject }: Asked): string {
-  const { options } = core.tunnel!;
+function denyingRule(
+  core: TunnelCore,
+  region: string,
+  way: "in" | "out",
+  { account, subject }: Asked,
+): string {
+  const { options } = core.tunnel;
   if (account === options.systemAccount) return "";
   const rules = rulesOf(options, region, core)[way](core.accounts.idOf(account));
   const bytes = bytesOf(subject);
   return rules.names[rules.denyingRule(bytes, 0, bytes.length)] ?? "";
 }
 
-function laneOf(core: Core, region: string, { account, subject }: Asked): string {
+function laneOf(core: TunnelCore, region: string, { account, subject }: Asked): string {
   const bytes = bytesOf(subject);
   const from = behindPrefixes(bytes, 0, bytes.length);
-  if (account === core.tunnel!.options.systemAccount || isRaftSubject(bytes, from, bytes.length))
+  if (account === core.tunnel.options.systemAccount || isRaftSubject(bytes, from, bytes.length))
     return DEFAULT_LANE.name;
-  const lanes = linkOptionsOf(core, region).lanes.map((options) => new Lane(options));
+  const lanes = core.regions.linkOptions(region).lanes.map((options) => new Lane(options));
   return lanes.find((lane) => lane.takesAccount(account) && lane.takesSubject(bytes, from, bytes.length))!
     .options.name;
 }

@@ -98,7 +98,7 @@ export function* explainz(source: MonitorSource, options: ExplainzOptions): Slic
   const { core } = source;
   const { account: name, subject, reply, leaf, size } = options;
   const from = leaf === "" ? options.from : "leaf";
-  if (core.tunnel !== null) {
+  if (core.isTunnel) {
     const asked = { account: name, subject, from, size };
     const problems = problemsOfAccount(core, name);
     return {

@@ -9,6 +9,7 @@ import type {
   TransitionFields,
 } from "../../monitoring-api/shapes/gatewayz.ts";
 import type { SubjectFields, SubscriptionDetail } from "../../monitoring-api/shapes/parts.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 import type { Core } from "../../server/core.ts";
 import type { GatewayAccount } from "../../server/statistics/region-connection.ts";
 import { InterestKind } from "../../sessions/common/kind.ts";
@@ -93,7 +94,7 @@ function* outboundAccount(
   };
 }
 
-function inboundAccount(core: Core, name: string, state: InboundAccount): GatewayAccountInfo {
+function inboundAccount(core: AnyCore, name: string, state: InboundAccount): GatewayAccountInfo {
   return {
     ...modeFields(core, name, state),
     unwanted: state.undelivered,
@@ -110,14 +111,14 @@ function refusedFields({ ruleHits }: State): Partial<GatewayAccountInfo> {
 }
 
 /** Reads the accounts one by one, since a region may name very many. */
-function chosen(core: Core, accounts: Accounts, only: string): Iterable<Named> {
+function chosen(core: AnyCore, accounts: Accounts, only: string): Iterable<Named> {
   if (only === "")
     return Iterator.from<[number, State]>(accounts).map(([id, state]) => [core.accounts.text(id), state]);
   const state = accounts.get(core.accounts.idOf(only));
   return state === undefined ? [] : [[only, state]];
 }
 
-export function modeFields(core: Core, name: string, state: GatewayAccount): ModeFields {
+export function modeFields(core: AnyCore, name: string, state: GatewayAccount): ModeFields {
   return {
     name,
     interest_mode: shownMode(state.mode),
@@ -132,12 +133,12 @@ export function modeFields(core: Core, name: string, state: GatewayAccount): Mod
   };
 }
 
-function traffic(core: Core, state: State) {
+function traffic(core: AnyCore, state: State) {
   const { messages, bytes, wireBytes } = state;
   return { messages, bytes, wire_bytes: wireBytes, ...transitionFields(core, state) };
 }
 
-export function transitionFields(core: Core, { transitions, mode }: GatewayAccount): TransitionFields {
+export function transitionFields(core: AnyCore, { transitions, mode }: GatewayAccount): TransitionFields {
   const { count, startedAt, lastMillis, totalMillis, byCause } = transitions;
   if (count === 0) return { transitions: 0 };
   const began = {

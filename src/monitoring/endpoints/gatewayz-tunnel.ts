@@ -13,10 +13,9 @@ import type {
   TunneledConnection,
 } from "../../monitoring-api/shapes/gatewayz.ts";
 import type { RemoteFields } from "../../monitoring-api/shapes/parts.ts";
-import type { Core } from "../../server/core.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 import type { Direction, RegionConnection } from "../../server/statistics/region-connection.ts";
 import { urlKey } from "../../sessions/gateway/options.ts";
-import { connectionsOf, totalsOfLink } from "../../status/region-links.ts";
 import { serverNameOf, sumOf } from "../../status/tunnel-status.ts";
 import type { TunnelConnection } from "../../tunnel/connection.ts";
 import type { Destination } from "../../tunnel/destination.ts";
@@ -58,7 +57,7 @@ export function* tunnelGateways(
   const { core } = source;
   const isAsked = (region: string): boolean => options.name === "" || options.name === region;
   const regions = [...tunnel.regions].filter(([name]) => isAsked(name)).sort(([a], [b]) => (a < b ? -1 : 1));
-  const accounts = options.accounts ? yield* linkAccounts(core, connectionsOf(core)) : [];
+  const accounts = options.accounts ? yield* linkAccounts(core, core.regions.connections) : [];
   const outbound: [string, OutboundGateway][] = [];
   const inbound: [string, GatewayEntry[]][] = [];
   for (const [name, region] of regions) {
@@ -75,7 +74,7 @@ export function* tunnelGateways(
       [{ configured: false, connection: sumOfLink(source, name, "inbound"), ...received }],
     ]);
   }
-  const open = connectionsOf(core).filter(({ gateway }) => isAsked(gateway));
+  const open = core.regions.connections.filter(({ gateway }) => isAsked(gateway));
   const connections = yield* rowsOf(open, ({ tunneled }) => connectionEntry(source, tunneled!));
   return {
     outbound_gateways: options.name !== "" && regions.length === 0 ? null : Object.fromEntries(outbound),
@@ -94,22 +93,22 @@ function outboundEntry(source: MonitorSource, region: Destination, options: Opti
     connection: sumOfLink(source, name, "outbound"),
     ...laneFields(
       open.map(({ session }) => session),
-      totalsOfLink(core, name, "outbound", open).losses,
+      core.regions.totalsOfLink(name, "outbound", open).losses,
     ),
     ...destinationFields(core, region, options),
     ...usageFields(core, name, "", options.history),
   };
 }
 
-function destinationFields({ world }: Core, destination: Destination, { history }: Options): RemoteFields {
+function destinationFields({ world }: AnyCore, destination: Destination, { history }: Options): RemoteFields {
   return {
     ...remoteFields(world.clock, destination, destination.urls.map(urlKey)),
     ...(history ? { history: remoteHistory(world.clock, destination) } : {}),
   };
 }
 
-function openOf(core: Core, region: string, direction: Direction): RegionConnection[] {
-  return connectionsOf(core).filter((each) => each.gateway === region && each.direction === direction);
+function openOf(core: AnyCore, region: string, direction: Direction): RegionConnection[] {
+  return core.regions.connections.filter((each) => each.gateway === region && each.direction === direction);
 }
 
 /**
@@ -117,7 +116,7 @@ function openOf(core: Core, region: string, direction: Direction): RegionConnect
  */
 function sumOfLink(source: MonitorSource, region: string, direction: Direction): GatewayConnection {
   const open = openOf(source.core, region, direction);
-  const { counters } = totalsOfLink(source.core, region, direction, open);
+  const { counters } = source.core.regions.totalsOfLink(region, direction, open);
   const all = open.map(({ tunneled }) => gatewayFields(source, tunneled!.wan!, 0));
   return {
     ...(all[0] ?? noConnection()),
@@ -141,7 +140,7 @@ function connectionEntry(source: MonitorSource, tunneled: TunnelConnection): Tun
   };
 }
 
-function* accountPage(core: Core, all: readonly LinkAccount[], options: Options): Sliced<GatewayAccounts> {
+function* accountPage(core: AnyCore, all: readonly LinkAccount[], options: Options): Sliced<GatewayAccounts> {
   if (!options.accounts) return {};
   const summed: Summed[] = [];
   yield* forEachInSlices(all, (each) => {
@@ -156,7 +155,7 @@ function* accountPage(core: Core, all: readonly LinkAccount[], options: Options)
 }
 
 /** Shows the interest mode of the connection on which the account's mode changed most recently. */
-function accountEntry(core: Core, summed: Summed, options: Options): GatewayAccountInfo {
+function accountEntry(core: AnyCore, summed: Summed, options: Options): GatewayAccountInfo {
   const { gateway, direction, account: name, totals, states } = summed;
   const [latest] = states.toSorted((a, b) => (b.changed?.at ?? 0) - (a.changed?.at ?? 0));
   const rules = [...totals.refused].filter(([, count]) => count > 0).sort(([, a], [, b]) => b - a);

@@ -10,10 +10,10 @@ import type {
   GatewayEntry,
   Gatewayz,
   ModeEvent,
-  OtherRegion,
   OutboundGateway,
 } from "../../monitoring-api/shapes/gatewayz.ts";
 import type { LaneFields } from "../../monitoring-api/shapes/parts.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 import type { Core } from "../../server/core.ts";
 import { gatewayKey, LinkTotals } from "../../server/statistics/totals.ts";
 import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
@@ -21,12 +21,11 @@ import type { ModeHistory } from "../../sessions/gateway/mode-history.ts";
 import { urlKey } from "../../sessions/gateway/options.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
-import { gatewayOptionsOf, statesOf, updateCounts } from "../../status/region-links.ts";
 import { declared, flag, type OptionValue, SUBS, text } from "../common/options.ts";
 import { remoteFields, remoteHistory } from "../common/remote.ts";
 import { Budget, head, omitEmpty } from "../common/response.ts";
 import type { Sliced } from "../common/slices.ts";
-import type { MonitorSource } from "../common/source.ts";
+import type { MonitorSource, RouterSource } from "../common/source.ts";
 import { gatewayFields, noConnection } from "./connection.ts";
 import { ACCOUNT_ORDERS, accountFields } from "./gatewayz-accounts.ts";
 import { tunnelGateways } from "./gatewayz-tunnel.ts";
@@ -63,38 +62,41 @@ export function* gatewayz(source: MonitorSource, asked: GatewayzOptions): Sliced
   const options = { ...asked, accounts, history: asked.history || accounts };
   const { core } = source;
   const { gateway } = source.running().configuration;
-  const own = gatewayOptionsOf(core);
+  const own = core.regions.options;
   if (gateway === null || own === null)
     return { ...head(source), outbound_gateways: {}, inbound_gateways: {} };
-  updateCounts(core);
-  const view = new GatewayView(source, options);
+  core.regions.updateCounts();
+  const regions = [...core.regions.states()].filter(([, { gateways }]) =>
+    gateways.some((name) => isAsked(name, options)),
+  );
   return {
     ...head(source),
     name: own.identity.gateway,
     host: gateway.listen.host,
     port: gateway.listen.port,
     ...regionFields(core),
-    regions: view.regions(),
-    ...(core.tunnel === null ? yield* view.gateways() : yield* tunnelGateways(source, core.tunnel, options)),
+    regions: Object.fromEntries(regions),
+    ...(yield* core.isTunnel
+      ? tunnelGateways(source, core.tunnel, options)
+      : new GatewayView({ ...source, core }, options).gateways()),
     ...(options.history ? omitEmpty({ ended_lately: recentlyClosed(source, "gateway") }) : {}),
   };
 }
 
-/** Builds the response of one request. */
+function isAsked(gateway: string, { name }: GatewayzOptions): boolean {
+  return ["", gateway, regionOf(gateway)].includes(name);
+}
+
+/** Builds the response of one request to a router. */
 class GatewayView {
   readonly #core: Core;
   readonly #budget = new Budget();
 
   constructor(
-    private readonly source: MonitorSource,
+    private readonly source: RouterSource,
     private readonly options: GatewayzOptions,
   ) {
     this.#core = source.core;
-  }
-
-  regions(): Record<string, OtherRegion> {
-    const all = [...statesOf(this.#core)];
-    return Object.fromEntries(all.filter(([, { gateways }]) => gateways.some((name) => this.#isAsked(name))));
   }
 
   *gateways(): Sliced<Pick<Gatewayz, "outbound_gateways" | "inbound_gateways">> {
@@ -105,7 +107,7 @@ class GatewayView {
   /** As in nats-server, null if the requested gateway is unknown. */
   *#outbounds(remotes: readonly GatewayRemote[]): Sliced<Gatewayz["outbound_gateways"]> {
     const { name } = this.options;
-    const shown = remotes.filter((remote) => this.#isAsked(remote.name));
+    const shown = remotes.filter((remote) => isAsked(remote.name, this.options));
     if (name !== "" && shown.length === 0) return null;
     shown.sort((a, b) => (a.name < b.name ? -1 : 1));
     const byName: [string, OutboundGateway][] = [];
@@ -120,17 +122,13 @@ class GatewayView {
     const byName = new Map<string, GatewayEntry[]>();
     for (const session of this.#core.inbounds) {
       const { gateway, ready } = session;
-      if (!ready || session.disconnectedAt !== NEVER || !this.#isAsked(gateway)) continue;
+      if (!ready || session.disconnectedAt !== NEVER || !isAsked(gateway, this.options)) continue;
       const entry = this.#inbound(session, yield* this.#accountsOf(session));
       const list = byName.get(gateway);
       if (list === undefined) byName.set(gateway, [entry]);
       else list.push(entry);
     }
     return Object.fromEntries([...byName].sort(([a], [b]) => (a < b ? -1 : 1)));
-  }
-
-  #isAsked(gateway: string): boolean {
-    return ["", gateway, regionOf(gateway)].includes(this.options.name);
   }
 
   #outbound(
@@ -194,7 +192,7 @@ function peerFields(session: GatewayInbound | GatewayOutbound): Partial<GatewayE
 }
 
 /** Returns the recent changes of interest mode, oldest first. */
-function modeEvents(core: Core, { recent }: ModeHistory): ModeEvent[] {
+function modeEvents(core: AnyCore, { recent }: ModeHistory): ModeEvent[] {
   const last = new Map<number, number>();
   return recent.toArray().map(({ account, at, from, mode }) => {
     const before = last.get(account);

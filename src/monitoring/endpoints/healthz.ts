@@ -31,7 +31,7 @@ export const HEALTHZ_OPTIONS = declared(
 
 export function healthz(source: MonitorSource, { details }: { readonly details: boolean }): Health {
   const notReady = source.notReady();
-  const error = notReady ?? source.core.failover.conflicts.problem;
+  const error = notReady ?? source.core.nameConflict;
   const more = details && notReady === null ? detailsOf(source) : {};
   if (error === null) return { status: 200, body: { status: "ok", ...more } };
   // This is the format in which nats-server 2.15 answers in lame duck mode.
@@ -81,8 +81,9 @@ export const READYZ_OPTIONS = declared({
  * Returns null if it is ready.
  */
 export function whyNotReady(source: MonitorSource, anyRules = false): string | null {
-  const { readiness } = source.core;
-  return source.notReady() ?? readiness.whyNot() ?? (anyRules ? null : readiness.otherRules());
+  const { core } = source;
+  const why = source.notReady() ?? core.readiness.whyNot();
+  return why ?? (anyRules || core.isTunnel ? null : core.readiness.otherRules());
 }
 
 /** /readyz: 503 with the reason until the server is ready, and again during shutdown. */

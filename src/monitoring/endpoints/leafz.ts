@@ -20,7 +20,7 @@ import { pick } from "../common/pick.ts";
 import { remoteFields, remoteHistory } from "../common/remote.ts";
 import { Budget, head, omitEmpty } from "../common/response.ts";
 import { rowsOf, type Sliced } from "../common/slices.ts";
-import type { MonitorSource } from "../common/source.ts";
+import type { RouterSource } from "../common/source.ts";
 import { inAccount, linkedLeafs, pendingFields, tlsFields, trafficFields, wireFields } from "./connection.ts";
 import { laneFields } from "./lanes.ts";
 import { isPaged, listingOptions, type Orders, selectionOf } from "./listing.ts";
@@ -74,7 +74,7 @@ export const LEAFZ_OPTIONS = declared(
 
 type LeafzOptions = OptionValue<typeof LEAFZ_OPTIONS>;
 
-export function* leafz(source: MonitorSource, options: LeafzOptions): Sliced<Leafz> {
+export function* leafz(source: RouterSource, options: LeafzOptions): Sliced<Leafz> {
   const { core } = source;
   const { account, listing, subjects } = options;
   const links = chosenLinks(core, options);
@@ -127,7 +127,7 @@ function nameOf(core: Core, { account }: LeafSession): string {
  * the position of its remote in `remotes`, if it has one.
  */
 function leafRow(
-  source: MonitorSource,
+  source: RouterSource,
   link: LeafSession,
   subjects: PeerSubjects | null,
   index: number | undefined,

@@ -7,7 +7,6 @@ import { timeText } from "../../lib/go-time.ts";
 import type { LogFields } from "../../lib/log.ts";
 import type { EndedLately } from "../../monitoring-api/shapes/parts.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
-import { remotesOf } from "../../status/region-links.ts";
 import type { JsonObject } from "../common/response.ts";
 import type { MonitorSource } from "../common/source.ts";
 
@@ -55,7 +54,7 @@ export function recentlyClosed({ core }: MonitorSource, only?: LogFields["kind"]
 export function recentlyResumed({ core }: MonitorSource): JsonObject[] {
   const from = core.now() - LISTED_MILLIS;
   const resumed: JsonObject[] = [];
-  const regions = Array.from(remotesOf(core).values(), (remote) => ["gateway", remote] as const);
+  const regions = Array.from(core.regions.remotes.values(), (remote) => ["gateway", remote] as const);
   const hubs = (core.leafs?.remotes.all ?? []).map((remote) => ["leaf", remote] as const);
   for (const [kind, remote] of [...regions, ...hubs]) {
     let [count, reason, last] = [0, "", ""];

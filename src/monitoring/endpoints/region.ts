@@ -2,10 +2,11 @@
 
 import { timeText } from "../../lib/go-time.ts";
 import type { OwnRegion } from "../../monitoring-api/shapes/gatewayz.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 import type { Core } from "../../server/core.ts";
 
 /** The `region` field of /gatewayz. Empty if the gateway name has no slash. */
-export function regionFields({ pair, world }: Core): { region?: OwnRegion } {
+export function regionFields({ pair, world }: AnyCore): { region?: OwnRegion } {
   if (pair === null) return {};
   const { name, active, since, reason, servers } = pair.status;
   return { region: { name, active, since: timeText(world.clock, since), reason, servers } };
@@ -19,8 +20,8 @@ export function standbyOf({ pair, failover }: Core, account: string): string {
 }
 
 /** Why this server does not forward the messages of its region; null if it does. */
-export function whyInactive({ pair, failover }: Core): string | null {
-  if (pair === null || pair.isForwarding) return failover.conflicts.problem;
+export function whyInactive({ pair, nameConflict }: AnyCore): string | null {
+  if (pair === null || pair.isForwarding) return nameConflict;
   const { name, active } = pair.status;
   return active === "" ? `no server of region "${name}" is active` : `standby: "${active}" is active`;
 }

@@ -11,14 +11,14 @@ import type { RouteSession } from "../../sessions/route/session.ts";
 import { declared, type OptionValue, SUBS } from "../common/options.ts";
 import { Budget, head, omitEmpty } from "../common/response.ts";
 import type { Sliced } from "../common/slices.ts";
-import type { MonitorSource } from "../common/source.ts";
+import type { RouterSource } from "../common/source.ts";
 import { tlsFields, trafficFields, wireFields } from "./connection.ts";
 import { peerSubjects } from "./peer-subjects.ts";
 import { EVERY_SUBJECT } from "./subject-list.ts";
 
 export const ROUTEZ_OPTIONS = declared({ subs: SUBS }, "Routez");
 
-export function* routez(source: MonitorSource, { subs }: OptionValue<typeof ROUTEZ_OPTIONS>): Sliced<Routez> {
+export function* routez(source: RouterSource, { subs }: OptionValue<typeof ROUTEZ_OPTIONS>): Sliced<Routez> {
   const { core } = source;
   const { ready, remotes } = core.routes;
   const lists = subs === "none" ? null : yield* peerSubjects(core, ready, EVERY_SUBJECT, new Budget());
@@ -36,7 +36,7 @@ export function* routez(source: MonitorSource, { subs }: OptionValue<typeof ROUT
   };
 }
 
-function routeFields(source: MonitorSource, session: RouteSession, now: Millis): RouteConnection {
+function routeFields(source: RouterSource, session: RouteSession, now: Millis): RouteConnection {
   const { clock } = source.core.world;
   const { counters, egress, keepalive, remote, solicited, share } = session;
   return {

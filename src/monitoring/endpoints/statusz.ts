@@ -7,14 +7,14 @@ import { regionOf } from "../../lib/region-name.ts";
 import { PRODUCT_VERSION } from "../../lib/version.ts";
 import type { Problem } from "../../monitoring-api/shapes/servers.ts";
 import type { RegionReport, RegionStatus, Statusz } from "../../monitoring-api/shapes/statusz.ts";
-import type { Core } from "../../server/core.ts";
+import type { ServerReport } from "../../server/region-view.ts";
+import type { TunnelCore } from "../../server/tunnel-core.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
-import { problemsOfRegions, reportsByRegion, type ServerReport } from "../../status/problems/all-regions.ts";
+import { problemsOfRegions, reportsByRegion } from "../../status/problems/all-regions.ts";
 import { type ProblemSource, problemsOfServer } from "../../status/problems/problems.ts";
 import { lossesOfRegions } from "../../status/problems/region-losses.ts";
-import { connectionsOf, ownRegion, statesOf, updateCounts, usageOf } from "../../status/region-links.ts";
-import { socketsTo } from "../../status/tunnel-outages.ts";
 import { deniedMessagesOf, dialersOf } from "../../status/tunnel-status.ts";
+import { socketsTo } from "../../tunnel/outages.ts";
 import { omitEmpty } from "../common/response.ts";
 import type { MonitorSource } from "../common/source.ts";
 
@@ -27,10 +27,10 @@ const UNKNOWN = {
 
 export function statusz(source: ProblemSource & Pick<MonitorSource, "incidents">): Statusz {
   const { core } = source;
-  if (core.tunnel !== null) updateCounts(core);
+  core.regions.updateCounts();
   const losses = lossesOfRegions(core, source.incidents.recent);
   const status = { ...statusOf(source, problemsOfServer(source)), ...omitEmpty({ losses }) };
-  if (core.tunnel === null) return status;
+  if (!core.isTunnel) return status;
   return {
     ...status,
     tunnel: { dialers: dialersOf(core.tunnel) },
@@ -45,9 +45,9 @@ export function statusOf(
 ): Statusz {
   const reports = reportsByRegion(core, problems);
   const [own] = reports.values();
-  const others = [...statesOf(core)].map(([name, { state }]): RegionStatus => {
+  const others = [...core.regions.states()].map(([name, { state }]): RegionStatus => {
     const first = reports.get(name)?.[0];
-    if (core.tunnel !== null) return regionOfTunnel(core, name, state === "up", first);
+    if (core.isTunnel) return regionOfTunnel(core, name, state === "up", first);
     const sessions = core.outbounds.filter(({ gateway }) => regionOf(gateway) === name);
     const rtt = state === "up" ? (sessions[0]?.keepalive.rttMillis ?? 0) : 0;
     return {
@@ -57,7 +57,7 @@ export function statusOf(
       ...(first === undefined ? { unknown: whyUnknown(sessions) } : { report: figuresOf(first) }),
     };
   });
-  const name = ownRegion(core);
+  const name = core.regions.own;
   return {
     now: dateText(dateOf(core.world.clock)),
     server_name: core.options.client.serverName,
@@ -68,15 +68,15 @@ export function statusOf(
 }
 
 function regionOfTunnel(
-  core: Core,
+  core: TunnelCore,
   name: string,
   isUp: boolean,
   first: ServerReport | undefined,
 ): RegionStatus {
-  const open = connectionsOf(core).filter(({ gateway }) => gateway === name);
+  const open = core.regions.connections.filter(({ gateway }) => gateway === name);
   const outbound = open.filter(({ direction }) => direction === "outbound").length;
   const rtt = isUp ? Math.max(0, ...open.map(({ session }) => session.keepalive.rttMillis)) : 0;
-  const { wireBytes = 0, plainBytes = 0 } = usageOf(core).total.clusters.get(name)?.all ?? {};
+  const { wireBytes = 0, plainBytes = 0 } = core.regions.usage.total.clusters.get(name)?.all ?? {};
   return {
     name,
     link: !isUp ? "down" : open.length === 0 ? "idle" : "up",
@@ -89,8 +89,8 @@ function regionOfTunnel(
   };
 }
 
-function whyUnknownAtTunnel({ tunnel }: Core, name: string, isUp: boolean): string {
-  const sockets = socketsTo(tunnel!.regions.get(name)!);
+function whyUnknownAtTunnel({ tunnel }: TunnelCore, name: string, isUp: boolean): string {
+  const sockets = socketsTo(tunnel.regions.get(name)!);
   if (!isUp) return UNKNOWN.down;
   if (sockets.length === 0) return "its report comes with outbound connections, and this tunnel has none";
   return sockets.some(({ peerTunnel }) => peerTunnel !== null) ? UNKNOWN.early : UNKNOWN.natsServers;

@@ -11,7 +11,7 @@ import { declared, flag, int, type OptionValue, parsed, text } from "../common/o
 import { QueryError } from "../common/query.ts";
 import { head, page } from "../common/response.ts";
 import { Pace, type Sliced } from "../common/slices.ts";
-import type { MonitorSource } from "../common/source.ts";
+import type { RouterSource } from "../common/source.ts";
 import { inAccount, linkedLeafs } from "./connection.ts";
 import { subscriptionDetail, subscriptionsIn } from "./subject-list.ts";
 
@@ -48,7 +48,7 @@ export const SUBSZ_OPTIONS = declared(
 
 type SubszOptions = OptionValue<typeof SUBSZ_OPTIONS>;
 
-export function* subsz(source: MonitorSource, options: SubszOptions): Sliced<Subsz> {
+export function* subsz(source: RouterSource, options: SubszOptions): Sliced<Subsz> {
   const { core } = source;
   const { offset, limit } = page(options.offset, options.limit);
   const fields = {

@@ -2,9 +2,8 @@
 
 import type { ExplainedRegion } from "../../monitoring-api/shapes/explainz.ts";
 import type { Sent, UsageByDate } from "../../monitoring-api/shapes/gatewayz.ts";
-import type { Core } from "../../server/core.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 import type { Period } from "../../server/statistics/wire-usage.ts";
-import { linkOptionsOf, usageOf } from "../../status/region-links.ts";
 
 /** Bytes in a gigabyte, the unit of prices. Providers bill in powers of ten. */
 const GB = 1e9;
@@ -14,13 +13,13 @@ const GB = 1e9;
  * of the cluster. `all`: include earlier periods, not only the current day and month.
  */
 export function usageFields(
-  core: Core,
+  core: AnyCore,
   cluster: string,
   account: string,
   all: boolean,
 ): { usage: UsageByDate } {
-  const usage = usageOf(core);
-  const { pricePerGb } = linkOptionsOf(core, cluster);
+  const usage = core.regions.usage;
+  const { pricePerGb } = core.regions.linkOptions(cluster);
   const sent = (periods: readonly Period[]): Record<string, Sent> => {
     const shown = all ? periods : periods.slice(-1);
     return Object.fromEntries(
@@ -43,14 +42,14 @@ export function usageFields(
  * far. Empty if the link has no price.
  */
 export function costFields(
-  core: Core,
+  core: AnyCore,
   cluster: string,
   account: string,
   plainBytes: number,
 ): Partial<ExplainedRegion> {
-  const { pricePerGb } = linkOptionsOf(core, cluster);
+  const { pricePerGb } = core.regions.linkOptions(cluster);
   if (pricePerGb === 0) return {};
-  const sent = usageOf(core).total.clusters.get(cluster)?.accounts.get(account);
+  const sent = core.regions.usage.total.clusters.get(cluster)?.accounts.get(account);
   const wirePart = sent === undefined ? 1 : sent.wireBytes / sent.plainBytes;
   return { cost_per_million: (plainBytes * wirePart * 1e6 * pricePerGb) / GB };
 }

@@ -7,14 +7,12 @@ import type { Millis } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import { dateText, nanosOf, timeText, uptimeText } from "../../lib/go-time.ts";
 import type { CountsByKind, Varz } from "../../monitoring-api/shapes/servers.ts";
-import type { Core } from "../../server/core.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 import type { Totals } from "../../server/statistics/totals.ts";
 import { urlKey } from "../../sessions/gateway/options.ts";
-import { remotesOf } from "../../status/region-links.ts";
 import { type JsonObject, omitEmpty } from "../common/response.ts";
 import type { MonitorListener, MonitorSource } from "../common/source.ts";
-import { linkedLeafs } from "./connection.ts";
-import { countSubscriptions } from "./subsz.ts";
+import { type RouterCounts, routerCounts } from "./router-counts.ts";
 
 /** The `tls_timeout` that nats-server reports for a listener without TLS. */
 const TLS_MILLIS: Millis = 2_000;
@@ -22,8 +20,7 @@ const TLS_MILLIS: Millis = 2_000;
 export function varz(source: MonitorSource, listener: MonitorListener): Varz & JsonObject {
   const { core } = source;
   const totals = core.totals();
-  const leafnodes = linkedLeafs(core).length;
-  const subscriptions = countSubscriptions(core, "");
+  const counts = routerCounts(core);
   const running = source.running();
   const { client, labels } = running.configuration;
   return {
@@ -39,15 +36,15 @@ export function varz(source: MonitorSource, listener: MonitorListener): Varz & J
     tls_timeout: (client.tls?.timeoutMillis ?? TLS_MILLIS) / 1_000,
     ...omitEmpty({ tls_cert_not_after: timeOrNothing(running.notAfter.client) }),
     write_deadline: nanosOf(client.writeDeadlineMillis),
-    ...activity(source, leafnodes),
-    ...traffic(core, totals),
-    subscriptions,
+    ...activity(source, counts),
+    ...traffic(core, totals, counts),
+    subscriptions: counts.subscriptions,
     config_load_time: dateText(running.loadedAt),
     config_digest: running.digest,
     ...(labels.tags.length === 0 ? {} : { tags: labels.tags }),
-    ...(core.lame === null ? {} : { lame_duck_mode: true }),
+    ...(core.isTunnel || core.lame === null ? {} : { lame_duck_mode: true }),
     metadata: labels.metadata,
-    system_account: core.tunnel?.options.systemAccount ?? core.accounts.text(core.users.system),
+    system_account: core.systemAccountName,
     ...refused(source),
     ...omitEmpty({ unexpected_errors: core.world.log.errors.count }),
     slow_consumer_stats: byKind(core.past.slowConsumers),
@@ -56,7 +53,7 @@ export function varz(source: MonitorSource, listener: MonitorListener): Varz & J
 }
 
 function identity(
-  core: Core,
+  core: AnyCore,
   { configuration }: Running,
 ): Pick<Varz, "server_id" | "server_name"> & JsonObject {
   const { client, route } = core.options;
@@ -71,7 +68,7 @@ function identity(
     host: listen.host,
     port: listen.port,
     ...omitEmpty({
-      auth_required: !core.users.isOpen,
+      auth_required: !core.isTunnel && !core.users.isOpen,
       tls_required: tls?.allowClear === false,
       tls_verify: tls?.verify ?? false,
       connect_urls: [...new Set(urls)].filter((url) => url !== ""),
@@ -85,7 +82,7 @@ function refused(source: MonitorSource): JsonObject {
   return Object.keys(counts).length === 0 ? {} : { refused_connections: counts };
 }
 
-function limits(core: Core): JsonObject {
+function limits(core: AnyCore): JsonObject {
   const { client } = core.options;
   return {
     max_connections: client.maxConnections,
@@ -110,7 +107,7 @@ function listenerFields(listener: MonitorListener): JsonObject {
   };
 }
 
-function clusterFields(core: Core, { configuration: { cluster } }: Running): JsonObject {
+function clusterFields(core: AnyCore, { configuration: { cluster } }: Running): JsonObject {
   const { client } = core.options;
   if (cluster === null) return { name: client.cluster };
   return omitEmpty({
@@ -129,13 +126,13 @@ function clusterFields(core: Core, { configuration: { cluster } }: Running): Jso
  * The `gateway` field. It lists only configured remotes, each with its configured and discovered URLs.
  * Source: gateway.md §9.2.
  */
-function gatewayFields(core: Core, { configuration, notAfter }: Running): JsonObject {
+function gatewayFields(core: AnyCore, { configuration, notAfter }: Running): JsonObject {
   const { gateway } = configuration;
   if (gateway === null) return {};
   const { listen, tls } = gateway;
   const tls_timeout = (tls?.timeoutMillis ?? 0) / 1_000;
   const gateways: JsonObject[] = [];
-  for (const remote of remotesOf(core).values()) {
+  for (const remote of core.regions.remotes.values()) {
     if ("explicit" in remote && !remote.explicit) continue;
     const urls = ("explicit" in remote ? remote.urls.all : remote.urls).map(urlKey);
     const tunnel_port = gateway.tunnel?.ports.get(remote.name);
@@ -210,7 +207,7 @@ function timeOrNothing(at: Millis | null = null): string {
   return at === null ? "" : dateText(at);
 }
 
-function activity(source: MonitorSource, leafnodes: number) {
+function activity(source: MonitorSource, counts: RouterCounts) {
   const { core } = source;
   const now = core.now();
   const { memBytes, cpuPercent, cores } = source.process();
@@ -222,19 +219,19 @@ function activity(source: MonitorSource, leafnodes: number) {
     cores,
     gomaxprocs: 1,
     cpu: cpuPercent,
-    connections: core.clients.all.size,
+    connections: counts.clients,
     total_connections: core.totalConnections,
-    routes: core.routes.ready.length,
-    remotes: core.routes.servers.length,
-    leafnodes,
+    routes: counts.routes,
+    remotes: counts.servers,
+    leafnodes: counts.leafs,
   };
 }
 
-function traffic(core: Core, { all, clients }: Totals) {
+function traffic(core: AnyCore, { all, clients }: Totals, { fastMessages }: RouterCounts) {
   const { slowConsumers, staleConnections } = core.past;
   return {
     in_msgs: all[Count.InMessages]!,
-    in_fast_path_msgs: core.fastPath?.messages ?? 0,
+    in_fast_path_msgs: fastMessages,
     in_bytes: all[Count.InBytes]!,
     out_msgs: all[Count.OutMessages]!,
     out_bytes: all[Count.OutBytes]!,

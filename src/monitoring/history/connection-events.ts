@@ -3,17 +3,16 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import { regionOf } from "../../lib/region-name.ts";
-import type { Core } from "../../server/core.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
 import { KIND_WORDS, Kind } from "../../sessions/common/kind.ts";
-import { connectionsOf, remotesOf } from "../../status/region-links.ts";
 import { type Happening, listText } from "./timeline.ts";
 
 /** Close reasons that result from a switchover or reload, which has its own event. */
 const PLANNED: ReadonlySet<CloseReason> = new Set(["Standby", "Configuration Changed"]);
 
 /** Connections to other servers that have ended or broken after `from`. `region`: our own. */
-export function* closedEvents(core: Core, region: string, from: Millis): Iterable<Happening> {
+export function* closedEvents(core: AnyCore, region: string, from: Millis): Iterable<Happening> {
   const closed = core.past.recent
     .toArray()
     .filter(({ at, session, reason }) => at > from && session.kind !== Kind.Client && !PLANNED.has(reason));
@@ -24,7 +23,7 @@ export function* closedEvents(core: Core, region: string, from: Millis): Iterabl
     const text = `${KIND_WORDS[session.kind]} connections with ${listText([...peers].sort())}`;
     yield { at, kind: "closed", region, text, cause };
   }
-  for (const { name, history } of remotesOf(core).values()) {
+  for (const { name, history } of core.regions.remotes.values()) {
     const broken = history.toArray().findLast(({ at, what }) => at > from && what === "paused");
     if (broken === undefined) continue;
     const text = `gateway connection to ${name}; messages wait for the next one`;
@@ -33,8 +32,8 @@ export function* closedEvents(core: Core, region: string, from: Millis): Iterabl
 }
 
 /** Accounts that have reached another mode after `from`. A connection keeps only its last changes. */
-export function* modeEvents(core: Core, from: Millis): Iterable<Happening> {
-  for (const { gateway, direction, modes } of connectionsOf(core)) {
+export function* modeEvents(core: AnyCore, from: Millis): Iterable<Happening> {
+  for (const { gateway, direction, modes } of core.regions.connections) {
     const changes = modes.recent.toArray().filter(({ at }) => at > from);
     const rest = changes.length === modes.recent.capacity ? " and more" : "";
     for (const [mode, all] of Map.groupBy(changes, (change) => change.mode)) {

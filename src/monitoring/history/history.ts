@@ -7,10 +7,9 @@ import { PRODUCT_VERSION } from "../../lib/version.ts";
 import type { EventKind, Historyz, ServerEvent } from "../../monitoring-api/shapes/history.ts";
 import type { Problem } from "../../monitoring-api/shapes/servers.ts";
 import { findingsOf } from "../../monitoring-api/status.ts";
-import type { Core } from "../../server/core.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 import { CHANGE_REASONS, type ChangeCause } from "../../sidecar/failover/status.ts";
 import { keyOfEntry } from "../../status/problems/all-regions.ts";
-import { ownRegion } from "../../status/region-links.ts";
 import { TrafficPeriods } from "../../status/traffic/periods.ts";
 import type { Sliced } from "../common/slices.ts";
 import type { HistorySource } from "../common/source.ts";
@@ -42,10 +41,10 @@ export class History implements HistorySource {
   /** The time up to which events have been added to the timeline. */
   #collectedAt: Millis = 0;
 
-  constructor(private readonly core: Core) {
+  constructor(private readonly core: AnyCore) {
     this.subjects = TrafficPeriods.start(core);
     this.#traffic = new TrafficHistory(core);
-    this.#region = ownRegion(core);
+    this.#region = core.regions.own;
     this.#add(core.now(), "start", `${core.options.client.serverName}, version ${PRODUCT_VERSION}`);
   }
 

@@ -5,10 +5,9 @@
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import { SERIES_COLUMNS, type Series } from "../../monitoring-api/shapes/history.ts";
-import type { Core } from "../../server/core.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
-import { connectionsOf } from "../../status/region-links.ts";
 import { pick } from "../common/pick.ts";
 import { forEachInSlices, type Sliced } from "../common/slices.ts";
 
@@ -67,7 +66,7 @@ export class TrafficHistory {
   /** The counters of the recorded connections at the previous sample. */
   #last = new WeakMap<Session, Float64Array>();
 
-  constructor(private readonly core: Core) {
+  constructor(private readonly core: AnyCore) {
     this.#lastAt = core.now();
     this.#lastTotals = core.totals().all;
   }
@@ -96,9 +95,10 @@ export class TrafficHistory {
       before?.set(counters);
       last.set(session, before ?? counters.slice());
     };
-    for (const { session, gateway } of connectionsOf(core))
+    for (const { session, gateway } of core.regions.connections)
       record(session, this.#choose("regions"), this.#choose(`gateway:${gateway}`));
-    for (const session of core.routes.ready) record(session, this.#choose(`route:${session.serverName}`));
+    for (const session of core.routes?.ready ?? [])
+      record(session, this.#choose(`route:${session.serverName}`));
     const leafs = core.leafs?.all ?? [];
     const busiest = yield* pick(leafs, {
       wanted: ({ ready, solicited }) => ready && !solicited,

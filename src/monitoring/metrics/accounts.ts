@@ -2,12 +2,11 @@
 // is bounded, and a metric counts the accounts left out.
 
 import { ACCOUNT_COUNT_MAX } from "../../lib/limits.ts";
-import type { Core } from "../../server/core.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 import type { GatewayAccount } from "../../server/statistics/region-connection.ts";
 import type { InboundMode } from "../../sessions/gateway/inbound-account.ts";
 import type { TransitionCause } from "../../sessions/gateway/mode-history.ts";
 import type { OutboundMode } from "../../sessions/gateway/outbound-account.ts";
-import { usageOf } from "../../status/region-links.ts";
 import { type LinkAccount, linkAccounts, totalsOfAccount } from "../common/account-totals.ts";
 import { pick } from "../common/pick.ts";
 import type { Sliced } from "../common/slices.ts";
@@ -41,7 +40,7 @@ const INBOUND_CAUSES: readonly TransitionCause[] = [
  *  have named. Each group is in order of first appearance. */
 export function* scrapeAccounts(
   scrape: MetricsWriter,
-  core: Core,
+  core: AnyCore,
   links: readonly GatewayLink[],
 ): Sliced<void> {
   const all = yield* linkAccounts(
@@ -69,10 +68,10 @@ export function* scrapeAccounts(
  * Writes the series of one account. A tunnel has no series for interest, because it stores none. In both
  * directions, a tunnel uses the modes and causes of an outbound gateway connection.
  */
-function scrapeSeries(scrape: MetricsWriter, core: Core, series: LinkAccount): void {
+function scrapeSeries(scrape: MetricsWriter, core: AnyCore, series: LinkAccount): void {
   const { gateway, direction, account } = series;
   const { totals, states } = totalsOfAccount(core, series);
-  const isTunnel = core.tunnel !== null;
+  const { isTunnel } = core;
   const isDialer = isTunnel || direction === "outbound";
   const of = withLabels(gatewayLabels(gateway), { account, direction });
   scrape.add("isthmus_gateway_account_messages_total", of, totals.messages);
@@ -106,7 +105,7 @@ function scrapeSeries(scrape: MetricsWriter, core: Core, series: LinkAccount): v
   const sent = withLabels(gatewayLabels(gateway), { account });
   if (!isTunnel) scrapeInterest(scrape, sent, states);
   scrape.add("isthmus_gateway_account_refused_interest_total", sent, totals.refusedInterest);
-  const usage = usageOf(core).total.clusters.get(gateway)?.accounts.get(account);
+  const usage = core.regions.usage.total.clusters.get(gateway)?.accounts.get(account);
   scrape.add("isthmus_gateway_account_sent_wire_bytes_total", sent, Math.round(usage?.wireBytes ?? 0));
 }
 

@@ -4,17 +4,10 @@
 import { type Clock, dateOf, type Millis, NEVER } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import { regionOf } from "../../lib/region-name.ts";
-import type { Core } from "../../server/core.ts";
+import type { AnyCore } from "../../server/any-core.ts";
+import type { RegionRemote } from "../../server/region-view.ts";
 import type { Direction, RegionConnection } from "../../server/statistics/region-connection.ts";
 import type { Session } from "../../sessions/common/session.ts";
-import {
-  connectionsOf,
-  linkOptionsOf,
-  type RegionRemote,
-  remotesOf,
-  stillCounted,
-  totalsOfLink,
-} from "../../status/region-links.ts";
 import { outageOfRemote, remoteState } from "../../status/remote-state.ts";
 import { serverNameOf } from "../../status/tunnel-status.ts";
 import type { Sliced } from "../common/slices.ts";
@@ -37,9 +30,9 @@ export interface GatewayLink {
 
 /** Configured gateways first, then connected ones, then those known only from closed connections; each group
  *  by name. */
-function gatewayLinks(core: Core): GatewayLink[] {
-  const remotes = remotesOf(core);
-  const open = Map.groupBy(connectionsOf(core), ({ gateway }) => gateway);
+function gatewayLinks(core: AnyCore): GatewayLink[] {
+  const remotes = core.regions.remotes;
+  const open = Map.groupBy(core.regions.connections, ({ gateway }) => gateway);
   const closed = core.past.gateways.keys().map((key) => key.slice(key.indexOf("\n") + 1));
   const links = [...new Set([...remotes.keys(), ...open.keys(), ...closed])].map((name): GatewayLink => {
     return { name, remote: remotes.get(name) ?? null, connections: open.get(name) ?? [] };
@@ -63,12 +56,12 @@ export function gatewayLabels(gateway: string): Labels {
 }
 
 /** Returns the gateways that have series. */
-export function* scrapeGateways(scrape: MetricsWriter, core: Core): Sliced<GatewayLink[]> {
+export function* scrapeGateways(scrape: MetricsWriter, core: AnyCore): Sliced<GatewayLink[]> {
   const all = gatewayLinks(core);
   const links = all.slice(0, GATEWAYS_MAX);
   for (const link of links) {
     scrapeRemote(scrape, link, core.world.clock);
-    const price = linkOptionsOf(core, link.name).pricePerGb;
+    const price = core.regions.linkOptions(link.name).pricePerGb;
     scrape.add("isthmus_gateway_price_per_gb", gatewayLabels(link.name), price);
     for (const direction of DIRECTIONS) scrapeDirection(scrape, core, link, direction);
     yield;
@@ -98,15 +91,15 @@ function scrapeRemote(scrape: MetricsWriter, { name, remote }: GatewayLink, cloc
 
 function scrapeDirection(
   scrape: MetricsWriter,
-  core: Core,
+  core: AnyCore,
   { name, connections }: GatewayLink,
   direction: Direction,
 ): void {
   const now = core.now();
   const link = withLabels(gatewayLabels(name), { direction });
-  const counted = stillCounted(core, connections).filter((each) => each.direction === direction);
+  const counted = core.regions.stillCounted(connections).filter((each) => each.direction === direction);
   const open = counted.map(({ session }) => session);
-  const totals = totalsOfLink(core, name, direction, counted);
+  const totals = core.regions.totalsOfLink(name, direction, counted);
   const out = direction === "outbound";
   scrape.add("isthmus_gateway_connections", link, open.length);
   scrapeTunneled(scrape, link, counted);
@@ -134,7 +127,7 @@ function scrapeDirection(
     scrape.add("isthmus_gateway_dropped_messages_total", withLabels(link, { cause }), messages);
   }
   if (out)
-    scrapeLanes(scrape, "gateway", gatewayLabels(name), linkOptionsOf(core, name), open, totals.losses);
+    scrapeLanes(scrape, "gateway", gatewayLabels(name), core.regions.linkOptions(name), open, totals.losses);
 }
 
 function scrapeTunneled(scrape: MetricsWriter, link: Labels, open: readonly RegionConnection[]): void {
@@ -149,7 +142,7 @@ function scrapeTunneled(scrape: MetricsWriter, link: Labels, open: readonly Regi
  * Returns the listed sessions that are still open, and so not yet included in the totals of closed
  * connections.
  */
-export function stillOpen<S extends Session>({ sessions }: Core, listed: readonly S[]): S[] {
+export function stillOpen<S extends Session>({ sessions }: AnyCore, listed: readonly S[]): S[] {
   return listed.filter(({ id }) => sessions.has(id));
 }
 

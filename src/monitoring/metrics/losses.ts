@@ -1,7 +1,6 @@
 // The metrics of the last hour's losses.
 
 import { lossesOfRegions } from "../../status/problems/region-losses.ts";
-import { ownRegion } from "../../status/region-links.ts";
 import type { MonitorSource } from "../common/source.ts";
 import type { MetricsWriter } from "./catalogue.ts";
 import { labelsOf } from "./text.ts";
@@ -11,7 +10,7 @@ import { labelsOf } from "./text.ts";
  */
 export function scrapeLosses(scrape: MetricsWriter, { core, incidents }: MonitorSource): void {
   const byRegion = Map.groupBy(lossesOfRegions(core, incidents.recent), ({ region }) => region);
-  for (const region of new Set([ownRegion(core), ...byRegion.keys()])) {
+  for (const region of new Set([core.regions.own, ...byRegion.keys()])) {
     const losses = byRegion.get(region) ?? [];
     const messages = losses.reduce((sum, loss) => sum + loss.messages, 0);
     scrape.add("isthmus_loss_incidents", labelsOf({ region }), losses.length);

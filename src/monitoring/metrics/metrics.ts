@@ -1,6 +1,5 @@
 // /metrics: one scrape of all metrics in the catalogue.
 
-import { updateCounts } from "../../status/region-links.ts";
 import type { Sliced } from "../common/slices.ts";
 import type { MonitorListener, MonitorSource } from "../common/source.ts";
 import { scrapeAccounts } from "./accounts.ts";
@@ -19,7 +18,7 @@ import { MetricsText } from "./text.ts";
 export function* metrics(source: MonitorSource, listener: MonitorListener): Sliced<Uint8Array<ArrayBuffer>> {
   const { core } = source;
   const { past } = core;
-  updateCounts(core);
+  core.regions.updateCounts();
   const text = new MetricsText(METRICS);
   yield;
   scrapeProcess(text, source, listener, past);
@@ -30,7 +29,9 @@ export function* metrics(source: MonitorSource, listener: MonitorListener): Slic
   yield;
   scrapeRegions(text, core);
   yield* scrapeAccounts(text, core, yield* scrapeGateways(text, core));
-  yield* scrapeLeafs(text, core, past);
-  scrapeRoutes(text, core, past);
+  if (!core.isTunnel) {
+    yield* scrapeLeafs(text, core, past);
+    scrapeRoutes(text, core, past);
+  }
   return yield* text.bytes();
 }

@@ -4,13 +4,11 @@ import type { Running } from "../../config/running.ts";
 import { dateOf } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import { PRODUCT_VERSION } from "../../lib/version.ts";
-import type { Core } from "../../server/core.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 import type { PastTraffic } from "../../server/statistics/totals.ts";
-import { connectionsOf, gatewayOptionsOf } from "../../status/region-links.ts";
 import type { MonitorListener, MonitorSource } from "../common/source.ts";
-import { linkedLeafs } from "../endpoints/connection.ts";
 import { whyNotReady } from "../endpoints/healthz.ts";
-import { countSubscriptions } from "../endpoints/subsz.ts";
+import { routerCounts } from "../endpoints/router-counts.ts";
 import type { MetricsWriter } from "./catalogue.ts";
 import { labelsOf, NO_LABELS } from "./text.ts";
 
@@ -35,7 +33,7 @@ export function scrapeProcess(
     server_name: client.serverName,
     version: PRODUCT_VERSION,
     nats_version: client.version,
-    gateway: gatewayOptionsOf(core)?.identity.gateway ?? "",
+    gateway: core.regions.options?.identity.gateway ?? "",
   };
   scrape.add("isthmus_info", labelsOf(who), 1);
   scrape.add("isthmus_ready", NO_LABELS, whyNotReady(source) === null ? 1 : 0);
@@ -65,16 +63,12 @@ function scrapeCertificates(scrape: MetricsWriter, notAfter: Running["notAfter"]
   }
 }
 
-function scrapeConnections(scrape: MetricsWriter, core: Core, past: PastTraffic): void {
-  const open = {
-    client: core.clients.all.size,
-    gateway: connectionsOf(core).length,
-    leaf: linkedLeafs(core).length,
-    route: core.routes.ready.length,
-  };
+function scrapeConnections(scrape: MetricsWriter, core: AnyCore, past: PastTraffic): void {
+  const { subscriptions, fastMessages: fast, ...counts } = routerCounts(core);
+  const open = { ...counts, gateways: core.regions.connections.length };
   for (const [kind, plural] of KINDS) {
     const of = labelsOf({ kind });
-    scrape.add("isthmus_connections", of, open[kind]);
+    scrape.add("isthmus_connections", of, open[plural]);
     scrape.add("isthmus_slow_consumers_total", of, core.past.slowConsumers[plural]);
     scrape.add("isthmus_stale_connections_total", of, core.past.staleConnections[plural]);
   }
@@ -83,7 +77,7 @@ function scrapeConnections(scrape: MetricsWriter, core: Core, past: PastTraffic)
     const [kind = "", reason = ""] = key.split("\n");
     scrape.add("isthmus_connections_closed_total", labelsOf({ kind, reason }), count);
   }
-  scrape.add("isthmus_subscriptions", NO_LABELS, countSubscriptions(core, ""));
+  scrape.add("isthmus_subscriptions", NO_LABELS, subscriptions);
   const totals = core.totals();
   const { all } = totals;
   const [incoming, outgoing] = [labelsOf({ direction: "in" }), labelsOf({ direction: "out" })];
@@ -91,7 +85,6 @@ function scrapeConnections(scrape: MetricsWriter, core: Core, past: PastTraffic)
   scrape.add("isthmus_messages_total", outgoing, all[Count.OutMessages]!);
   scrape.add("isthmus_payload_bytes_total", incoming, all[Count.InBytes]!);
   scrape.add("isthmus_payload_bytes_total", outgoing, all[Count.OutBytes]!);
-  const fast = core.fastPath?.messages ?? 0;
   scrape.add("isthmus_routed_messages_total", labelsOf({ path: "fast" }), fast);
   scrape.add("isthmus_routed_messages_total", labelsOf({ path: "slow" }), all[Count.InMessages]! - fast);
   scrape.add("isthmus_lost_bytes_total", NO_LABELS, core.past.lostBytes);

@@ -1,19 +1,18 @@
 // Metrics of whole regions: whether the others can be reached, and which server of ours is active.
 
 import { regionOf } from "../../lib/region-name.ts";
-import type { Core } from "../../server/core.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 import { CHANGE_REASONS, type ChangeCause, type PairStatus } from "../../sidecar/failover/status.ts";
-import { gatewayOptionsOf, statesOf } from "../../status/region-links.ts";
 import { whyInactive } from "../endpoints/region.ts";
 import type { MetricsWriter } from "./catalogue.ts";
 import { gatewayLabels } from "./gateways.ts";
 import { labelsOf, withLabels } from "./text.ts";
 
-export function scrapeRegions(scrape: MetricsWriter, core: Core): void {
-  const gateway = gatewayOptionsOf(core)?.identity.gateway;
+export function scrapeRegions(scrape: MetricsWriter, core: AnyCore): void {
+  const gateway = core.regions.options?.identity.gateway;
   if (gateway === undefined) return;
   scrape.add("isthmus_region_active", gatewayLabels(gateway), whyInactive(core) === null ? 1 : 0);
-  for (const [region, { state, configured }] of statesOf(core)) {
+  for (const [region, { state, configured }] of core.regions.states()) {
     const labels = labelsOf({ region, own_region: regionOf(gateway) });
     if (configured) scrape.add("isthmus_region_up", labels, state === "up" ? 1 : 0);
   }

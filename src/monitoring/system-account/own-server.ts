@@ -4,7 +4,7 @@ import { timeText } from "../../lib/go-time.ts";
 import { base62 } from "../../lib/random.ts";
 import type { ServerProperties } from "../common/request-body.ts";
 import { type JsonObject, omitEmpty } from "../common/response.ts";
-import type { MonitorSource } from "../common/source.ts";
+import type { RouterSource } from "../common/source.ts";
 
 const EVENT_ID_CHARACTERS = 22;
 
@@ -12,7 +12,7 @@ export class OwnServer {
   readonly id: string;
   #sent = 0;
 
-  constructor(private readonly source: MonitorSource) {
+  constructor(private readonly source: RouterSource) {
     this.id = source.core.options.client.serverId;
   }
 

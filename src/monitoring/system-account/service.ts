@@ -13,7 +13,7 @@ import { QueryError } from "../common/query.ts";
 import { isSelected, RequestError, readValues } from "../common/request-body.ts";
 import type { JsonObject } from "../common/response.ts";
 import { inOneStep, type Sliced } from "../common/slices.ts";
-import type { MonitorListener, MonitorSource } from "../common/source.ts";
+import type { MonitorListener, RouterSource } from "../common/source.ts";
 import { TimeBudget } from "../common/time-budget.ts";
 import { type MonitorRequest, REQUESTS } from "../requests.ts";
 import { Commands } from "./commands.ts";
@@ -23,7 +23,7 @@ import { OwnServer } from "./own-server.ts";
 import { Statsz } from "./statsz.ts";
 
 export interface SystemOptions {
-  readonly source: MonitorSource;
+  readonly source: RouterSource;
   /** The monitoring listener's fields in /varz. */
   listener(): MonitorListener;
   /** Runs the work in slices when the message load allows; false if too much is already queued. */
@@ -262,7 +262,7 @@ function senderOf({ from }: InternalMessage): string {
 
 /** Starts the service, with or without HTTP monitoring. */
 export function startSystemAccount(
-  source: MonitorSource,
+  source: RouterSource,
   listener: () => MonitorListener,
   planTurn: () => void,
 ): SystemService {

@@ -8,7 +8,7 @@ import type { Core } from "../../server/core.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
 import { type JsonObject, omitEmpty } from "../common/response.ts";
 import { inOneStep } from "../common/slices.ts";
-import type { MonitorListener, MonitorSource } from "../common/source.ts";
+import type { MonitorListener, RouterSource } from "../common/source.ts";
 import { linkedLeafs } from "../endpoints/connection.ts";
 import { varz } from "../endpoints/varz.ts";
 import type { OwnServer } from "./own-server.ts";
@@ -68,7 +68,7 @@ export class Statsz {
 }
 
 /** `activeServers`: number of known servers, including this one. */
-function statsz(source: MonitorSource, listener: MonitorListener, activeServers: number): JsonObject {
+function statsz(source: RouterSource, listener: MonitorListener, activeServers: number): JsonObject {
   const shown = varz(source, listener);
   const { start, mem, cores, cpu, connections, total_connections, subscriptions, gomaxprocs } = shown;
   return {

@@ -20,14 +20,14 @@ import type { InterestKind } from "./kind.ts";
 import type { Session } from "./session.ts";
 import type { SwitchoverGroup } from "./switchover-group.ts";
 
-export interface SessionCore {
+/** What a router and a tunnel both have. */
+export interface SessionBase {
   readonly arena: Arena;
   /** The message or line that was parsed last. All connections share this one frame. */
   readonly frame: Frame;
   readonly random: Random;
   readonly replyKeys: ReplyKeys;
   readonly filters: SharedFilters;
-  readonly s2Buffers: S2Buffers;
   readonly refusals: Refusals;
   readonly backpressure: Backpressure;
   /** null: traffic is not counted by subject. Monitoring replaces the meter every few seconds. */
@@ -35,6 +35,13 @@ export interface SessionCore {
   /** Seed of the subject hashes. */
   readonly seed: number;
   readonly accounts: NameTable;
+  now(): Millis;
+  isSystem(account: number): boolean;
+}
+
+/** A router. */
+export interface SessionCore extends SessionBase {
+  readonly s2Buffers: S2Buffers;
   /** Names of queue groups. */
   readonly queues: NameTable;
   readonly store: InterestStore;
@@ -55,10 +62,8 @@ export interface SessionCore {
   /** Whether this server has gateways. If so, it receives routed replies (`_GR_.…`), and advertises interest
    *  in them to leaf nodes. */
   readonly hasGateways: boolean;
-  now(): Millis;
   /** Whether the account exists on this server. */
   hasAccount(account: number): boolean;
-  isSystem(account: number): boolean;
   /** Records a new subscription as recent. It may be the inbox of a request, and the response may be sent
    *  before other regions have learned of the subscription. */
   recentInterest(account: number, buf: Uint8Array, from: number, to: number, now: Millis): void;

@@ -16,7 +16,7 @@ import type { Frame } from "../../protocol/frame.ts";
 import { LineReader } from "../../protocol/line-reader.ts";
 import { OP_VERBS, Op } from "../../protocol/op.ts";
 import type { Verb } from "../../protocol/verbs.ts";
-import type { SessionCore } from "./core.ts";
+import type { SessionBase, SessionCore } from "./core.ts";
 import { FastPathBackoff } from "./fast-path-backoff.ts";
 import { HeldInput } from "./held-input.ts";
 import type { ResumableRequest } from "./resumable-state.ts";
@@ -28,7 +28,7 @@ import { type Connection, type PingOptions, Session } from "./session.ts";
  *  several megabytes is spread over several turns. */
 const FAST_SHIFT = 8;
 
-export abstract class ProtocolSession extends Session {
+export abstract class ProtocolSession<Core extends SessionBase = SessionCore> extends Session {
   override readonly reader: LineReader;
   readonly #fastPathBackoff = new FastPathBackoff();
   #hasLoggedInvalid = false;
@@ -38,7 +38,7 @@ export abstract class ProtocolSession extends Session {
   constructor(
     connection: Connection,
     pings: PingOptions,
-    readonly core: SessionCore,
+    readonly core: Core,
     verbs: readonly Verb[],
   ) {
     super(connection, pings);
@@ -216,7 +216,7 @@ export abstract class ProtocolSession extends Session {
 
   /** Returns the id of the queue group in a subscription; 0, with a log line, if the account uses too many
    *  names. */
-  groupId(account: number, buf: Uint8Array, from: number, to: number): number {
+  groupId(this: ProtocolSession, account: number, buf: Uint8Array, from: number, to: number): number {
     const id = this.core.queues.internBytes(buf, from, to, account);
     const why = "too many queue groups in its account";
     if (id === 0) this.log.warn(`${this.name} - Subscription rejected: ${why}`, this.fields);

@@ -5,6 +5,7 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import { Op } from "../../protocol/op.ts";
+import type { SessionBase } from "../common/core.ts";
 import type { ProtocolSession } from "../common/protocol-session.ts";
 
 /** The events of all protocols. Ping: PING, PONG or +OK. Interest: a line that adds or removes interest.
@@ -43,7 +44,11 @@ export const BEFORE_LOGIN = {
   Late: ["Closed", "timeOut"],
 } as const;
 
-export abstract class Handshake<S extends ProtocolSession, Step extends string, Result extends string> {
+export abstract class Handshake<
+  S extends ProtocolSession<SessionBase>,
+  Step extends string,
+  Result extends string,
+> {
   constructor(
     protected readonly session: S,
     private readonly table: HandshakeTable<Step, Result, string>,

@@ -3,7 +3,7 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
-import type { Core } from "../../server/core.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 import { ClientSession } from "../../sessions/client/session.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { LeafSession } from "../../sessions/leaf/session.ts";
@@ -25,7 +25,7 @@ export class DroppedMessages {
   readonly #recorded = new WeakMap<Session, Recorded>();
 
   constructor(
-    private readonly core: Core,
+    private readonly core: AnyCore,
     private readonly log: IncidentLog,
   ) {}
 
@@ -85,7 +85,7 @@ export class DroppedMessages {
     const { core, log } = this;
     const use = useOf(core, session);
     if (use === "replaced") return;
-    const system = core.accounts.text(core.system.account);
+    const system = core.systemAccountName;
     const lost = drops.filter(
       ([, account]) => use === "forwarding" || (account !== "" && account !== system),
     );

@@ -2,8 +2,7 @@
 // are not losses. Decision 59 has the reasons.
 
 import { type Millis, timeOfDate } from "../../lib/clock.ts";
-import type { Core } from "../../server/core.ts";
-import { connectionsOf, gatewayOptionsOf } from "../region-links.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 import { DroppedMessages } from "./dropped-messages.ts";
 import { About, IncidentLog } from "./incident-log.ts";
 import { LinkGaps } from "./link-gaps.ts";
@@ -29,11 +28,9 @@ export class Incidents {
   readonly #links: LinkGaps;
   readonly #roles: RoleGaps | null;
 
-  constructor(private readonly core: Core) {
-    const { tunnel, options, pair, world } = core;
-    // The tunnels of a region share one gateway name, so a tunnel is identified by its server name.
-    const name = tunnel?.options.identity.serverName ?? gatewayOptionsOf(core)?.identity.gateway;
-    this.log = new IncidentLog(world.clock, name ?? options.client.serverName);
+  constructor(private readonly core: AnyCore) {
+    const { regions, pair, world } = core;
+    this.log = new IncidentLog(world.clock, regions.reporter);
     this.#dropped = new DroppedMessages(core, this.log);
     this.#links = new LinkGaps(core, this.log);
     this.#roles = pair && new RoleGaps(pair, this.log);
@@ -53,8 +50,8 @@ export class Incidents {
 
   get duty(): Duty {
     const { core } = this;
-    const { tunnel, pair, leafs } = core;
-    if (tunnel !== null) return connectionsOf(core).length > 0 ? "shared" : "none";
+    const { pair, leafs } = core;
+    if (core.isTunnel) return core.regions.connections.length > 0 ? "shared" : "none";
     const hasLinks =
       this.#links.reached.size > 0 ||
       (!core.hasGateways && leafs?.remotes.ofAccounts.some(({ everConnected }) => everConnected) === true);

@@ -3,14 +3,13 @@
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { regionOf } from "../../lib/region-name.ts";
-import type { Core } from "../../server/core.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { HubSession } from "../../sessions/leaf/hub-session.ts";
 import { AcceptedSession } from "../../tunnel/accepted-session.ts";
-import { connectionsOf, remotesOf, statesOf } from "../region-links.ts";
 import { About, type IncidentLog } from "./incident-log.ts";
 import { aboutOf, silentSince, useOf } from "./link-use.ts";
 import { Redials } from "./redials.ts";
@@ -47,7 +46,7 @@ export class LinkGaps {
   readonly #redials: Redials;
 
   constructor(
-    private readonly core: Core,
+    private readonly core: AnyCore,
     private readonly log: IncidentLog,
   ) {
     this.#redials = new Redials(core, log);
@@ -78,12 +77,12 @@ export class LinkGaps {
   /** Returns the link state of each region that has been connected at some time. */
   #regionStates(now: Millis): Map<string, LinkState> {
     const { core, reached } = this;
-    const states = statesOf(core);
+    const states = core.regions.states();
     const lostBefore = now - core.startedAt < FIRST_LINK_MILLIS ? [] : this.log.recent;
     for (const { about } of lostBefore) reached.add(about);
     for (const [region, { state }] of states) if (state === "up") reached.add(region);
     for (const region of reached) if (!states.has(region)) reached.delete(region);
-    const waiting = connectionsOf(core).filter(({ session }) => silentSince(session) !== NEVER);
+    const waiting = core.regions.connections.filter(({ session }) => silentSince(session) !== NEVER);
     const held = new Set(waiting.map(({ gateway }) => regionOf(gateway)));
     const stateOf = (region: string): LinkState => {
       if (states.get(region)!.state === "up") return "up";
@@ -94,7 +93,7 @@ export class LinkGaps {
 
   /** The accounts that have lost their connection to the cluster or to a hub. */
   #downAccounts(): { about: string; accounts: string[] } {
-    const { leafs, hasGateways } = this.core;
+    const { leafs, regions } = this.core;
     const remotes = (leafs?.remotes.ofAccounts ?? []).filter(
       ({ state, everConnected, options }) =>
         state !== "disabled" && (everConnected || this.#connected.has(options.account)),
@@ -102,7 +101,7 @@ export class LinkGaps {
     this.#connected = new Set(remotes.map(({ options }) => options.account));
     const down = remotes.filter(({ session }) => !session?.ready && !session?.isStandby);
     return {
-      about: hasGateways ? About.Own : About.Hubs,
+      about: regions.options !== null ? About.Own : About.Hubs,
       accounts: down.map(({ options }) => options.account),
     };
   }
@@ -112,7 +111,7 @@ export class LinkGaps {
     if (session instanceof AcceptedSession) this.#tunneledEnded(session, now);
     else if (!this.#interrupts(session)) return;
     else if (session instanceof GatewayOutbound) {
-      const isListed = [...remotesOf(this.core).keys()].map(regionOf).includes(aboutOf(session));
+      const isListed = [...this.core.regions.remotes.keys()].map(regionOf).includes(aboutOf(session));
       if (session.confirmed && isListed) this.#disconnected(session, [], now);
     } else if (session instanceof GatewayInbound) {
       // If the peer is an Isthmus server, it records the end of its outbound connection itself.
@@ -143,7 +142,7 @@ export class LinkGaps {
     this.log.add({ about, cause: "disconnect", at: since, accounts });
     const gap = this.#gaps.get(about);
     // A tunnel has several connections to a region, so the end of one does not begin an outage.
-    if (gap === undefined && this.core.tunnel !== null) return;
+    if (gap === undefined && this.core.isTunnel) return;
     this.#gaps.set(about, { since: Math.min(since, gap?.since ?? NEVER), misses: 0, isLoss: true });
   }
 

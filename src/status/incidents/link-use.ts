@@ -3,7 +3,7 @@
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { arePeers, namesServer, regionOf } from "../../lib/region-name.ts";
-import type { Core } from "../../server/core.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 import { Kind } from "../../sessions/common/kind.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { GatewayInbound } from "../../sessions/gateway/inbound.ts";
@@ -35,11 +35,11 @@ export function aboutOf(session: Session): string {
 /**
  * Returns whether applications depend on this connection. May also be called while the session is closing.
  */
-export function useOf(core: Core, session: Session): LinkUse {
+export function useOf(core: AnyCore, session: Session): LinkUse {
   // A link that is closed because this server stands down may still hold messages, so it counts as
   // forwarding.
   const isForwarding = core.pair?.isForwarding !== false || session.closing === "Standby";
-  if (!(session instanceof GatewayOutbound)) return isForwarding ? "forwarding" : "idle";
+  if (core.isTunnel || !(session instanceof GatewayOutbound)) return isForwarding ? "forwarding" : "idle";
   if (!isForwarding || session.isRegionPeer) return "idle";
   if (!namesServer(session.gateway)) return "forwarding";
   const { regions, outbounds } = core.gateways!;

@@ -5,7 +5,8 @@
 import type { Millis } from "../../lib/clock.ts";
 import { KEPT_TEXT_MAX } from "../../lib/limits.ts";
 import { regionOf } from "../../lib/region-name.ts";
-import type { Core } from "../../server/core.ts";
+import type { AnyCore } from "../../server/any-core.ts";
+import { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import type { IncidentLog } from "./incident-log.ts";
 
 /** How long to wait for a redial. A server that has not dialed again by then has stopped, or its whole region
@@ -20,7 +21,7 @@ export class Redials {
   readonly #expected = new Map<string, Millis>();
 
   constructor(
-    private readonly core: Core,
+    private readonly core: AnyCore,
     private readonly log: IncidentLog,
   ) {}
 
@@ -42,12 +43,10 @@ export class Redials {
 
   /** Yields the servers that have dialed a connection. `at` is the start of that connection. */
   *#dialers(): Iterable<[region: string, serverId: string, at: Millis]> {
-    const { inbounds, tunnel } = this.core;
-    for (const { ready, gateway, serverId, startedAt } of inbounds)
-      if (ready) yield [regionOf(gateway), serverId, startedAt];
-    if (tunnel === null) return;
-    for (const { ready, region, accepted } of tunnel.connections)
-      if (ready) yield [region, accepted.serverId, accepted.startedAt];
+    for (const { gateway, session, tunneled } of this.core.regions.connections) {
+      const dialer = session instanceof GatewayInbound ? session : tunneled?.accepted;
+      if (dialer !== undefined) yield [regionOf(gateway), dialer.serverId, dialer.startedAt];
+    }
   }
 }
 

@@ -1,19 +1,17 @@
 // Builds one list of the problems of all regions, from our own report and the reports of the servers that we
 // have dialed. Reports are used only for monitoring, and never affect what the server does.
 
-import { type Millis, NEVER } from "../../lib/clock.ts";
+import type { Millis } from "../../lib/clock.ts";
 import type { Lasting } from "../../lib/lasting.ts";
 import { printable } from "../../lib/printable.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import { NEVER_TRIED } from "../../monitoring-api/links.ts";
 import type { Problem } from "../../monitoring-api/shapes/servers.ts";
 import type { RegionProblem, Statusz } from "../../monitoring-api/shapes/statusz.ts";
-import { type ProblemGroup, REPORT_PROBLEMS_MAX, type Report } from "../../protocol/report.ts";
+import { type ProblemGroup, REPORT_PROBLEMS_MAX } from "../../protocol/report.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 import type { Core } from "../../server/core.ts";
-import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
-import type { Tunnel } from "../../tunnel/tunnel.ts";
-import { gatewayOptionsOf } from "../region-links.ts";
-import { socketsTo } from "../tunnel-outages.ts";
+import type { ServerReport } from "../../server/region-view.ts";
 import { isKnownKind, REMEDIES, remedyOf } from "./kinds.ts";
 import { keyOfGroup, ownName, ownReport } from "./own-report.ts";
 import { type ProblemSeverity, severityOf } from "./severity.ts";
@@ -22,52 +20,19 @@ const NAMED_ACCOUNTS_MAX = 5;
 
 const GENERAL_REMEDY = "this version does not know that problem: run isthmus status in that region";
 
-/**
- * A report and the server that sent it. `gateway` comes from the connection, whatever name the report claims.
- */
-export interface ServerReport {
-  readonly gateway: string;
-  readonly report: Report;
-  /**
-   * The sender's name in the list of problems. For a tunnel it is the server name, because the tunnels of a
-   * region share one gateway name.
-   */
-  readonly server: string;
-  /** null for this server, and in a tunnel. */
-  readonly session: GatewayOutbound | null;
-}
-
 /** Returns the current reports by region. Within a region, the active server's report comes first. Our own
  *  region is the first key. */
-export function reportsByRegion(core: Core, problems: readonly Problem[]): Map<string, ServerReport[]> {
-  const server = core.tunnel?.options.identity.serverName ?? ownName(core);
+export function reportsByRegion(core: AnyCore, problems: readonly Problem[]): Map<string, ServerReport[]> {
+  const server = core.regions.reporter;
   const own = { gateway: ownName(core), server, report: ownReport(core, problems), session: null };
   const regions = Map.groupBy([own, ...receivedReports(core)], ({ gateway }) => regionOf(gateway));
   for (const reports of regions.values()) reports.sort(activeFirst);
   return regions;
 }
 
-/**
- * Returns the reports of other servers. The report of a disconnected link is left out until the link resumes.
- */
-export function receivedReports({ outbounds, tunnel }: Core): ServerReport[] {
-  if (tunnel !== null) return reportsOfTunnels(tunnel);
-  const all = outbounds.flatMap((session) => {
-    const { gateway, report, disconnectedAt } = session;
-    return report === null || disconnectedAt !== NEVER ? [] : [{ gateway, server: gateway, report, session }];
-  });
-  return all.sort(activeFirst);
-}
-
-/** The tunnels of other regions send their reports on each connection that we have dialed to them, so one
- *  report may appear several times. */
-function reportsOfTunnels(tunnel: Tunnel): ServerReport[] {
-  return [...tunnel.regions].flatMap(([gateway, region]) =>
-    socketsTo(region).flatMap(({ report, peerTunnel, disconnectedAt }): ServerReport[] => {
-      const server = peerTunnel?.name ?? gateway;
-      return report === null || disconnectedAt !== NEVER ? [] : [{ gateway, server, report, session: null }];
-    }),
-  );
+/** Returns the reports of other servers, those of active servers first. */
+export function receivedReports(core: AnyCore): ServerReport[] {
+  return core.regions.reports().sort(activeFirst);
 }
 
 function activeFirst(a: ServerReport, b: ServerReport): number {
@@ -106,7 +71,7 @@ type LastedMillis = (key: string) => Millis | null;
 /** Returns the problems and notices of all regions. Our own region's entries come first, so that no other
  *  region can push them off a screen. `lasting` holds the entries that earlier checks have found. */
 export function problemsOfRegions(
-  core: Core,
+  core: AnyCore,
   regions: ReadonlyMap<string, ServerReport[]>,
   lasting?: Lasting,
 ): Pick<Statusz, "problems" | "notices"> {
@@ -116,8 +81,8 @@ export function problemsOfRegions(
   };
   const [ours, ...others] = regions;
   // Tunnels have no single active server: all are active, and the others take over the work of a missing one.
-  const active = new Set(core.tunnel === null ? others.map(([, reports]) => reports[0]!.report.active) : []);
-  const name = gatewayOptionsOf(core) === null ? "" : ours![0];
+  const active = new Set(core.isTunnel ? [] : others.map(([, reports]) => reports[0]!.report.active));
+  const name = core.regions.options === null ? "" : ours![0];
   const own = merged(name, ours![1], false, active, lasted);
   const reported = others
     .sort(([a], [b]) => (a < b ? -1 : 1))

@@ -2,9 +2,9 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import { SERVER_LINE_BYTES, SERVER_PAYLOAD_BYTES } from "../../lib/limits.ts";
-import type { Core } from "../../server/core.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 import type { Session } from "../../sessions/common/session.ts";
-import { connectionsOf } from "../region-links.ts";
+import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import type { Found } from "./kinds.ts";
 
 /** How long a problem is shown after a message was dropped. */
@@ -20,10 +20,13 @@ export const LIMIT_CHECKS = [refusedSubscriptions, largeMessages, exceededBudget
  * gets one entry for each key, with the key as its code, because a report groups the problems of accounts by
  * code.
  */
-function exceededBudgets({ refusals, outbounds, world }: Core): Found[] {
+function exceededBudgets({ refusals, regions, world }: AnyCore): Found[] {
   const recent = refusals.recent(world.clock.now()).map(({ region, account, what, key, count }) => {
     return { region, account, key, fact: `${count} ${what} were refused` };
   });
+  const outbounds = regions.connections.flatMap(({ session }) =>
+    session instanceof GatewayOutbound ? session : [],
+  );
   const lasting = outbounds.flatMap(({ memory: { budget, reachedKeys } }) =>
     [...reachedKeys].map((key) => ({ region: budget.region, account: "", key, fact: LACKS_INTEREST })),
   );
@@ -51,7 +54,7 @@ function subjectOf(region: string, account: string): string {
 
 /** Finds connections that have recently dropped an oversized message. There is at most one entry for the leaf
  *  node connections of each account, one for each region, and one for all routes together. */
-function largeMessages(core: Core): Found[] {
+function largeMessages(core: AnyCore): Found[] {
   const since = core.now() - RECENT_MILLIS;
   const drops = ({ tooLargeAt }: Session): boolean => tooLargeAt > since;
   const entry = (peer: string, bytes = SERVER_PAYLOAD_BYTES) => ({
@@ -66,7 +69,7 @@ function largeMessages(core: Core): Found[] {
       .filter(drops)
       .map((leaf) => [leaf.account, leaf] as const),
   );
-  const dropping = connectionsOf(core).filter(({ session, tunneled }) =>
+  const dropping = core.regions.connections.filter(({ session, tunneled }) =>
     drops(tunneled?.accepted ?? session),
   );
   const regions = new Set(dropping.map(({ gateway }) => gateway));
@@ -76,11 +79,11 @@ function largeMessages(core: Core): Found[] {
       account: core.accounts.text(account),
     })),
     ...regions.values().map((about) => ({ ...entry(`"${about}"`), about })),
-    ...(core.routes.ready.some(drops) ? [{ ...entry("a server of this cluster"), about: "routes" }] : []),
+    ...(core.routes?.ready.some(drops) ? [{ ...entry("a server of this cluster"), about: "routes" }] : []),
   ];
 }
 
-function* refusedSubscriptions({ leafs, accounts }: Core): Iterable<Found> {
+function* refusedSubscriptions({ leafs, accounts }: AnyCore): Iterable<Found> {
   const kind = "subscription refused";
   for (const { session } of leafs?.remotes.ofAccounts ?? []) {
     if (session === null || session.closing !== null) continue;

@@ -3,14 +3,15 @@
 import { dateOf, type Millis } from "../../lib/clock.ts";
 import { timeText } from "../../lib/go-time.ts";
 import { regionOf } from "../../lib/region-name.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 import { credentialsProblems } from "../../server/auth/credentials-problems.ts";
 import type { Core } from "../../server/core.ts";
 import { regionStates } from "../../server/gateways/region-states.ts";
 import type { Remote } from "../../sessions/dialing/remotes.ts";
 import type { LeafRemote } from "../../sessions/leaf/remotes.ts";
 import type { PairStatus } from "../../sidecar/failover/status.ts";
+import type { RemoteOutage } from "../../tunnel/outages.ts";
 import { remoteState } from "../remote-state.ts";
-import type { RemoteOutage } from "../tunnel-outages.ts";
 import type { Found } from "./kinds.ts";
 import { noProgress } from "./throughput.ts";
 
@@ -196,7 +197,7 @@ export function outageOf(core: Core, remote: Remote<unknown, string>): Omit<Foun
   return { about: name, ...outageFields(core, name, { reason, why, since: outage.since }) };
 }
 
-export function outageFields({ world }: Core, peer: string, outage: RemoteOutage): Omit<Found, "kind"> {
+export function outageFields({ world }: AnyCore, peer: string, outage: RemoteOutage): Omit<Found, "kind"> {
   const { reason: code, why } = outage;
   const since = outage.since === null ? {} : { since: timeText(world.clock, outage.since) };
   const hint = SILENT_HANDSHAKE.test(why) ? " (if the certificates are right, lower the MTU)" : "";

@@ -7,7 +7,8 @@ import { arePeers, regionOf } from "../../lib/region-name.ts";
 import { isAccountKey } from "../../protocol/account-identity.ts";
 import type { Core } from "../../server/core.ts";
 import { regionStates } from "../../server/gateways/region-states.ts";
-import { isStandby, lacksAccount, receivedReports, type ServerReport } from "./all-regions.ts";
+import type { ServerReport } from "../../server/region-view.ts";
+import { isStandby, lacksAccount, receivedReports } from "./all-regions.ts";
 import type { Found } from "./kinds.ts";
 
 export const MISMATCH_CHECKS = [accountsDiffer, rulesDiffer, accountsUnmatched];

@@ -6,9 +6,8 @@ import { configuredRules, type RemoteRuleOptions } from "../../border/rules.ts";
 import { isOwnRegion, regionOf } from "../../lib/region-name.ts";
 import type { Problem } from "../../monitoring-api/shapes/servers.ts";
 import { type ProblemGroup, type Report, readGroup } from "../../protocol/report.ts";
-import type { Core } from "../../server/core.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 import type { GatewayOptions } from "../../sessions/gateway/options.ts";
-import { gatewayOptionsOf } from "../region-links.ts";
 import type { Found } from "./kinds.ts";
 import { isAccountUp } from "./links.ts";
 import { isNoticeKind } from "./severity.ts";
@@ -21,20 +20,20 @@ const EFFECTS_OF_LOST_CLUSTER: ReadonlySet<string> = new Set<Found["kind"]>([
 ]);
 
 /** The gateway name of this server, or its server name if it has no gateways. */
-export function ownName(core: Core): string {
-  return gatewayOptionsOf(core)?.identity.gateway ?? core.options.client.serverName;
+export function ownName(core: AnyCore): string {
+  return core.regions.options?.identity.gateway ?? core.options.client.serverName;
 }
 
 /** Returns the report for the gateway named `reader`; without `reader`, the full report for our own use. */
-export function ownReport(core: Core, problems: readonly Problem[], reader?: string): Report {
-  const { pair, failover, leafs } = core;
-  const rules = reader === undefined ? null : rulesOfReader(gatewayOptionsOf(core)!, reader);
+export function ownReport(core: AnyCore, problems: readonly Problem[], reader?: string): Report {
+  const { pair, leafs } = core;
+  const rules = reader === undefined ? null : rulesOfReader(core.regions.options!, reader);
   const isShared = (account: string): boolean => rules?.accounts?.has(account) ?? true;
   const remotes = (leafs?.remotes.ofAccounts ?? []).filter(
     ({ state, options }) => state !== "disabled" && isShared(options.account),
   );
   const status = pair?.status;
-  const isActive = failover.conflicts.problem === null;
+  const isActive = core.nameConflict === null;
   const servers = [ownName(core), reader ?? "", ...(status?.servers.map(({ name }) => name) ?? [])];
   const known = new Set([...servers, ...servers.map(regionOf)]);
   const told = rules === null ? problems : problems.flatMap((each) => censored(each, isShared, known));

@@ -6,7 +6,9 @@ import type { Running } from "../../config/running.ts";
 import { dateOf } from "../../lib/clock.ts";
 import type { Lasting } from "../../lib/lasting.ts";
 import type { Problem } from "../../monitoring-api/shapes/servers.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 import type { Core } from "../../server/core.ts";
+import type { TunnelCore } from "../../server/tunnel-core.ts";
 import type { SelfCheckResults } from "../self-check-results.ts";
 import { CLUSTER_CHECKS } from "./cluster.ts";
 import { HUB_CHECKS } from "./hubs.ts";
@@ -22,7 +24,7 @@ import { THROUGHPUT_CHECKS } from "./throughput.ts";
 import { TUNNEL_CHECKS } from "./tunnel.ts";
 
 export interface ProblemSource {
-  readonly core: Core;
+  readonly core: AnyCore;
   running(): Running;
   /** Tracks how long each entry of /statusz has existed across the periodic checks. Absent if there are no
    *  such checks; every entry then counts as new. */
@@ -32,14 +34,16 @@ export interface ProblemSource {
 
 /** A check only reads state that other parts of the server keep. It must be quick with 1,000 accounts, and
  *  yield a bounded number of entries per account. Checks for problems that stop messages come first. */
-const CHECKS: readonly ((core: Core) => Iterable<Found>)[] = [
+type Check<Of> = (core: Of) => Iterable<Found>;
+
+/** For the links of both a router and a tunnel. */
+const SHARED: readonly Check<AnyCore>[] = [...THROUGHPUT_CHECKS, slowRoundTrips, ...LIMIT_CHECKS];
+const OF_TUNNEL: readonly Check<TunnelCore>[] = [...TUNNEL_CHECKS, ...SHARED];
+const OF_ROUTER: readonly Check<Core>[] = [
   ...LINK_CHECKS,
-  ...TUNNEL_CHECKS,
   ...HUB_CHECKS,
   ...MISMATCH_CHECKS,
-  ...THROUGHPUT_CHECKS,
-  slowRoundTrips,
-  ...LIMIT_CHECKS,
+  ...SHARED,
   ...CLUSTER_CHECKS,
   ...QUEUE_GROUP_CHECKS,
 ];
@@ -50,8 +54,9 @@ export function problemsOfServer(source: ProblemSource): Problem[] {
   return [...problemsOf(source.core), ...[...ofProcess, ...ofChecks].map(withRemedy)];
 }
 
-export function problemsOf(core: Core): Problem[] {
-  return CHECKS.flatMap((check) => Array.from(check(core), withRemedy));
+export function problemsOf(core: AnyCore): Problem[] {
+  const found = core.isTunnel ? OF_TUNNEL.map((check) => check(core)) : OF_ROUTER.map((check) => check(core));
+  return found.flatMap((each) => Array.from(each, withRemedy));
 }
 
 function withRemedy(found: Found): Problem {
@@ -68,7 +73,7 @@ function withRemedy(found: Found): Problem {
  */
 const OF_ALL_ACCOUNTS: ReadonlySet<string> = new Set<Found["kind"]>(["imports not read", "imports unknown"]);
 
-export function problemsOfAccount(core: Core, name: string): Problem[] {
+export function problemsOfAccount(core: AnyCore, name: string): Problem[] {
   return problemsOf(core).filter(({ kind, account }) =>
     account === undefined ? OF_ALL_ACCOUNTS.has(kind) : account === name,
   );

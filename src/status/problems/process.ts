@@ -3,8 +3,8 @@
 import type { Running } from "../../config/running.ts";
 import { dayText, type Millis } from "../../lib/clock.ts";
 import { timeText } from "../../lib/go-time.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 import { EXPIRY_WARNING_MILLIS } from "../../server/auth/credentials-problems.ts";
-import type { Core } from "../../server/core.ts";
 import type { SelfCheckResults } from "../self-check-results.ts";
 import type { Found } from "./kinds.ts";
 
@@ -21,7 +21,7 @@ export function* processProblems({ reloadFailed, notAfter }: Running, date: Mill
 
 export function* selfCheckProblems(
   { unusableFiles, pendingChanges, refusedLogins, stoppedTraffic }: SelfCheckResults,
-  { core, running }: { readonly core: Core; running(): Running },
+  { core, running }: { readonly core: AnyCore; running(): Running },
 ): Iterable<Found> {
   const { clock } = core.world;
   for (const { peer: about, code, why, since } of refusedLogins) {

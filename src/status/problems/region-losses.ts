@@ -8,23 +8,22 @@ import { regionOf } from "../../lib/region-name.ts";
 import type { RegionLoss } from "../../monitoring-api/shapes/statusz.ts";
 import type { Incident } from "../../protocol/incident.ts";
 import { REPORT_INCIDENTS_MAX } from "../../protocol/report.ts";
-import type { Core } from "../../server/core.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 import { About, type IncidentLog, type JoinedIncident, joined, recentOf } from "../incidents/incident-log.ts";
-import { gatewayOptionsOf, ownRegion } from "../region-links.ts";
 import { receivedReports } from "./all-regions.ts";
 import { rulesOfReader } from "./own-report.ts";
 
 /** Keeps the records that the other servers of our region report. */
-export function learnIncidents(core: Core, log: IncidentLog): void {
+export function learnIncidents(core: AnyCore, log: IncidentLog): void {
   for (const { gateway, report } of receivedReports(core))
-    if (regionOf(gateway) === ownRegion(core)) log.learn(report.incidents ?? []);
+    if (regionOf(gateway) === core.regions.own) log.learn(report.incidents ?? []);
 }
 
 /** Returns the latest incidents that the gateway `reader` may know. */
-export function incidentsFor(core: Core, log: IncidentLog, reader: string): Incident[] {
+export function incidentsFor(core: AnyCore, log: IncidentLog, reader: string): Incident[] {
   const region = regionOf(reader);
-  if (region === ownRegion(core)) return log.recent.slice(0, REPORT_INCIDENTS_MAX);
-  const rules = rulesOfReader(gatewayOptionsOf(core)!, reader);
+  if (region === core.regions.own) return log.recent.slice(0, REPORT_INCIDENTS_MAX);
+  const rules = rulesOfReader(core.regions.options!, reader);
   const isShared = (account: string): boolean => rules?.accounts?.has(account) ?? true;
   const all = joined(log.recent).map(({ servers: _, ...incident }) => incident);
   const told = rules === null ? all : all.flatMap((incident) => censored(incident, region, isShared));
@@ -46,8 +45,8 @@ function censored(incident: Incident, region: string, isShared: (account: string
 
 /** Returns the losses of our region, made from the records in `own`, followed by the other regions' losses of
  *  the last hour. In both parts the latest comes first. */
-export function lossesOfRegions(core: Core, own: readonly Incident[]): RegionLoss[] {
-  const name = ownRegion(core);
+export function lossesOfRegions(core: AnyCore, own: readonly Incident[]): RegionLoss[] {
+  const name = core.regions.own;
   const date = dateOf(core.world.clock);
   const reports = Map.groupBy(receivedReports(core), ({ gateway }) => regionOf(gateway));
   reports.delete(name);

@@ -11,12 +11,11 @@ import {
   type ReportedRule,
   reportLine,
 } from "../../protocol/report.ts";
-import type { Core } from "../../server/core.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 import type { RegionConnection } from "../../server/statistics/region-connection.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import type { IncidentLog } from "../incidents/incident-log.ts";
-import { connectionsOf, gatewayOptionsOf } from "../region-links.ts";
 import { ownReport, rulesOfReader } from "./own-report.ts";
 import { incidentsFor } from "./region-losses.ts";
 import { reportedRules } from "./reported-rules.ts";
@@ -60,17 +59,19 @@ export class ReportSender {
   readonly #rules = new WeakMap<RemoteRuleOptions, ReportedRule[] | null>();
 
   constructor(
-    private readonly core: Core,
+    private readonly core: AnyCore,
     private readonly incidents: IncidentLog,
   ) {}
 
   /** `problems` is only called if a connection can take a report. */
   send(problems: () => readonly Problem[], certificateChanges = 0): void {
     const { core } = this;
-    const readers = connectionsOf(core).filter((each) => readsReports(each) && this.#canTake(each.session));
+    const readers = core.regions.connections.filter(
+      (each) => readsReports(each) && this.#canTake(each.session),
+    );
     if (readers.length === 0) return;
     const found = problems();
-    const options = gatewayOptionsOf(core)!;
+    const options = core.regions.options!;
     const audienceOf = ({ gateway }: RegionConnection) => rulesOfReader(options, gateway) && gateway;
     // A tunnel has several connections from one gateway, and all get the same incidents.
     const lossesFor = new Map<string, Pick<Report, "incidents">>();
@@ -78,7 +79,7 @@ export class ReportSender {
       const own = ownReport(core, found, audience[0]!.gateway);
       const report = certificateChanges === 0 ? own : { ...own, certificateChanges };
       for (const { session, gateway } of audience) {
-        const isPeer = arePeers(options.identity.gateway, gateway);
+        const isPeer = !core.isTunnel && arePeers(options.identity.gateway, gateway);
         const forPeer = isPeer ? { rulesDigest: core.rulesDigest.of(options) } : {};
         const removed = session instanceof GatewayInbound ? this.#removed(session) : [];
         const losses = lossesFor.getOrInsertComputed(gateway, () =>
@@ -147,7 +148,7 @@ function readsReports({ session, tunneled }: RegionConnection): boolean {
   return session instanceof GatewayInbound && session.readsReports;
 }
 
-function lossFields(core: Core, log: IncidentLog, reader: string): Pick<Report, "incidents"> {
+function lossFields(core: AnyCore, log: IncidentLog, reader: string): Pick<Report, "incidents"> {
   const incidents = incidentsFor(core, log, reader);
   return incidents.length === 0 ? {} : { incidents };
 }

@@ -2,9 +2,8 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import { arePeers } from "../../lib/region-name.ts";
-import type { Core } from "../../server/core.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
-import { gatewayOptionsOf } from "../region-links.ts";
 import { isStandby, receivedReports } from "./all-regions.ts";
 import type { Found } from "./kinds.ts";
 import { type SendingLink, senders } from "./throughput.ts";
@@ -15,12 +14,12 @@ const SLOW_ROUND_TRIP_MILLIS: Millis = 2_000;
 
 /** Finds links with slow round trips. Links to a standby are skipped because they carry no messages, and
  *  accepted leaf nodes are skipped because they may be behind any kind of network. */
-export function* slowRoundTrips(core: Core): Iterable<Found> {
+export function* slowRoundTrips(core: AnyCore): Iterable<Found> {
   const delayOf = ([{ keepalive }]: SendingLink): Millis => keepalive.steadyDelayMillis(core.now());
   const slow = senders(core).filter((link) => delayOf(link) >= SLOW_ROUND_TRIP_MILLIS);
   if (slow.length === 0) return;
   const standbys = new Set(receivedReports(core).flatMap((each) => (isStandby(each) ? each.gateway : [])));
-  const own = gatewayOptionsOf(core)?.identity.gateway ?? "";
+  const own = core.regions.options?.identity.gateway ?? "";
   const carrying = slow.filter(
     ([session, { about }]) =>
       !(session instanceof LeafAccepted || standbys.has(about) || arePeers(own, about)),

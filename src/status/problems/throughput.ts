@@ -2,7 +2,7 @@
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { timeText } from "../../lib/go-time.ts";
-import type { Core } from "../../server/core.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 import type { Direction } from "../../server/statistics/region-connection.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
@@ -11,7 +11,6 @@ import { fillerOf } from "../../wan/flows/filler.ts";
 import type { FlowQueue } from "../../wan/flows/flow-queue.ts";
 import { largestOf } from "../../wan/flows/lane.ts";
 import { type Bottleneck, RECONNECT_MILLIS } from "../../wan/link-progress.ts";
-import { connectionsOf } from "../region-links.ts";
 import type { Found } from "./kinds.ts";
 
 export const THROUGHPUT_CHECKS = [noProgress, stalledLeafNodes, bottlenecks, tooSlow, highBacklog];
@@ -26,7 +25,7 @@ type Whose = { readonly account?: string; readonly about: string };
 
 export type SendingLink = readonly [session: Session, whose: Whose];
 
-export function* noProgress(core: Core): Iterable<Found> {
+export function* noProgress(core: AnyCore): Iterable<Found> {
   const stalls = new Map<string, Found>();
   const add = (whose: Whose, stalledSince: Millis, disconnectedAt: Millis): void => {
     if (whose.about === "" || core.now() - disconnectedAt > RECONNECT_MILLIS) return;
@@ -39,8 +38,10 @@ export function* noProgress(core: Core): Iterable<Found> {
     if (progress.isStalled && !(session instanceof LeafAccepted))
       add(whose, progress.stalledSince, disconnectedAt);
   }
-  for (const { name, stall, session } of core.remotes?.all.values() ?? [])
-    if (stall !== null && session?.confirmed !== true) add({ about: name }, stall.since, stall.endedAt);
+  for (const remote of core.regions.remotes.values()) {
+    if (!("stall" in remote) || remote.stall === null || remote.session?.confirmed === true) continue;
+    add({ about: remote.name }, remote.stall.since, remote.stall.endedAt);
+  }
   yield* stalls.values();
 }
 
@@ -48,7 +49,7 @@ export function* noProgress(core: Core): Iterable<Found> {
  * Finds stalled leaf nodes that dialed this server. Such a leaf node may disappear at any time, so a stall is
  * a problem only while data still arrives from it.
  */
-function* stalledLeafNodes(core: Core): Iterable<Found> {
+function* stalledLeafNodes(core: AnyCore): Iterable<Found> {
   for (const session of core.leafs?.all ?? []) {
     const { isStalled, stalledSince } = session.progress;
     if (!isStalled || !(session instanceof LeafAccepted) || session.lastActivity <= stalledSince) continue;
@@ -58,7 +59,7 @@ function* stalledLeafNodes(core: Core): Iterable<Found> {
   }
 }
 
-function* bottlenecks(core: Core): Iterable<Found> {
+function* bottlenecks(core: AnyCore): Iterable<Found> {
   for (const [session, whose] of senders(core)) {
     const { bottleneck, congestionControl, isStalled } = session.progress;
     if (bottleneck === null || isStalled) continue;
@@ -79,7 +80,7 @@ function symptomOf({ cause, retransmitted }: Bottleneck, congestionControl: stri
  * Finds links that drop messages or delay them for long, because messages arrive faster than the link can
  * send.
  */
-function* tooSlow(core: Core): Iterable<Found> {
+function* tooSlow(core: AnyCore): Iterable<Found> {
   for (const [whose, queues] of queuesByLink(core)) {
     let [since, messages, waitedMillis] = [NEVER, 0, 0];
     for (const queue of queues) {
@@ -103,7 +104,7 @@ function* tooSlow(core: Core): Iterable<Found> {
 }
 
 /** Warns before `max_backlog` pauses a sender, and names the link that holds most. */
-function* highBacklog(core: Core): Iterable<Found> {
+function* highBacklog(core: AnyCore): Iterable<Found> {
   const { usedBytes, bytesMax } = core.backlogBound;
   const links = usedBytes > bytesMax * HIGH_BACKLOG_PART ? queuesByLink(core) : [];
   if (links.length === 0) return;
@@ -115,7 +116,7 @@ function* highBacklog(core: Core): Iterable<Found> {
 }
 
 /** A tunnel has several connections to one region. */
-function queuesByLink(core: Core): [Whose, FlowQueue[]][] {
+function queuesByLink(core: AnyCore): [Whose, FlowQueue[]][] {
   const links = Map.groupBy(senders(core), ([, { account, about }]) => `${account} ${about}`);
   return Array.from(links.values(), (all) => [all[0]![1], all.flatMap(([{ egress }]) => egress.queue ?? [])]);
 }
@@ -129,16 +130,16 @@ function fillerText(queues: readonly FlowQueue[]): string {
 }
 
 /** The links on which this server sends messages. */
-export function senders(core: Core): SendingLink[] {
+export function senders(core: AnyCore): SendingLink[] {
   const leafs = Array.from(core.leafs?.all ?? [], (leaf): SendingLink => [leaf, whoseLeaf(core, leaf)]);
   return [...regionLinks(core, "outbound"), ...leafs];
 }
 
-function regionLinks(core: Core, direction: Direction): SendingLink[] {
-  const connections = connectionsOf(core).filter((each) => each.direction === direction);
+function regionLinks(core: AnyCore, direction: Direction): SendingLink[] {
+  const connections = core.regions.connections.filter((each) => each.direction === direction);
   return connections.map(({ session, gateway }) => [session, { about: gateway }]);
 }
 
-function whoseLeaf({ accounts }: Core, { account, remoteName }: LeafSession): Whose {
+function whoseLeaf({ accounts }: AnyCore, { account, remoteName }: LeafSession): Whose {
   return { account: accounts.text(account), about: remoteName };
 }

@@ -2,16 +2,13 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import { timeText } from "../../lib/go-time.ts";
-import type { Core } from "../../server/core.ts";
-import type { Tunnel } from "../../tunnel/tunnel.ts";
-import { outageAt, type RemoteOutage, recentRefusal } from "../tunnel-outages.ts";
+import type { TunnelCore } from "../../server/tunnel-core.ts";
+import { outageAt, type RemoteOutage, recentRefusal } from "../../tunnel/outages.ts";
 import type { Found } from "./kinds.ts";
 import { outageFields } from "./links.ts";
 import { noProgress } from "./throughput.ts";
 
-export const TUNNEL_CHECKS = [destinationsDown, unlisted, systemAccount, fullLinks, deniedJobs].map(
-  (check) => (core: Core) => (core.tunnel === null ? [] : check(core.tunnel, core)),
-);
+export const TUNNEL_CHECKS = [destinationsDown, unlisted, systemAccount, fullLinks, deniedJobs];
 
 /** A connection of this age must have seen the name of the system account, either in an interest line or in
  *  one of the nats-servers' periodic messages in that account. */
@@ -24,7 +21,8 @@ const RECENT_MILLIS: Millis = 60_000;
  * Finds regions, or our own cluster, that cannot be reached. If a login is refused while other connections to
  * the same destination work, the problem is only "server down".
  */
-function* destinationsDown(tunnel: Tunnel, core: Core): Iterable<Found> {
+function* destinationsDown(core: TunnelCore): Iterable<Found> {
+  const { tunnel } = core;
   const stalled = new Set(Array.from(noProgress(core), ({ about }) => about));
   for (const destination of [tunnel.cluster, ...tunnel.regions.values()]) {
     const { name, side } = destination;
@@ -39,7 +37,7 @@ function* destinationsDown(tunnel: Tunnel, core: Core): Iterable<Found> {
   }
 }
 
-function* unlisted(tunnel: Tunnel, { world }: Core): Iterable<Found> {
+function* unlisted({ tunnel, world }: TunnelCore): Iterable<Found> {
   for (const { name: about, detail, since } of tunnel.directory.unlisted.all) {
     const effect = detail === "refused" ? "its connections are refused" : "this cluster does not learn of it";
     const reason = `region "${about}" has no entry in gateway.gateways, so ${effect}`;
@@ -50,7 +48,8 @@ function* unlisted(tunnel: Tunnel, { world }: Core): Iterable<Found> {
 /**
  * Finds a misspelled system account. Without this check, the mistake would show only when the link is full.
  */
-function* systemAccount({ connections, options }: Tunnel, core: Core): Iterable<Found> {
+function* systemAccount(core: TunnelCore): Iterable<Found> {
+  const { connections, options } = core.tunnel;
   // Beside its nats-server, a tunnel reads the name from nats.conf.
   if (options.hop !== null) return;
   const ready = [...connections].filter((connection) => connection.ready);
@@ -62,8 +61,8 @@ function* systemAccount({ connections, options }: Tunnel, core: Core): Iterable<
   yield { kind: "system account unknown", about, reason };
 }
 
-function* fullLinks(_: Tunnel, { tunnelStatistics, world }: Core): Iterable<Found> {
-  for (const { gateway: about, account, flow, since } of tunnelStatistics!.fullLinks.all.values()) {
+function* fullLinks({ regions, world }: TunnelCore): Iterable<Found> {
+  for (const { gateway: about, account, flow, since } of regions.fullLinks.all.values()) {
     const reason = `it sends more than the link to ${about} takes, mostly ${flow}`;
     yield { kind: "account fills link", account, about, reason, since: timeText(world.clock, since) };
   }
@@ -74,10 +73,10 @@ function* fullLinks(_: Tunnel, { tunnelStatistics, world }: Core): Iterable<Foun
  * wildcard subscription that also covers allowed subjects. So a nats-server may still choose the remote group
  * for a message that the tunnel then denies.
  */
-function deniedJobs({ connections }: Tunnel, core: Core): Iterable<Found> {
+function deniedJobs(core: TunnelCore): Iterable<Found> {
   const since = core.now() - RECENT_MILLIS;
   const found = new Map<string, Found>();
-  for (const { relay, region: about, direction } of connections) {
+  for (const { relay, region: about, direction } of core.tunnel.connections) {
     for (const state of relay?.accounts.all.values() ?? []) {
       if (state.deniedJobAt <= since) continue;
       const account = core.accounts.text(state.account);

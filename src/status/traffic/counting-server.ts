@@ -2,9 +2,9 @@
 
 import { printable } from "../../lib/printable.ts";
 import type { CountingServer } from "../../monitoring-api/shapes/trafficz.ts";
-import type { Core } from "../../server/core.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 
-export function countingServerOf({ options, pair }: Core): CountingServer {
+export function countingServerOf({ options, pair }: AnyCore): CountingServer {
   const active = pair?.status.active ?? "";
   return {
     server_name: options.client.serverName,

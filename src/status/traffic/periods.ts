@@ -4,8 +4,7 @@
 import type { Millis } from "../../lib/clock.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import { PERIODS, type TrafficPeriod } from "../../monitoring-api/shapes/trafficz.ts";
-import type { Core } from "../../server/core.ts";
-import { gatewayOptionsOf, linkOptionsOf, ownRegion, updateCounts, usageOf } from "../region-links.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 import { folded, trimmed } from "./folding.ts";
 import { Interval } from "./interval.ts";
 import type { Row } from "./row.ts";
@@ -68,13 +67,13 @@ export class TrafficPeriods {
   readonly #current: Record<"hour" | "day", Bucket>;
 
   /** Starts to count the core's messages. Returns null if the server has no gateways, or must not count. */
-  static start(core: Core): TrafficPeriods | null {
-    return gatewayOptionsOf(core) === null || core.options.countsTraffic === false
+  static start(core: AnyCore): TrafficPeriods | null {
+    return core.regions.options === null || core.options.countsTraffic === false
       ? null
       : new TrafficPeriods(core);
   }
 
-  private constructor(private readonly core: Core) {
+  private constructor(private readonly core: AnyCore) {
     const from = core.now();
     this.#interval = core.meter = new Interval(core.accounts, core.seed, from);
     this.#current = { hour: emptyBucket(from), day: emptyBucket(from) };
@@ -89,7 +88,9 @@ export class TrafficPeriods {
     const now = core.now();
     if (!isOver("minute", this.#interval, now)) return;
     this.#previous = this.#intervalSoFar();
-    this.#usage = new Map([...usageOf(core).total.clusters].map(([name, { all }]) => [name, { ...all }]));
+    this.#usage = new Map(
+      [...core.regions.usage.total.clusters].map(([name, { all }]) => [name, { ...all }]),
+    );
     this.#interval = core.meter = new Interval(core.accounts, core.seed, now, this.#interval);
     const minute = yield* bounded([this.#previous]);
     const hour = yield* bounded([this.#current.hour, minute]);
@@ -118,11 +119,11 @@ export class TrafficPeriods {
   #intervalSoFar(): RawBucket {
     const { core } = this;
     const interval = this.#interval;
-    updateCounts(core);
-    const sent = [...usageOf(core).total.clusters].map(([gateway, { all }]): RegionSums => {
+    core.regions.updateCounts();
+    const sent = [...core.regions.usage.total.clusters].map(([gateway, { all }]): RegionSums => {
       const before = this.#usage.get(gateway) ?? NO_SUMS;
       const wireBytes = all.wireBytes - before.wireBytes;
-      const { pricePerGb } = linkOptionsOf(core, gateway);
+      const { pricePerGb } = core.regions.linkOptions(gateway);
       const cost = pricePerGb === 0 ? null : (wireBytes * pricePerGb) / GB;
       const plainBytes = all.plainBytes - before.plainBytes;
       return { ...NO_SUMS, region: regionOf(gateway), plainBytes, wireBytes, cost };
@@ -134,7 +135,7 @@ export class TrafficPeriods {
       unwantedBytes: bytes,
     }));
     // Leave out our own region: the heartbeats between the servers of a pair are not cross-region traffic.
-    const own = ownRegion(core);
+    const own = core.regions.own;
     const regions = [
       ...sent.filter(({ region, plainBytes }) => region !== own && plainBytes > 0),
       ...unwanted,

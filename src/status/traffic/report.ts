@@ -15,7 +15,7 @@ import {
   type Verdict,
 } from "../../monitoring-api/shapes/trafficz.ts";
 import { byVerdict, sortedRows, sumOfVolumes, totalsOf } from "../../monitoring-api/traffic.ts";
-import type { Core } from "../../server/core.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 import { countingServerOf } from "./counting-server.ts";
 import type { Bucket, RegionSums, TrafficPeriods } from "./periods.ts";
 import type { Row } from "./row.ts";
@@ -39,7 +39,7 @@ const ROWS_AT_ONCE = 128;
 
 /** Builds the report. `periods` is null if traffic counting is off. Yields so that other work can run. */
 export function* trafficOf(
-  core: Core,
+  core: AnyCore,
   periods: TrafficPeriods | null,
   { period, region, direction, account, verdict, sort = "bytes", limit }: TrafficQuery,
 ): Generator<void, TrafficReport> {
@@ -49,7 +49,7 @@ export function* trafficOf(
     (!region || link.region === region) && (!direction || link.direction === direction);
   const links: LinkTraffic[] = [];
   const rows: TrafficRow[] = [];
-  for (const { link, counted } of linksOf(bucket, core.tunnel === null)) {
+  for (const { link, counted } of linksOf(bucket, core.regions.storesInterest)) {
     if (!isSelected(link)) continue;
     links.push(link);
     for (const [index, row] of counted.entries()) {

@@ -14,9 +14,8 @@ import type { Doubt, RuleTrial, TriedRow } from "../../monitoring-api/shapes/rul
 import { DIRECTIONS, type TrafficDirection, type TrafficRow } from "../../monitoring-api/shapes/trafficz.ts";
 import { subjectKeyOf, sumOfVolumes } from "../../monitoring-api/traffic.ts";
 import { INBOX_PREFIXES } from "../../protocol/subject/reserved.ts";
-import type { Core } from "../../server/core.ts";
+import type { AnyCore } from "../../server/any-core.ts";
 import { type GatewayOptions, isRemoved } from "../../sessions/gateway/options.ts";
-import { gatewayOptionsOf, remotesOf } from "../region-links.ts";
 import { countingServerOf } from "./counting-server.ts";
 import type { TrafficPeriods } from "./periods.ts";
 import { trafficOf } from "./report.ts";
@@ -56,15 +55,15 @@ const CLOSED: Permission = { allow: null, deny: [">"] };
 /** Tries the rules of a new `gateway` block on the last hour. Returns undefined if no rule changes.
  *  Yields after each short step, so that the caller can forward messages in between. */
 export function* ruleTrialOf(
-  core: Core,
+  core: AnyCore,
   periods: TrafficPeriods | null,
   next: Pick<GatewayOptions, "rules" | "remotes"> | null,
 ): Generator<void, RuleTrial | undefined> {
-  const present = gatewayOptionsOf(core);
+  const present = core.regions.options;
   if (present === null || next === null || isDeepStrictEqual(present.rules, next.rules)) return undefined;
   const { enabled, seconds, totals, rows } = yield* trafficOf(core, periods, { period: "hour" });
   // Include regions that have counted traffic, even if the server does not dial them now.
-  const dialed = Map.groupBy(remotesOf(core).keys(), regionOf);
+  const dialed = Map.groupBy(core.regions.remotes.keys(), regionOf);
   const regions = [...new Set([...dialed.keys(), ...rows.map(({ region }) => region)])].filter(
     (region) => !isOwnRegion(present.identity.gateway, region) && !isRemoved(present, next, region),
   );
@@ -72,7 +71,7 @@ export function* ruleTrialOf(
     before: present.rules,
     after: next.rules,
     gateways: new Map(regions.map((region) => [region, dialed.get(region) ?? [region]])),
-    exemptAccount: core.tunnel?.options.systemAccount ?? null,
+    exemptAccount: core.regions.exemptAccount,
     filters: core.filters,
   });
   const { messages } = sumOfVolumes(Object.values(totals));

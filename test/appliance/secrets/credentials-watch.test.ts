@@ -21,7 +21,7 @@ test("a new file among 3,000 is found long before all of them are due", async ()
   const counts: number[] = [];
   const server = {
     log: new Log({ write: () => {} }, { now: () => 0 }),
-    core: { pair: null, leafs: null } as Core,
+    router: { pair: null, leafs: null } as Core,
     useCredentials: ({ remotes }: CredentialsSet) => void counts.push(remotes.length),
   };
   const watch = new CredentialsWatch(server, async () => {});

@@ -3,8 +3,8 @@
 
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { type DownReason, reasonOfError } from "../sessions/common/close.ts";
-import type { Destination } from "../tunnel/destination.ts";
-import type { DialedSession } from "../tunnel/dialed-session.ts";
+import type { Destination } from "./destination.ts";
+import type { DialedSession } from "./dialed-session.ts";
 
 /**
  * How long a refusal counts as an outage. A refused nats-server retries every second. So if there was no

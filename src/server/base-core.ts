@@ -1,0 +1,115 @@
+// What the core of a router and the core of a tunnel have in common: buffers, account names, the open
+// sessions, and the counts of closed ones.
+
+import { SharedFilters } from "../accounts/permissions/permission.ts";
+import { Refusals } from "../border/budgets/refusals.ts";
+import type { TrafficMeter } from "../border/traffic-meter.ts";
+import type { Arena } from "../lib/arena.ts";
+import type { Millis } from "../lib/clock.ts";
+import { NameTable } from "../lib/intern.ts";
+import { ACCOUNT_COUNT_MAX } from "../lib/limits.ts";
+import type { Random } from "../lib/random.ts";
+import { Frame } from "../protocol/frame.ts";
+import type { CloseReason } from "../sessions/common/close.ts";
+import { DirtyList, Egress } from "../sessions/common/egress.ts";
+import type { Connection, Session } from "../sessions/common/session.ts";
+import { CLEAR } from "../sessions/common/transport.ts";
+import { Backpressure } from "../wan/backpressure.ts";
+import { BacklogBound } from "../wan/flows/backlog-bound.ts";
+import { FlowQueue } from "../wan/flows/flow-queue.ts";
+import type { LinkOptions } from "../wan/flows/options.ts";
+import type { OpenSocket } from "./common/context.ts";
+import { logLostBytes } from "./lost-bytes.ts";
+import type { CoreOptions, Environment } from "./options.ts";
+import type { RegionView } from "./region-view.ts";
+import { PastTraffic, type Totals, totalsOf } from "./statistics/totals.ts";
+
+export abstract class BaseCore {
+  readonly frame = new Frame();
+  abstract readonly arena: Arena;
+  readonly random: Random;
+  /** Seed of the hashes of names and subjects. */
+  readonly seed: number;
+  readonly accounts: NameTable;
+  readonly filters = new SharedFilters();
+  readonly refusals = new Refusals();
+  readonly backpressure = new Backpressure();
+  readonly backlogBound: BacklogBound = new BacklogBound(this);
+  meter: TrafficMeter | null = null;
+  readonly dirties = new DirtyList();
+  /** All open connections by id. */
+  readonly sessions = new Map<number, Session>();
+  /** Counters of closed connections. */
+  readonly past: PastTraffic;
+  totalConnections = 0;
+  readonly startedAt: Millis;
+  /** The other regions, as monitoring reads them. */
+  abstract readonly regions: RegionView;
+  /** The ids of the accounts that exist on this server. */
+  abstract readonly ownAccounts: ReadonlySet<number>;
+  abstract readonly systemAccountName: string;
+  #lastId = 0;
+
+  constructor(
+    public options: CoreOptions,
+    readonly world: Environment,
+  ) {
+    this.random = world.random;
+    this.seed = world.random.uint32();
+    this.accounts = new NameTable(this.seed, ACCOUNT_COUNT_MAX, (id) => this.accountForgotten(id));
+    this.past = new PastTraffic(this.accounts);
+    this.startedAt = world.clock.now();
+  }
+
+  abstract isSystem(account: number): boolean;
+
+  /** The id has become free, and may be given to another account. */
+  protected accountForgotten(_account: number): void {}
+
+  now(): Millis {
+    return this.world.clock.now();
+  }
+
+  hasAccount(account: number): boolean {
+    return this.ownAccounts.has(account);
+  }
+
+  /** Returns a new id, unique among connections and owners of interest. */
+  nextId(): number {
+    return ++this.#lastId;
+  }
+
+  connection(
+    { remote, now, transport = CLEAR }: OpenSocket,
+    pendingMax: number,
+    link: LinkOptions | null = null,
+    namesAccounts = false,
+  ): Connection {
+    const queue = link && new FlowQueue(this, link, namesAccounts);
+    const egress = new Egress(this.arena, this.dirties, pendingMax, queue);
+    return { id: this.nextId(), egress, remote, transport, log: this.world.log, now };
+  }
+
+  /** Registers and counts a new connection. */
+  opened<S extends Session>(session: S): S {
+    this.totalConnections++;
+    this.sessions.set(session.id, session);
+    return session;
+  }
+
+  ended(session: Session, reason: CloseReason, now: Millis): void {
+    this.sessions.delete(session.id);
+    logLostBytes(session, reason);
+    this.past.add(session, reason, this.ownAccounts, now);
+  }
+
+  /** Closes all connections; the caller then flushes them and closes their sockets. */
+  stop(): void {
+    for (const session of this.sessions.values()) session.close("Server Shutdown");
+  }
+
+  /** Messages and bytes of all connections, open and closed. */
+  totals(): Totals {
+    return totalsOf(this.past.counters, this.sessions.values());
+  }
+}

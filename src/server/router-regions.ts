@@ -1,0 +1,76 @@
+// The other regions as a router sees them: through its own gateway connections.
+
+import { NEVER } from "../lib/clock.ts";
+import type { Forwarder } from "../routing/forward.ts";
+import type { Session } from "../sessions/common/session.ts";
+import type { Gateways } from "./gateways/gateways.ts";
+import { regionStates } from "./gateways/region-states.ts";
+import type { CoreOptions } from "./options.ts";
+import { type RegionRemote, RegionView, type ServerReport } from "./region-view.ts";
+import type { Routes } from "./routes/routes.ts";
+import { ownConnection, type RegionConnection } from "./statistics/region-connection.ts";
+import type { PastTraffic } from "./statistics/totals.ts";
+
+interface Parts {
+  readonly options: CoreOptions;
+  readonly gateways: Gateways | null;
+  readonly routes: Routes;
+  readonly forwarder: Pick<Forwarder, "flushCounters">;
+  readonly sessions: ReadonlyMap<number, Session>;
+  readonly past: PastTraffic;
+}
+
+export class RouterRegions extends RegionView {
+  readonly exemptAccount = null;
+  readonly storesInterest = true;
+
+  constructor(protected readonly core: Parts) {
+    super();
+  }
+
+  get options() {
+    return this.core.options.gateway;
+  }
+
+  get reporter(): string {
+    return this.options?.identity.gateway ?? this.core.options.client.serverName;
+  }
+
+  get remotes(): ReadonlyMap<string, RegionRemote> {
+    return this.core.gateways?.remotes.all ?? new Map();
+  }
+
+  get connections(): RegionConnection[] {
+    const { gateways } = this.core;
+    if (gateways === null) return [];
+    return [...gateways.outbounds, ...gateways.inbounds.values().filter(({ ready }) => ready)].map(
+      ownConnection,
+    );
+  }
+
+  get usage() {
+    return this.core.gateways!.usage;
+  }
+
+  states() {
+    return regionStates(this.core);
+  }
+
+  reports(): ServerReport[] {
+    return (this.core.gateways?.outbounds ?? []).flatMap((session) => {
+      const { gateway, report, disconnectedAt } = session;
+      return report === null || disconnectedAt !== NEVER
+        ? []
+        : [{ gateway, server: gateway, report, session }];
+    });
+  }
+
+  stillCounted(listed: readonly RegionConnection[]): RegionConnection[] {
+    return listed.filter(({ session }) => this.core.sessions.has(session.id));
+  }
+
+  updateCounts(): void {
+    this.core.forwarder.flushCounters();
+    this.core.gateways?.countUsage();
+  }
+}

@@ -1,0 +1,103 @@
+// The other regions as a tunnel sees them: through the connections of nats-servers that pass it. It keeps the
+// counts that outlast those connections.
+
+import { type Clock, dateOf, type Millis, NEVER } from "../lib/clock.ts";
+import type { NameTable } from "../lib/intern.ts";
+import type { TunnelConnection } from "../tunnel/connection.ts";
+import { outageAt, socketsTo } from "../tunnel/outages.ts";
+import type { Tunnel } from "../tunnel/tunnel.ts";
+import type { RegionState } from "./gateways/region-states.ts";
+import { RegionView, type ServerReport } from "./region-view.ts";
+import { FullLinks } from "./statistics/full-links.ts";
+import { type RegionConnection, tunneledConnection } from "./statistics/region-connection.ts";
+import type { PastTraffic } from "./statistics/totals.ts";
+import { WireUsage } from "./statistics/wire-usage.ts";
+
+interface Parts {
+  readonly accounts: NameTable;
+  readonly past: PastTraffic;
+  readonly world: { readonly clock: Clock };
+}
+
+export class TunnelRegions extends RegionView {
+  readonly storesInterest = false;
+  readonly usage: WireUsage;
+  readonly fullLinks = new FullLinks();
+
+  constructor(
+    protected readonly core: Parts,
+    private readonly tunnel: Tunnel,
+  ) {
+    super();
+    this.usage = new WireUsage((account) => core.accounts.text(account), dateOf(core.world.clock));
+    tunnel.onEnded = (connection, now) => this.#ended(connection, now);
+  }
+
+  get options() {
+    return this.tunnel.options;
+  }
+
+  get reporter(): string {
+    return this.options.identity.serverName;
+  }
+
+  get exemptAccount(): string {
+    return this.options.systemAccount;
+  }
+
+  get remotes() {
+    return this.tunnel.regions;
+  }
+
+  get connections(): RegionConnection[] {
+    return [...this.tunnel.connections].filter(({ ready }) => ready).map(tunneledConnection);
+  }
+
+  /** No region is "one way", because all connections of the missing direction may pass other tunnels. */
+  states(): Map<string, RegionState> {
+    const regions = [...this.remotes].sort(([a], [b]) => (a < b ? -1 : 1));
+    return new Map(
+      regions.map(([name, region]) => [
+        name,
+        { state: outageAt(region) === null ? "up" : "down", configured: true, gateways: [name] },
+      ]),
+    );
+  }
+
+  /** A tunnel sends its report on each connection that we have dialed to it, so it may appear several
+   *  times. */
+  reports(): ServerReport[] {
+    return [...this.remotes].flatMap(([gateway, region]) =>
+      socketsTo(region).flatMap(({ report, peerTunnel, disconnectedAt }): ServerReport[] => {
+        const server = peerTunnel?.name ?? gateway;
+        return report === null || disconnectedAt !== NEVER
+          ? []
+          : [{ gateway, server, report, session: null }];
+      }),
+    );
+  }
+
+  stillCounted(listed: readonly RegionConnection[]): RegionConnection[] {
+    return listed.filter(({ tunneled }) => this.tunnel.connections.has(tunneled!));
+  }
+
+  /** Also begins a new day when it is time. */
+  updateCounts(): void {
+    this.usage.countAll(this.connections, dateOf(this.core.world.clock));
+  }
+
+  tick(now: Millis): void {
+    this.fullLinks.tick(() => this.connections, now);
+    if (this.usage.isOver(dateOf(this.core.world.clock))) this.updateCounts();
+  }
+
+  #ended(tunneled: TunnelConnection, now: Millis): void {
+    const connection = tunneledConnection(tunneled);
+    const reason = connection.session.closing!;
+    this.usage.count(connection);
+    this.core.past.addConnection(connection, reason, connection.accounts.keys());
+    if (connection.direction === "inbound") return;
+    tunneled.destination.lastClose = reason;
+    tunneled.destination.lastCloseAt = now;
+  }
+}
