@@ -240,6 +240,11 @@ export class Driver implements TickerHost {
     this.core.tick(now, this.#dueSessions.take(this.core.sessions.values(), now));
   }
 
+  restsUntil(now: Millis): Millis {
+    const until = this.core.restsUntil?.(now) ?? now;
+    return until > now ? Math.min(until, this.resumableLinks.restsUntil(now)) : now;
+  }
+
   /** See Ticker.tickIfLate(). */
   wake(): void {
     if (!this.#ticker.tickIfLate()) return;
@@ -296,6 +301,7 @@ export class Driver implements TickerHost {
     const isCleaning = this.core.cleanup?.step() ?? false;
     const hasMore = isCleaning || list.length > 0 || !this.#deferred.isIdle || !this.outputBudget.isIdle;
     if (hasMore) this.planTurn();
+    this.#ticker.review();
     return hasMore;
   }
 

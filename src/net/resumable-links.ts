@@ -1,7 +1,7 @@
 // Registry of the resumable links of this process. Starts a link on a session's connection, and reattaches a
 // reconnecting peer to its session.
 
-import type { Millis } from "../lib/clock.ts";
+import { type Millis, NEVER } from "../lib/clock.ts";
 import { Kind } from "../sessions/common/kind.ts";
 import type { ResumableRequest } from "../sessions/common/resumable-state.ts";
 import type { Session } from "../sessions/common/session.ts";
@@ -64,6 +64,13 @@ export class ResumableLinks {
       isAnyDisconnected ||= transport.isDisconnected;
     }
     if (isAnyDisconnected) this.#limitDisconnected();
+  }
+
+  /** See ResumableTransport.restsUntil(). */
+  restsUntil(now: Millis): Millis {
+    let until = NEVER;
+    for (const { transport } of this.#entries.values()) until = Math.min(until, transport.restsUntil(now));
+    return until;
   }
 
   /** Starts the resumable link that the connection's session has requested. Call it only after all earlier

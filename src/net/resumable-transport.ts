@@ -227,7 +227,7 @@ export class ResumableTransport implements Transport, Carried {
     this.events.over(reason, why);
   }
 
-  /** Must be called several times a second. `load`: see ThreadLoad. */
+  /** Call it several times a second, or at restsUntil(). `load`: see ThreadLoad. */
   tick(now: Millis, load = 0): void {
     const { resumeMillisMax, keptBytesMax } = this.options();
     if (now - this.#disconnectedAt >= resumeMillisMax)
@@ -251,6 +251,16 @@ export class ResumableTransport implements Transport, Carried {
       this.#resumable.acknowledge();
       this.#pump();
     }
+  }
+
+  /** Returns until when tick() is not needed. Call it after each input and output: it starts the wait for an
+   *  acknowledgement, as the next tick would. */
+  restsUntil(now: Millis): Millis {
+    const { isIdle, keptBytes, owesAcknowledgement } = this.#resumable;
+    if (!isIdle || this.isDisconnected || this.#asked !== null) return now;
+    if (keptBytes > 0) this.#silentSince = Math.min(this.#silentSince, now);
+    const acknowledgesAt = owesAcknowledgement ? this.#acknowledgedAt + ACKNOWLEDGE_MILLIS : NEVER;
+    return Math.min(acknowledgesAt, this.#silentSince + DOUBT_MILLIS);
   }
 
   // ---- input ----

@@ -66,5 +66,8 @@ export interface ServerCore extends GatewayCore {
   readonly sessions: { values(): Iterable<Session> };
   /** `sessions`: the sessions that may have something to do. */
   tick(now: Millis, sessions: Iterable<Session>): void;
+  /** Until when no tick is needed, unless there is input; `now` if regular ticks are needed. A router always
+   *  needs them, and has no such method. */
+  restsUntil?(now: Millis): Millis;
   stop(): void;
 }

@@ -4,6 +4,11 @@
 import { after, type Clock, type Millis, NEVER } from "../lib/clock.ts";
 
 const TICK_MILLIS: Millis = 100;
+/** While the host is at rest, a tick is postponed by up to this time. */
+const REST_MILLIS: Millis = 900;
+/** More turns than this between two ticks end the rest. So under load, ticks are regular, and the host is not
+ *  asked after each turn. */
+const REST_TURNS_MAX = 16;
 
 /** If no tick has run for this long, the process was probably stopped or the machine slept. A tick then runs
  *  before any input is processed. */
@@ -18,6 +23,8 @@ export interface TickerHost {
   tick(now: Millis): void;
   /** Flushes the output of a tick. */
   turn(): void;
+  /** Returns until when no tick is needed, unless there is input; `now` if regular ticks are needed. */
+  restsUntil(now: Millis): Millis;
 }
 
 export class Ticker {
@@ -26,6 +33,14 @@ export class Ticker {
    *  socket. */
   readUntil: Millis;
   #cancel = (): void => {};
+  /** null while the ticker is stopped. */
+  #everyTick: ((now: Millis) => void) | null = null;
+  /** When the next tick is due without a rest, and by how much it is postponed. */
+  #regularAt: Millis = 0;
+  #restMillis: Millis = 0;
+  /** The turns since the last regular tick. */
+  #turns = 0;
+  #mayRest = true;
   #lateAt = NEVER;
   /** When the last tick of a timer began. */
   #firedAt: Millis = Number.NEGATIVE_INFINITY;
@@ -41,8 +56,22 @@ export class Ticker {
 
   /** `everyTick` runs after each regular tick. */
   start(everyTick: (now: Millis) => void): void {
-    const dueAt = this.clock.now() + TICK_MILLIS;
-    this.#cancel = after(this.clock, TICK_MILLIS, () => {
+    this.#everyTick = everyTick;
+    this.#regularAt = this.clock.now() + TICK_MILLIS;
+    this.#mayRest = this.#turns <= REST_TURNS_MAX;
+    this.#turns = 0;
+    this.#schedule(0);
+  }
+
+  stop(): void {
+    this.#everyTick = null;
+    this.#cancel();
+  }
+
+  #schedule(restMillis: Millis): void {
+    const [dueAt, everyTick] = [this.#regularAt + restMillis, this.#everyTick!];
+    this.#restMillis = restMillis;
+    this.#cancel = after(this.clock, Math.max(0, dueAt - this.clock.now()), () => {
       // Schedule the next tick first, so that the duration of this tick does not add to the interval.
       this.start(everyTick);
       this.#fire(dueAt);
@@ -50,8 +79,16 @@ export class Ticker {
     });
   }
 
-  stop(): void {
+  /** Call it after each turn. Postpones the next tick while the host is at rest, and brings it forward again
+   *  when the rest ends. */
+  review(): void {
+    if (++this.#turns > REST_TURNS_MAX) this.#mayRest = false;
+    const [now, regularAt] = [this.clock.now(), this.#regularAt];
+    const until = this.#mayRest ? this.host.restsUntil(now) : now;
+    const restMillis = until > Math.max(now, regularAt) ? Math.min(until - regularAt, REST_MILLIS) : 0;
+    if (restMillis === this.#restMillis || this.#everyTick === null) return;
     this.#cancel();
+    this.#schedule(restMillis);
   }
 
   /** Runs one extra tick after `millis`, for a deadline that comes before the next regular tick. */
@@ -66,7 +103,7 @@ export class Ticker {
   tickIfLate(): boolean {
     const now = this.clock.now();
     this.#readsSince = Math.min(this.#readsSince, now);
-    if (now <= this.#lateAt) return false;
+    if (now <= this.#lateAt + this.#restMillis) return false;
     this.#tick(now);
     return true;
   }

@@ -35,6 +35,8 @@ export class TunnelCore extends BaseCore implements TunnelHost {
   readonly leafs = null;
   readonly routes = null;
   readonly nameConflict = null;
+  /** `#socketEvents` at the last tick. */
+  #eventsAtTick = 0;
 
   /** `options.tunnel` must be set. */
   constructor(options: CoreOptions, world: Environment) {
@@ -57,11 +59,28 @@ export class TunnelCore extends BaseCore implements TunnelHost {
     this.tunnel.start();
   }
 
-  /** Call it several times a second. */
+  /** Call it several times a second; at rest, once a second and at restsUntil(). */
   tick(now: Millis, sessions: Iterable<Session>): void {
+    this.#eventsAtTick = this.#socketEvents;
     tickSessions(sessions, this.options, now);
     for (const part of [this.tunnel, this.regions, this.readiness])
       attempt(this.world.log, () => part.tick(now));
+  }
+
+  /** How often a socket has opened or closed. */
+  get #socketEvents(): number {
+    return 2 * this.totalConnections - this.sessions.size;
+  }
+
+  /** A tunnel is at rest while its sockets stay the same, no output waits, and no input is paused. */
+  restsUntil(now: Millis): Millis {
+    if (this.#socketEvents !== this.#eventsAtTick) return now;
+    let until = this.tunnel.deadline;
+    for (const { egress, awaitsRoom, closing, deadline } of this.sessions.values()) {
+      if (egress.pendingBytes > 0 || awaitsRoom || closing !== null) return now;
+      until = Math.min(until, deadline);
+    }
+    return until;
   }
 
   /** Applies new options; identity and listeners must be unchanged. Valid connections stay open. */

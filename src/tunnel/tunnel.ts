@@ -137,12 +137,12 @@ export class Tunnel {
 
   get deadline(): Millis {
     if (!this.#isStarted) return NEVER;
-    let earliest = Math.min(...this.#destinations.map(({ nextAt }) => nextAt));
+    let earliest = Math.min(this.visits?.deadline ?? NEVER, ...this.#destinations.map(({ nextAt }) => nextAt));
     for (const { deadline } of this.connections) earliest = Math.min(earliest, deadline);
     return earliest;
   }
 
-  /** Call it at `deadline`, and several times a second. */
+  /** Call it at `deadline`, and several times a second; at rest, once a second. */
   tick(now: Millis): void {
     if (!this.#isStarted) return;
     this.cluster.tick(now);

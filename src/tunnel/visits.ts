@@ -94,6 +94,11 @@ export class Visits {
     this.#asksAt = [Math.min(first!, this.#asksAt[0] ?? NEVER), ...later];
   }
 
+  /** The time of the next question after growth. */
+  get deadline(): Millis {
+    return this.#asksAt[0] ?? NEVER;
+  }
+
   tick(now: Millis): void {
     const { cluster, regions } = this.tunnel;
     for (const [session, endsAt] of this.#visits) {
