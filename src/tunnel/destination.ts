@@ -194,12 +194,7 @@ export class Destination extends ResumableRemote<never> {
   }
 
   #endOutage(now: Millis): void {
-    const took = this.outage.end(now);
-    if (took !== null) this.tunnel.host.world.log.info(`Connected to ${this.words} ${took}`);
-    if (this.everConnected) this.reconnects++;
-    this.everConnected = true;
-    this.lastError = "";
-    this.history.pushOver({ at: now, what: "connected", why: "" });
+    this.connected(this.tunnel.host.world.log, this.words, now);
     this.enter("connected");
     this.tunnel.reviewPort(this);
   }
@@ -212,13 +207,11 @@ export class Destination extends ResumableRemote<never> {
       ? "the nats-server does not run with the file of --write"
       : `no URL in ${this.key} works: ${why}`;
     if (isOnHop && !isAbsent) this.lastError += `, or does not answer: ${why}`;
-    const which = this.outage.failed(reason, now);
+    const fields = { kind: "gateway", peer: this.name } as const;
     // The nats-server starts after its tunnel, so its absence is no error at first.
-    if (which !== null && (!isAbsent || this.outage.attempts % ABSENT_ATTEMPTS === 0)) {
-      const line = `Error connecting to ${this.words} (${which}): ${this.lastError}`;
-      this.tunnel.host.world.log.error(line, { kind: "gateway", peer: this.name, reason });
+    if (isAbsent && (this.outage.attempts + 1) % ABSENT_ATTEMPTS !== 0) this.outage.failed(reason, now);
+    else if (this.failed(this.tunnel.host.world.log, `Error connecting to ${this.words}`, fields, now))
       this.history.pushOver({ at: now, what: "dial failed", why: this.lastError });
-    }
     // Retry more slowly: a wrong gateway name usually lasts until a configuration changes.
     const slower = reason === "Wrong Gateway" ? pauseFactor(this.outage.attempts) : 1;
     this.enter("waiting", now + (isOnHop ? OWN_SERVER_MILLIS : REDIAL_MILLIS) * slower);

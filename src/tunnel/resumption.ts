@@ -5,6 +5,7 @@
 
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { type DialFailure, reasonOfError } from "../sessions/common/close.ts";
+import type { LinkWords } from "../sessions/dialing/resumable-remotes.ts";
 import { urlKey } from "../sessions/gateway/options.ts";
 import { Dial } from "./dial.ts";
 import type { DialedSession } from "./dialed-session.ts";
@@ -39,27 +40,23 @@ export class Resumption {
 
   /** The link has lost its socket, or the peer has refused the next one. */
   lost(why: string, wasConnected: boolean, now: Millis): void {
-    const { name, fields, log, dial } = this.session;
-    const { destination } = dial;
     if (reasonOfError(why) === "Authentication Failure") return this.#giveUp(why);
     if (!wasConnected) {
       this.deadline = now + PAUSE_MILLIS;
       return;
     }
-    const text = `Connection to ${destination.words} is lost: ${why} - messages wait for the next one`;
-    log.warn(`${name} - ${text}`, { ...fields, peer: destination.name, reason: why });
-    destination.history.pushOver({ at: now, what: "paused", why });
+    this.session.dial.destination.paused(this.session, this.#words, why, now);
     this.#beginRound();
   }
 
   resumed(now: Millis): void {
-    const { name, fields, log, dial, disconnectedAt } = this.session;
-    const { destination } = dial;
-    const text = `Connection to ${destination.words} resumed after ${((now - disconnectedAt) / 1_000).toFixed(1)} s`;
-    log.info(`${name} - ${text}`, { ...fields, peer: destination.name });
-    destination.resumptions++;
-    destination.history.pushOver({ at: now, what: "resumed", why: "" });
+    this.session.dial.destination.resumed(this.session, this.#words, now);
     this.cancel();
+  }
+
+  get #words(): LinkWords {
+    const { name, words } = this.session.dial.destination;
+    return { connection: `Connection to ${words}`, peer: name };
   }
 
   tick(now: Millis): void {

@@ -137,7 +137,10 @@ export class Tunnel {
 
   get deadline(): Millis {
     if (!this.#isStarted) return NEVER;
-    let earliest = Math.min(this.visits?.deadline ?? NEVER, ...this.#destinations.map(({ nextAt }) => nextAt));
+    let earliest = Math.min(
+      this.visits?.deadline ?? NEVER,
+      ...this.#destinations.map(({ nextAt }) => nextAt),
+    );
     for (const { deadline } of this.connections) earliest = Math.min(earliest, deadline);
     return earliest;
   }

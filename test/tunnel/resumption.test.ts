@@ -13,8 +13,8 @@ const REFUSED = "connection refused or no route to host";
 function lostLink() {
   const dials: Dial[] = [];
   const tunnel = { host: { world: { dial: (dial: Dial) => dials.push(dial) } } };
-  const destination = { name: "west", urls: [OWN, OTHER], tunnel, history: { pushOver() {} }, avoid() {} };
-  const session = { peerId: "1", dial: { destination, url: OWN }, log: { warn() {} }, close: mock() };
+  const destination = { name: "west", urls: [OWN, OTHER], tunnel, paused() {}, avoid() {} };
+  const session = { peerId: "1", dial: { destination, url: OWN }, close: mock() };
   new Resumption(session as unknown as DialedSession, "CONNECT {}\r\n").lost("Read Error", true, 0);
   return { dials, isGivenUp: () => session.close.mock.calls.length > 0 };
 }

@@ -36,6 +36,22 @@ export abstract class Remote<S, More extends string = never> {
     this.state = state;
     this.nextAt = nextAt;
   }
+
+  /** Records that the peer accepted a connection. `words` name the remote in the log. */
+  connected(log: Log, words: string, now: Millis): void {
+    this.lastError = "";
+    const took = this.outage.end(now);
+    if (took !== null) log.info(`Connected to ${words} ${took}`);
+  }
+
+  /** Records an attempt that failed for `reason` and `lastError`. Returns true if the attempt was logged; the
+   *  log line begins with `text`. */
+  failed(log: Log, text: string, fields: LogFields, now: Millis): boolean {
+    const { outage, reason, lastError } = this;
+    const which = outage.failed(reason, now);
+    if (which !== null) log.error(`${text} (${which}): ${lastError}`, { ...fields, reason });
+    return which !== null;
+  }
 }
 
 export interface RemotesContext {
@@ -45,8 +61,6 @@ export interface RemotesContext {
 
 export abstract class Remotes<S extends Session, R extends Remote<S, string>> {
   abstract readonly all: { values(): Iterable<R> };
-  /** The word that log lines put before a remote's name, such as "gateway". */
-  protected abstract readonly noun: string;
   protected readonly random: Random;
   protected readonly log: Log;
   protected isStarted = false;
@@ -104,20 +118,6 @@ export abstract class Remotes<S extends Session, R extends Remote<S, string>> {
     remote.enter("dialing");
     remote.outage.begin(now);
     this.dial(remote);
-  }
-
-  /** Records that the peer accepted the connection. */
-  protected connected(remote: R, now: Millis): void {
-    remote.lastError = "";
-    const took = remote.outage.end(now);
-    if (took !== null) this.log.info(`Connected to ${this.noun} "${remote.name}" ${took}`);
-  }
-
-  /** Records a failed attempt. Returns true if the attempt was logged; the log line begins with `text`. */
-  protected failed({ outage, reason, lastError }: R, text: string, fields: LogFields, now: Millis): boolean {
-    const which = outage.failed(reason, now);
-    if (which !== null) this.log.error(`${text} (${which}): ${lastError}`, { ...fields, reason });
-    return which !== null;
   }
 
   /** Records the end of the remote's session. */

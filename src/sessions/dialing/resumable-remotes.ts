@@ -8,6 +8,7 @@
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { HISTORY_MAX } from "../../lib/limits.ts";
+import type { Log } from "../../lib/log.ts";
 import { Ring } from "../../lib/ring.ts";
 import { RECONNECT_MILLIS } from "../../wan/link-progress.ts";
 import { type CloseReason, reasonOfError } from "../common/close.ts";
@@ -27,6 +28,13 @@ export interface ReachedServer {
   readonly name: string;
 }
 
+/** What the log calls a connection and its peer. */
+export interface LinkWords {
+  readonly connection: string;
+  readonly peer: string;
+}
+
+/** The record of a remote whose links can be resumed. A tunnel keeps the same for its destinations. */
 export abstract class ResumableRemote<S, More extends string = never> extends Remote<S, More> {
   /** The session that tries to continue the resumable link of `session`, until the peer has answered. The
    *  state is "dialing" meanwhile. */
@@ -43,15 +51,46 @@ export abstract class ResumableRemote<S, More extends string = never> extends Re
   /** The last session that ended in a stall: its server, and when the stall began and the session ended. */
   stall: { readonly serverId: string; readonly since: Millis; readonly endedAt: Millis } | null = null;
   readonly history = new Ring<RemoteEvent>(HISTORY_MAX);
+
+  /** `detail` is shown in the history. `isNew`: it is not a standby's session that becomes active again. */
+  override connected(log: Log, words: string, now: Millis, detail = "", isNew = true): void {
+    super.connected(log, words, now);
+    if (this.everConnected && isNew) this.reconnects++;
+    this.everConnected = true;
+    this.history.pushOver({ at: now, what: "connected", why: detail });
+  }
+
+  /** Records that the session's resumable link has no connection. Only the moment of the loss is logged. */
+  paused(session: Session, { connection, peer }: LinkWords, why: string, now: Millis): void {
+    const { name, fields, log, disconnectedAt } = session;
+    const text = `${connection} is lost: ${why} - messages wait for the next one`;
+    if (disconnectedAt === now) log.warn(`${name} - ${text}`, { ...fields, peer, reason: why });
+    this.history.pushOver({ at: now, what: "paused", why });
+  }
+
+  /** Records that the link continues on a new connection. Call it before `disconnectedAt` is reset. */
+  resumed(
+    { name, fields, log, disconnectedAt }: Session,
+    { connection, peer }: LinkWords,
+    now: Millis,
+  ): void {
+    const seconds = ((now - disconnectedAt) / 1_000).toFixed(1);
+    const what = disconnectedAt === NEVER ? "logged in again" : `resumed after ${seconds} s`;
+    log.info(`${name} - ${connection} ${what}`, { ...fields, peer });
+    this.resumptions++;
+    this.history.pushOver({ at: now, what: "resumed", why: "" });
+  }
 }
 
 export abstract class ResumableRemotes<
   S extends Session,
   R extends ResumableRemote<S, string>,
 > extends Remotes<S, R> {
+  /** The word that log lines put before a remote's name, such as "gateway". */
+  protected abstract readonly noun: string;
+
   protected abstract serverOf(session: S): ReachedServer;
-  /** What the log calls the connection and its peer. */
-  protected abstract wordsFor(session: S): { readonly connection: string; readonly peer: string };
+  protected abstract wordsFor(session: S): LinkWords;
   /** Schedules the next dial. Called when the remote's session has ended and no dial is in progress. */
   protected abstract lost(remote: R, session: S, now: Millis): void;
 
@@ -102,15 +141,12 @@ export abstract class ResumableRemotes<
     // A session that is closing, for example because it was refused, has no link to continue. ended()
     // schedules the next dial for it.
     if (remote?.session !== session || session.closing !== null) return;
-    if (session.disconnectedAt === now) {
-      const { connection, peer } = this.wordsFor(remote.session);
-      const text = `${connection} is lost: ${why} - messages wait for the next one`;
-      this.log.warn(`${session.name} - ${text}`, { ...session.fields, peer, reason: why });
-    }
-    if (remote.next?.isReplaced === true) return this.refused(session, why, now);
+    const isRefused = remote.next?.isReplaced === true;
+    if (!isRefused || session.disconnectedAt === now)
+      remote.paused(session, this.wordsFor(remote.session), why, now);
+    if (isRefused) return this.refused(session, why, now);
     remote.outage.closed(why, session.lastActivity, now);
     remote.reason = reasonOfError(why) ?? "Read Error";
-    remote.history.pushOver({ at: now, what: "paused", why });
     this.renew(remote, now);
   }
 
@@ -134,17 +170,11 @@ export abstract class ResumableRemotes<
   resumed(session: Session, now: Millis): void {
     const remote = this.remoteOf(session);
     if (remote?.session !== session) return;
-    const { name, disconnectedAt, fields } = session;
-    const { connection, peer } = this.wordsFor(remote.session);
-    const seconds = ((now - disconnectedAt) / 1_000).toFixed(1);
-    const what = disconnectedAt === NEVER ? "logged in again" : `resumed after ${seconds} s`;
-    this.log.info(`${name} - ${connection} ${what}`, { ...fields, peer });
+    remote.resumed(session, this.wordsFor(remote.session), now);
     remote.next = null;
     remote.enter("connected");
-    remote.resumptions++;
     remote.lastError = "";
     remote.outage.end(now);
-    remote.history.pushOver({ at: now, what: "resumed", why: "" });
   }
 
   /** Records that a session has ended. Do not call it for a session that passed its connection to a resumable
@@ -167,15 +197,11 @@ export abstract class ResumableRemotes<
   }
 
   /** Records that the peer accepted the connection. `detail` is shown in the remote's history. */
-  protected override connected(remote: R, now: Millis, detail = ""): void {
-    super.connected(remote, now);
-    const { session, stall } = remote;
+  protected connected(remote: R, now: Millis, detail = ""): void {
+    const { name, session, sessionId, stall } = remote;
+    remote.connected(this.log, `${this.noun} "${name}"`, now, detail, session?.id !== sessionId);
     const isAtOnce = session !== null && stall !== null && now - stall.endedAt < RECONNECT_MILLIS;
     if (isAtOnce && stall.serverId === this.serverOf(session).id) session.progress.inherit(stall.since);
-    // A standby that becomes active again keeps its session, which does not count as a reconnect.
-    if (remote.everConnected && session?.id !== remote.sessionId) remote.reconnects++;
     remote.sessionId = session?.id ?? 0;
-    remote.everConnected = true;
-    remote.history.pushOver({ at: now, what: "connected", why: detail });
   }
 }

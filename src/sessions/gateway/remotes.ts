@@ -281,7 +281,7 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
     const text = this.#isUnnamed(remote)
       ? "Error connecting to a server of region"
       : "Error connecting to gateway";
-    this.failed(remote, `${text} "${name}"`, { kind: "gateway", peer: name }, now);
+    remote.failed(this.log, `${text} "${name}"`, { kind: "gateway", peer: name }, now);
     note(remote, { at: now, what: "dial failed", why: lastError });
     const isRefused = reason !== "Dial Failed" || lastError.startsWith("-ERR");
     const isCut = session !== null && session.disconnectedAt !== NEVER && !isRefused;

@@ -202,7 +202,12 @@ export class LeafRemotes extends ResumableRemotes<LeafSolicited, LeafRemote> {
   #failed(remote: LeafRemote, now: Millis): void {
     const peer = leafUrlKey(remote.urls.current!);
     const text = `Error trying to connect as leafnode to remote server "${peer}"`;
-    const isLogged = this.failed(remote, text, { kind: "leaf", peer, account: remote.options.account }, now);
+    const isLogged = remote.failed(
+      this.log,
+      text,
+      { kind: "leaf", peer, account: remote.options.account },
+      now,
+    );
     if (isLogged)
       remote.history.pushOver({ at: now, what: "dial failed", why: `${peer}: ${remote.lastError}` });
   }

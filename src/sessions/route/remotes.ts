@@ -49,7 +49,6 @@ const ALONE: DialOptions = { urls: [], dedicated: new Set(), connectRetries: 0, 
 export class RouteRemotes extends Remotes<RouteSession, RouteRemote> {
   /** By name. */
   readonly all = new Map<string, RouteRemote>();
-  protected readonly noun = "route";
   #options = ALONE;
 
   /** `options` is null if this server is alone in its cluster. */
@@ -88,7 +87,7 @@ export class RouteRemotes extends Remotes<RouteSession, RouteRemote> {
     const remote = this.#remoteOf(session);
     if (remote === undefined) return;
     remote.serverId = session.serverId;
-    this.connected(remote, now);
+    remote.connected(this.log, `route "${remote.name}"`, now);
     this.#addPool(remote, session.share.size);
   }
 
@@ -123,7 +122,7 @@ export class RouteRemotes extends Remotes<RouteSession, RouteRemote> {
   protected tryNext(remote: RouteRemote, now: Millis): void {
     const { name, outage, isExplicit } = remote;
     const { connectRetries, connectBackoff } = this.#options;
-    this.failed(remote, `Error trying to connect to route "${name}"`, { kind: "route", peer: name }, now);
+    remote.failed(this.log, `Error trying to connect to route "${name}"`, { kind: "route", peer: name }, now);
     if (!isExplicit && outage.attempts > connectRetries) this.all.delete(name);
     else this.wait(remote, now + this.pauseAfter(remote, connectBackoff));
   }
