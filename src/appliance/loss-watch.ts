@@ -7,6 +7,8 @@ import { Incidents } from "../status/incidents/incidents.ts";
 import { type StateFile, stateFileOf } from "./state-file.ts";
 
 const CHECK_MILLIS: Millis = 1_000;
+/** A quiet tunnel is checked only at every fifth time. */
+const QUIET_TICKS = 5;
 
 export class LossWatch {
   readonly incidents: Incidents;
@@ -18,7 +20,9 @@ export class LossWatch {
     this.incidents = new Incidents(core);
     this.#file = stateFileOf(configuration, core, this.incidents);
     this.#file?.restore();
+    let ticks = 0;
     this.#timer = setInterval(() => {
+      if (++ticks % QUIET_TICKS !== 0 && core.isQuiet) return;
       this.incidents.check();
       void this.#file?.check();
     }, CHECK_MILLIS).unref();

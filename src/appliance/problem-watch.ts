@@ -26,8 +26,9 @@ export function watchProblems(
   const sender = new ReportSender(source.core, source.incidents);
   let ticks = 0;
   return setInterval(() => {
-    learnIncidents(source.core, source.incidents);
     const isChecked = ++ticks % (PROBLEM_CHECK_MILLIS / REPORT_MILLIS) === 0;
+    if (!isChecked && source.core.isQuiet) return;
+    learnIncidents(source.core, source.incidents);
     if (!isChecked && (source.core.leafs?.remotes.all.length ?? 0) > QUICK_REMOTES_MAX) return;
     const problems = isChecked ? problemsOfServer(source) : null;
     sender.send(() => problems ?? problemsOfServer(source), source.selfChecks?.certificateChanges);

@@ -50,6 +50,8 @@ const NO_SESSIONS: ReadonlySet<never> = Object.freeze(new Set<never>());
 
 export class Core extends CoreMemory implements PeerContext, RoutingHost {
   readonly isTunnel = false;
+  /** Monitoring looks at a router each second; see TunnelCore. */
+  readonly isQuiet = false;
   readonly switchoverGroups = new Map<number, SwitchoverGroup>();
   readonly replyKeys = new ReplyKeys(() => this.failover.key);
   readonly s2Buffers = new S2Buffers();
