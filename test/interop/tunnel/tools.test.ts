@@ -112,6 +112,17 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
     expect(code).toBe(0);
   });
 
+  test.each([
+    ["connz", { num_connections: 0, connections: [] }],
+    ["subsz", { num_subscriptions: 0 }],
+    ["accountz", { accounts: [] }],
+    ["routez", { num_routes: 0, routes: [] }],
+    ["leafz", { leafnodes: 0, leafs: [] }],
+    ["varz", { connections: 0, routes: 0, leafnodes: 0, subscriptions: 0, system_account: "SYS" }],
+  ])("/%s shows none of what only a router has", async (endpoint, fields) => {
+    expect(await monitor(east, endpoint)).toMatchObject({ server_id: expect.any(String), ...fields });
+  });
+
   test("explain names the lane, or the rule that denies a message", async () => {
     expect((await commandAt(east, "explain", "APP", "bulk.1")).out).toMatch(
       /west +sends +Interest-Only .*lane bulk/,
