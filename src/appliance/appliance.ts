@@ -17,13 +17,14 @@ import { isOfRouter, type MonitorSource } from "../monitoring/common/source.ts";
 import { History } from "../monitoring/history/history.ts";
 import { ProcessMeter } from "../monitoring/process-meter.ts";
 import { MonitorServer } from "../monitoring/server.ts";
-import { type SystemService, startSystemAccount } from "../monitoring/system-account/service.ts";
+import type { SystemService } from "../monitoring/system-account/service.ts";
 import { Driver } from "../net/driver.ts";
+import { callsOf } from "../net/driver-calls.ts";
 import { SYSTEM_SOCKETS } from "../net/link/sockets.ts";
-import { type AnyCore, createCore } from "../server/any-core.ts";
+import type { AnyCore } from "../server/any-core.ts";
 import type { Core } from "../server/core.ts";
 import { digestOfRules } from "../server/gateways/rules-digest.ts";
-import { wouldInterrupt } from "../server/interruptions.ts";
+import { TunnelCore } from "../server/tunnel-core.ts";
 import type { PlannedCause } from "../sidecar/failover/status.ts";
 import { accountSource } from "./account-source.ts";
 import { AdminSocket, adminServer, removeStaleSocket, socketPathOf } from "./admin.ts";
@@ -35,7 +36,6 @@ import { GcTrigger } from "./gc-trigger.ts";
 import { Listeners } from "./listeners.ts";
 import { ServerLog } from "./log/output.ts";
 import { LossWatch } from "./loss-watch.ts";
-import { logMachineWarnings } from "./machine-warnings.ts";
 import { connectionTls, logMonitoringListeners, monitorOptions, notReadyText } from "./monitoring.ts";
 import { PASSWORD_THREADS, passwordMatches } from "./password.ts";
 import { RunFiles } from "./run-files.ts";
@@ -51,12 +51,15 @@ import { notifySystemd } from "./systemd.ts";
 /** Maximum time to flush output buffers during shutdown, in milliseconds. */
 const STOP_GRACE_MILLIS = 2_000;
 
+type RouterCode = typeof import("./router.ts");
+
 /** The parts created from a configuration. */
 interface StartedParts {
   readonly core: AnyCore;
   /** Also serves the admin socket, with or without a monitoring port. */
   readonly monitor: MonitorServer;
-  /** null in a tunnel. */
+  /** Both are null in a tunnel. */
+  readonly router: RouterCode | null;
   readonly system: SystemService | null;
   readonly losses: LossWatch;
 }
@@ -113,12 +116,13 @@ export class IsthmusServer {
 
   /** Opens the listeners, then dials. Throws an Error that names the listener that cannot be opened. */
   async start(): Promise<void> {
-    const { admin } = this.#loaded.configuration;
+    const { admin, gateway } = this.#loaded.configuration;
+    const router = gateway?.tunnel ? null : await import("./router.ts");
     if (admin !== null) await removeStaleSocket(socketPathOf(admin));
-    if (this.#stopped === null) this.#start();
+    if (this.#stopped === null) this.#start(router);
   }
 
-  #start(): void {
+  #start(router: RouterCode | null): void {
     const { log } = this;
     const { configuration, digest } = this.#loaded;
     log.info(`Starting isthmus v${PRODUCT_VERSION}, as nats-server ${NATS_VERSION}`);
@@ -129,20 +133,15 @@ export class IsthmusServer {
     const { ports, use } = this.#listeners.stage(configuration, this.#tls);
     use();
     const credentials = this.#credentials.read(configuration);
-    const core = createCore(coreOptions(withPorts(configuration, ports), this.#serverId, credentials), {
+    const options = coreOptions(withPorts(configuration, ports), this.#serverId, credentials);
+    const core = new (router?.Core ?? TunnelCore)(options, {
       clock: this.#clock,
       random: this.#random,
       log,
-      dial: (request) => this.#driver.dial(request),
-      dialRoute: (remote) => this.#driver.dialRoute(remote),
+      ...callsOf(this.#driver),
       dialLeaf: (request) => this.#driver.dialLeaf(this.#credentials.withNewest(request)),
       passwordMatches: (given, wanted) => this.#passwordMatches(given, wanted),
       passwordThreads: PASSWORD_THREADS,
-      flushLarge: (leastBytes) => this.#driver.flushLarge(leastBytes),
-      setAccepting: (port, isAccepting) => this.#driver.tunnelPorts.setAccepting(port, isAccepting),
-      setEntrance: (region, entrance) => this.#driver.tunnelPorts.setEntrance(region, entrance),
-      wakeIn: (millis) => this.#driver.wakeIn(millis),
-      readUntil: () => this.#driver.readUntil,
       serverRestarted: () => this.control.serverRestarted(),
       control: { reload: () => this.control.reloadError(), lameDuck: () => this.lameDuck() },
       ...accountSource(configuration.accounts.operator, log, (key, { jwt, why }) => {
@@ -151,15 +150,17 @@ export class IsthmusServer {
       }),
     });
     this.#driver.core = core;
-    if (!core.isTunnel) logMachineWarnings(log, core);
+    if (!core.isTunnel) router!.logMachineWarnings(log, core);
     const history = new History(core);
     this.control.history = history;
     const losses = new LossWatch(core, configuration);
     const source = this.#monitorSource(core, history, losses);
     const monitor = new MonitorServer(source);
     const planTurn = () => this.#driver.planTurn();
-    const system = isOfRouter(source) ? startSystemAccount(source, () => monitor.listener, planTurn) : null;
-    this.#started = { core, monitor, system, losses };
+    const system = isOfRouter(source)
+      ? router!.startSystemAccount(source, () => monitor.listener, planTurn)
+      : null;
+    this.#started = { core, monitor, system, losses, router };
     if (configuration.admin !== null) {
       this.#adminSocket = new AdminSocket(configuration.admin, adminServer(this, monitor));
       this.#adminSocket.start(log);
@@ -316,7 +317,7 @@ export class IsthmusServer {
     let switchover: Omit<AppliedPlan, "changes"> = {};
     while (isInSwitchover(core)) await Bun.sleep(RETRY_MILLIS);
     let prepared = this.#prepare(next, started);
-    if (core.pair !== null && wouldInterrupt(core.gateways, core.leafs, prepared.options)) {
+    if (core.pair !== null && started.router!.wouldInterrupt(core.gateways, core.leafs, prepared.options)) {
       // Release the new ports and files during the switchover; they are prepared again after it.
       prepared.parts.drop();
       switchover = await switchOverBeforeReload(this, core.pair, digestOfRules(prepared.options.gateway!));

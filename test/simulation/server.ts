@@ -5,9 +5,11 @@ import { Log } from "../../src/lib/log.ts";
 import { makeServerId, type Random } from "../../src/lib/random.ts";
 import { NoErrors } from "../../src/lib/unexpected.ts";
 import { Driver } from "../../src/net/driver.ts";
-import { type AnyCore, createCore } from "../../src/server/any-core.ts";
-import type { Core } from "../../src/server/core.ts";
+import { callsOf } from "../../src/net/driver-calls.ts";
+import type { AnyCore } from "../../src/server/any-core.ts";
+import { Core } from "../../src/server/core.ts";
 import type { CoreOptions } from "../../src/server/options.ts";
+import { TunnelCore } from "../../src/server/tunnel-core.ts";
 import { ALL_CLEAR } from "../net/fake-core.ts";
 import { type ClockError, SimulatedProcess } from "./process.ts";
 import type { World } from "./world.ts";
@@ -39,17 +41,12 @@ export abstract class SimulatedServer<Of extends AnyCore = Core> {
     const process = new SimulatedProcess(world, random, host, clockError);
     const driver = new Driver(process, ALL_CLEAR, process);
     const sink = { write: (_: string, _at: number, text: string) => world.trace.add(`${host}: ${text}`) };
-    const core = createCore(this.coreOptions(makeServerId(random)), {
+    const options = this.coreOptions(makeServerId(random));
+    const core = new (options.tunnel ? TunnelCore : Core)(options, {
       clock: process,
       random,
       log: new Log(sink, process, "info", new NoErrors()),
-      dial: (request) => driver.dial(request),
-      dialLeaf: (request) => driver.dialLeaf(request),
-      dialRoute: (remote) => driver.dialRoute(remote),
-      flushLarge: (leastBytes) => driver.flushLarge(leastBytes),
-      setAccepting: (port, isAccepting) => driver.tunnelPorts.setAccepting(port, isAccepting),
-      wakeIn: (millis) => driver.wakeIn(millis),
-      readUntil: () => driver.readUntil,
+      ...callsOf(driver),
       passwordMatches: (given, wanted) => allOf(wanted).includes(given),
     });
     driver.core = core;

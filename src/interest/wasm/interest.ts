@@ -57,9 +57,9 @@ interface Code {
 const PAGES = 44;
 const PAGES_MAX = 65_536;
 
-const MODULE = new WebAssembly.Module(Uint8Array.fromBase64(INTEREST_CODE));
-
 export class InterestMemory {
+  /** Compiled for the first store, so that a tunnel, which has none, runs without WebAssembly. */
+  static #module: WebAssembly.Module | null = null;
   /** Two views of the whole memory, replaced when it grows. */
   words: Int32Array<ArrayBuffer>;
   bytes: Uint8Array<ArrayBuffer>;
@@ -73,6 +73,7 @@ export class InterestMemory {
   /** `keys` are the keys of the hash: random odd numbers. */
   constructor(keys: BigUint64Array) {
     assert(keys.length === KEY_COUNT, "the hash of interest has other keys");
+    InterestMemory.#module ??= new WebAssembly.Module(Uint8Array.fromBase64(INTEREST_CODE));
     this.words = new Int32Array(this.#memory.buffer as ArrayBuffer);
     this.bytes = new Uint8Array(this.#memory.buffer as ArrayBuffer);
     const host = {
@@ -80,7 +81,10 @@ export class InterestMemory {
       found: (count: number) => this.found(count),
       charge: (account: number, payer: number, units: number) => this.charge(account, payer, units),
     };
-    const { exports } = new WebAssembly.Instance(MODULE, { env: { memory: this.#memory }, host });
+    const { exports } = new WebAssembly.Instance(InterestMemory.#module, {
+      env: { memory: this.#memory },
+      host,
+    });
     this.code = exports as unknown as Code;
     new BigUint64Array(this.#memory.buffer, KEYS, KEY_COUNT).set(keys);
     this.code.begin();

@@ -1,0 +1,18 @@
+// The functions through which a core reaches its driver.
+
+import type { Millis } from "../lib/clock.ts";
+import type { Driver } from "./driver.ts";
+
+export function callsOf(driver: Driver) {
+  const { tunnelPorts } = driver;
+  return {
+    dial: driver.dial.bind(driver),
+    dialRoute: driver.dialRoute.bind(driver),
+    dialLeaf: driver.dialLeaf.bind(driver),
+    flushLarge: driver.flushLarge.bind(driver),
+    setAccepting: tunnelPorts.setAccepting.bind(tunnelPorts),
+    setEntrance: tunnelPorts.setEntrance.bind(tunnelPorts),
+    wakeIn: driver.wakeIn.bind(driver),
+    readUntil: (): Millis => driver.readUntil,
+  };
+}
