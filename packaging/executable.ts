@@ -56,7 +56,6 @@ function installSnappy(system: string, cpu: string, folder: string): string {
  *  throws for an untested Bun, as well as for the compiler's errors. */
 export async function compileExecutable(
   output: Pick<CompileBuildOptions, "outfile" | "target">,
-  { bytecode = false } = {},
 ): Promise<void> {
   requireTestedBun(Bun.version);
   const [, system = process.platform, cpu = process.arch] = output.target?.split("-") ?? [];
@@ -68,7 +67,9 @@ export async function compileExecutable(
       naming: "[name].[ext]",
       compile: { ...output, execArgv: EXEC_ARGV, autoloadBunfig: false, autoloadDotenv: false },
       format: "esm",
-      bytecode,
+      // Both save memory at rest: no source is parsed, and what is imported on demand is not loaded before.
+      bytecode: true,
+      splitting: true,
       plugins: [dashboard, snappy(system, cpu, scratch)],
       throw: false,
     });
