@@ -14,6 +14,7 @@ import { FLOOD_CASES } from "./flood.ts";
 import { FULL_LINK_CASES } from "./full-link.ts";
 import { OUTAGE_CASES } from "./outages.ts";
 import { ROUND_TRIP_MILLIS, SERVER_COUNT, TUNNEL_COUNT } from "./regions.ts";
+import { REST_CASE } from "./rest.ts";
 import { TRANSFER_CASES } from "./transfers.ts";
 import { WAN_BYTES_CASES } from "./wan-bytes.ts";
 import { WAY_IN_CASE } from "./way-in.ts";
@@ -28,6 +29,7 @@ const CASES: readonly Case[] = [
   ...FAILURE_CASES,
   WAY_IN_CASE,
   COST_CASE,
+  REST_CASE,
 ];
 
 type Result = Outcome & Pick<Case, "name" | "says">;

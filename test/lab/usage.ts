@@ -46,17 +46,17 @@ function openClock(): (clock: number) => number {
   }
 }
 
-/** Resident memory in bytes: now, and the maximum since `resetPeak`. */
-export function memoryOf(pid: number): { readonly resident: number; readonly peak: number } {
+/** Resident memory in bytes: now, the maximum since `resetPeak`, and the part outside of files. */
+export function memoryOf(pid: number): Readonly<Record<"resident" | "peak" | "anonymous", number>> {
   try {
     const status = readFileSync(`/proc/${pid}/status`, "utf8");
     const kib = (name: string): number =>
       Number(new RegExp(`^${name}:\\s+(\\d+)`, "m").exec(status)?.[1] ?? 0);
-    return { resident: kib("VmRSS") * 1_024, peak: kib("VmHWM") * 1_024 };
+    return { resident: kib("VmRSS") * 1_024, peak: kib("VmHWM") * 1_024, anonymous: kib("RssAnon") * 1_024 };
   } catch {
     const shown = Bun.spawnSync(["ps", "-o", "rss=", "-p", String(pid)]).stdout.toString();
     const resident = Number(shown.trim()) * 1_024;
-    return { resident, peak: resident };
+    return { resident, peak: resident, anonymous: resident };
   }
 }
 
