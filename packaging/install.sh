@@ -1,17 +1,14 @@
 #!/bin/sh
-# Installs and updates Isthmus on your servers. Run it on your own machine; it logs in to each HOST with ssh
+# Installs and updates sidecars on your servers. Run it on your own machine; it logs in to each HOST with ssh
 # as root. See docs/operate/changes.md.
 #
 #   install.sh apply FOLDER HOST...    install the files of one region, or your later edits to them
 #   install.sh upgrade HOST...         install a new version of Isthmus
 #   install.sh stop HOST...            stop and disable Isthmus
 #   install.sh rotate [1|2]            replace the certificates, the CA or the gateway password
-#   install.sh switch FOLDER HOST...   make nats-servers use the tunnels
-#   install.sh revert HOST...          make nats-servers use direct gateways again
-#   install.sh restart HOST...         restart nats-servers, one after the other
 #
 # FOLDER is your copy of a nats-server's /etc/nats. `isthmus import` has added two things to it: the files for
-# Isthmus, in FOLDER/sidecar or FOLDER/tunnel, and a FILE.new for each file of the nats-servers that changes.
+# Isthmus, in FOLDER/sidecar, and a FILE.new for each file of the nats-servers that changes.
 #
 # apply
 #   Name the hosts of one region, in any order. A host that is listed under `gateways` in appliance.yaml runs
@@ -21,27 +18,21 @@
 #
 #   On a host of Isthmus, the script installs the package if it is missing. It replaces the content of
 #   /etc/isthmus with your files and the host's certificate, and keeps the old content in .previous there.
-#   The standby reloads first, then the active server. Stopped servers start last. A tunnel without a
-#   certificate in $CERTIFICATES gets a copy of the certificate of the nats-server on its host.
+#   The standby reloads first, then the active server. Stopped servers start last.
 #
 #   A nats-server keeps its own FILE. The script changes only the lines that have changed in FILE.new since
 #   the last run, and keeps the old file as FILE.orig. It ignores your edits of files without .new.
-#   - With sidecars, the nats-servers reload before the sidecars. They get their certificates in
-#     /etc/nats/leaf-tls. The first run does not reload them: restart them yourself afterwards.
-#   - With tunnels, the nats-servers restart after the tunnels have reloaded, so you must add --restart.
-#     A nats-server that you have not switched yet is left alone.
+#   The nats-servers reload before the sidecars, and get their certificates in /etc/nats/leaf-tls.
+#   The first run does not reload them: restart them yourself afterwards.
 #
 #   Write these options before the word apply:
 #   --dry-run   Only check the hosts and list the files that differ.
 #   --restart   Restart Isthmus instead of reloading it. Without this option, a change that needs a restart
-#               is refused. If only the nats-servers behind tunnels need the restart, the tunnels reload.
+#               is refused.
 #
 # upgrade
 #   Name the Isthmus hosts of one region, the standby first. Each host gets the new package and restarts,
 #   but only while the other hosts are ready.
-#
-# stop
-#   The script refuses to stop tunnels while a nats-server still uses them. Run revert first.
 #
 # rotate
 #   Updates the sidecars and nats-servers of all regions: each host that has a folder in $CERTIFICATES.
@@ -49,24 +40,17 @@
 #   with a new CA, this restarts each sidecar. In round 3, they stop accepting the old secrets.
 #   `rotate 1` and `rotate 2` stop after that round. It is always safe to run the command again.
 #
-# switch, revert, restart
-#   switch changes the gateway block of each nats-server, and records the change in FILE.undo on its host.
-#   It also starts a nats-server that is stopped. revert takes the change back.
-#   All three commands restart one nats-server at a time, and wait until it is healthy and connected to its
-#   regions again. If a server does not get that far, correct the cause and run the command again.
-#
 # Environment variables, with their defaults:
 #   $CERTIFICATES    The folder that certificates.sh wrote (certificates).
 #   $PACKAGES        The folder with the .deb or .rpm file (the working folder, or else dist).
 #   $READY_SECONDS   How long to wait for a server to become ready, before the script stops (60).
 #   $NATS_UNIT       The systemd unit of the nats-servers (nats-server).
-#   $MONITOR         The URL of a nats-server's monitoring port (http://127.0.0.1:8222). To check a reload or
-#                    a restart, the script requests it with curl on the host of that server.
+#   $MONITOR         The URL of a nats-server's monitoring port (http://127.0.0.1:8222). To check a reload,
+#                    the script requests it with curl on the host of that server.
 set -eu
 usage='write one of these commands, which install.sh --help explains:
   install.sh [--dry-run] [--restart] apply FOLDER HOST...
-  install.sh switch FOLDER HOST...
-  install.sh upgrade|stop|revert|restart HOST...
+  install.sh upgrade|stop HOST...
   install.sh rotate [1|2]'
 fail() { printf 'install.sh: %s\n' "$*" >&2; exit 1; }
 is_dry=false may_restart=false
@@ -79,18 +63,15 @@ while :; do
   esac
   shift
 done
-case ${1:-} in apply | upgrade | stop | rotate | switch | revert | restart) ;; *) fail "$usage" ;; esac
+case ${1:-} in apply | upgrade | stop | rotate) ;; *) fail "$usage" ;; esac
 action=$1
 shift
 for word; do case $word in -*) fail "write $word before $action" ;; esac; done
 [ "$action" = apply ] || ! $is_dry || fail "$action has no --dry-run"
-case $action in apply | switch) [ $# != 0 ] || fail "$usage"; region_folder=$1; shift ;; esac
+[ "$action" != apply ] || { [ $# != 0 ] || fail "$usage"; region_folder=$1; shift; }
 [ "$action" = rotate ] || [ $# != 0 ] || fail "$usage"
 monitor=${MONITOR:-http://127.0.0.1:8222}
 unit=${NATS_UNIT:-nats-server}
-# Exists from before a change until the restarted nats-server is ready. It lists the regions that the server
-# had.
-pending=/etc/nats/restart.pending
 certificates=${CERTIFICATES:-certificates}
 umask 077
 files=$(mktemp -d)
@@ -200,7 +181,10 @@ reload_isthmus() {
   [ "$(admin plan 2>&1)" = 'no changes' ] && has_loss=true
 }
 
-load_time() { ask varz | grep '"config_load_time"'; }
+load_time() {
+  there "curl --fail --silent --show-error --insecure --max-time 5 $(quoted "$monitor/varz")" |
+    grep '"config_load_time"'
+}
 has_reloaded() { now=$(load_time) && [ "$now" != "$1" ]; }
 require_monitor() {
   load_time >/dev/null ||
@@ -247,25 +231,14 @@ prepare_nats_server() {
   mkdir -p "$files/next/$host"
   each "$region_folder" '*.new' prepare_lines
   changes=$(cd "$files/next/$host" && find . -type f | sed 's|^\./|changed |')
-  if [ "$kind" = sidecar ]; then
-    send "$certificates/$host" $leaf_folder
-    refuse_rotation $leaf_folder region.crt
-    changes=$(within $leaf_folder 'differences .new . | sed "s| \([^ ]*\)$| leaf-tls/\1|"; rm -r .new' &&
-      printf '%s\n' "$changes")
-  fi
-  if [ "$kind" = tunnel ] && $may_restart && is_pending; then
-    changes=${changes:-has not finished its last restart}
-  fi
+  send "$certificates/$host" $leaf_folder
+  refuse_rotation $leaf_folder region.crt
+  changes=$(within $leaf_folder 'differences .new . | sed "s| \([^ ]*\)$| leaf-tls/\1|"; rm -r .new' &&
+    printf '%s\n' "$changes")
   say "$(printf '%s\n' "${changes:-no file of the nats-server differs}" | grep .)"
   [ -n "$changes" ] || return 0
   changed_servers="$changed_servers $host"
-  if [ "$kind" = tunnel ]; then
-    [ -z "$region" ] || ! is_nats_running || ask gatewayz | grep -qxF "  \"name\": \"$region\"," ||
-      fail "nothing was changed, because $monitor/gatewayz on $host does not show the region $region"
-    $may_restart || fail 'nothing was changed; to restart the nats-servers, write --restart'
-  elif ! is_first_run; then
-    require_monitor
-  fi
+  is_first_run || require_monitor
 }
 
 # Whether the nats-server has yet to get its certificate, or the first edits of its files.
@@ -283,10 +256,7 @@ prepare_lines() {
   file=${1%.new}
   remote=$(quoted "/etc/nats/$file")
   there "cat $remote.before 2>/dev/null || cat $remote" >"$files/conf"
-  if ! holds "cat $remote.installed 2>/dev/null" >"$files/base"; then
-    [ "$kind" = sidecar ] || fail "$host: switch has not changed $file, so remove $region_folder/$1"
-    cp -- "$region_folder/$file" "$files/base"
-  fi
+  holds "cat $remote.installed 2>/dev/null" >"$files/base" || cp -- "$region_folder/$file" "$files/base"
   cp -- "$region_folder/$1" "$files/edited"
   diff3 -m -E "$files/conf" "$files/base" "$files/edited" >"$files/merged" ||
     fail "$host: /etc/nats/$file differs too much. Make the changes of $region_folder/$1 there yourself," \
@@ -307,21 +277,18 @@ restore_lines() {
 record_lines() {
   remote=$(quoted "/etc/nats/${1%.new}")
   there "umask 077 && { [ ! -e $remote.before ] || mv $remote.before $remote.orig; } &&
-    cat >$remote.installed" <"$recorded/$1"
+    cat >$remote.installed" <"$region_folder/$1"
 }
-
-# record FOLDER: stores each FILE.new of that folder on the host, as FILE.installed.
-record() { recorded=$1 && each "$1" '*.new' record_lines; }
 
 update_nats_servers() {
   for host in $servers; do
-    case "$changed_servers " in *" $host "*) "update_${kind}_server" ;; esac
-    record "$region_folder"
+    case "$changed_servers " in *" $host "*) update_nats_server ;; esac
+    each "$region_folder" '*.new' record_lines
   done
 }
 
 # A file that the server refuses must not stay: the server would run on, and fail at its next start.
-update_sidecar_server() {
+update_nats_server() {
   if is_first_run; then is_first=true; else is_first=false; fi
   send "$certificates/$host" $leaf_folder
   within $leaf_folder 'replace && rm -r .new && chown -R nats .'
@@ -333,19 +300,8 @@ update_sidecar_server() {
   fail "$host did not reload, so it has its previous files again; see journalctl -u $unit there"
 }
 
-# A nats-server reads its list of gateways only when it starts.
-update_tunnel_server() {
-  is_pending || await_health
-  prepare_restart
-  each "$files/next/$host" '*' write_lines
-  if (restart); then return; fi
-  each "$files/next/$host" '*' restore_lines
-  restart
-  fail "$host did not come back with the change, so it has its previous files again"
-}
-
-# The next two functions put the files for the host's /etc/isthmus into its .new.
-stage_sidecar() {
+# Puts the files for the host's /etc/isthmus into its .new.
+stage() {
   if grep -q 'credentials: creds/' "$folder/appliance.yaml" && [ ! -d "$folder/creds" ]; then
     fail "$folder has no credentials; run sh $folder/users.sh ACCOUNT... first"
   fi
@@ -355,42 +311,10 @@ stage_sidecar() {
   ! is_running || refuse_rotation $isthmus_folder tls/password tls/ca.crt tls/region.crt
 }
 
-stage_tunnel() {
-  rm -f "$files/own/import.sh" "$files/own/tls.sources"
-  printf '\nserver_name: "%s"\n' "$host" >>"$files/own/appliance.yaml"
-  if [ -d "$certificates/$host" ]; then
-    mkdir -p "$files/own/tls" && cp -R "$certificates/$host/." "$files/own/tls"
-  elif [ -e "$folder/tls.sources" ] && ! has_nats_server; then
-    fail "$host has no nats-server, so it needs a certificate of the gateways' CA;" \
-      "put $(cut -d ' ' -f 1 "$folder/tls.sources" | xargs) into $certificates/$host"
-  fi
-  send "$files/own" $isthmus_folder
-  [ -d "$certificates/$host" ] || [ ! -e "$folder/tls.sources" ] || share_certificate
-}
-
 copy_secrets() {
   mkdir -p "$1"
   cp -R "$certificates/$host/." "$1"
   for name in password other-password; do cp "$certificates/password" "$1/$name"; done
-}
-
-# The user isthmus may not read the nats-server's key, so the host gets a copy.
-share_certificate() {
-  if ! is_switched; then
-    import_own
-  elif ! (import_own) >/dev/null 2>&1; then
-    # The server's gateways were edited after the switch, so its old file is lost. The last run has left the
-    # paths.
-    mkdir -p "$files/tunnel"
-    there 'cat /etc/isthmus/tls.sources 2>/dev/null' >"$files/tunnel/tls.sources" ||
-      cp "$folder/tls.sources" "$files/tunnel"
-  fi
-  there 'cat >/etc/isthmus/.new/tls.sources' <"$files/tunnel/tls.sources"
-  while read -r name path; do
-    copy=$(quoted "/etc/isthmus/.new/tls/$name")
-    there "umask 077 && mkdir -p /etc/isthmus/.new/tls && cd /etc/nats/ &&
-      cp -- $(quoted "$path") $copy" </dev/null
-  done <"$files/tunnel/tls.sources"
 }
 
 discard() { for host; do there 'rm -rf /etc/isthmus/.new' || true; done; }
@@ -404,7 +328,7 @@ prepare() {
   fi
   rm -rf "${files:?}"/*
   cp -RL "$folder/." "$files/own"
-  "stage_$kind"
+  stage
   check .new || fail "$host refuses the files of $folder, so nothing was changed"
   say "$(within $isthmus_folder 'differences .new .' | grep . || echo 'no file differs')"
   # A server with the package's own configuration forwards nothing yet, so it counts as stopped.
@@ -418,8 +342,7 @@ prepare() {
     { cd .new && isthmus plan --from ../appliance.yaml -c appliance.yaml 2>/dev/null; }') || true
   [ -z "$keys" ] || say "$keys"
   case $keys in *'needs a restart'*)
-    $may_restart || fail 'nothing was changed; to restart the servers, write --restart'
-    needs_restart=true ;;
+    $may_restart || fail 'nothing was changed; to restart the servers, write --restart' ;;
   esac
   status=$(there 'systemctl show --value --property StatusText isthmus')
   case $status in active*) active="$active $host" ;; *) first="$first $host" ;; esac
@@ -464,41 +387,27 @@ start() {
   within $isthmus_folder '[ -z "$(differences .new .)" ] || replace; permit_isthmus'
   there 'systemctl enable isthmus && systemctl restart isthmus' ||
     fail "$host does not start; see journalctl -u isthmus there"
-  # A new sidecar may have to wait for other regions to list it, and a tunnel for its nats-servers to start.
-  if [ "$kind" = sidecar ] || $is_cluster_stopped; then say started; return; fi
-  undo='No nats-server was changed; see isthmus status there.'
-  await 'the installation' is_ready
-  echo "$host is ready"
+  # It is not awaited, because a new sidecar may have to wait for other regions to list it.
+  say started
 }
 
-# Sets $kind to sidecar or tunnel, and $folder to the subfolder with the files for Isthmus. For tunnels, it
-# sets $region too.
-find_folder() {
-  kind=
-  for name in sidecar tunnel; do [ ! -e "$region_folder/$name/appliance.yaml" ] || kind=$kind$name; done
-  case $kind in
-    sidecar | tunnel) folder=$region_folder/$kind ;;
-    *) fail "$region_folder needs either sidecar/appliance.yaml or tunnel/appliance.yaml" ;;
-  esac
+check_folder() {
+  [ -e "$folder/appliance.yaml" ] || fail "$region_folder has no sidecar/appliance.yaml"
   [ -z "$(cd -- "$region_folder" && find . -name '*
 *')" ] || fail "a name in $region_folder has a line break; remove that file"
-  region=
-  [ "$kind" = sidecar ] || region=$(sed -n 's/^  name: "\{0,1\}\([^" ]*\).*/\1/p' "$folder/appliance.yaml")
+  [ -z "$(cd -- "$folder" && find -L . -name ca.key -o -name '*.ca.key')" ] ||
+    fail "$folder has the key of a CA, which each host would get; move it out of that folder"
 }
 
-# hosts_in gateways|leafnodes: prints the hosts of the URLs in that block of appliance.yaml. If $region is
-# set, only the entry of that region counts.
+# hosts_in gateways|leafnodes: prints the hosts of the URLs in that block of appliance.yaml.
 hosts_in() {
-  awk -v wanted="$1" -v region="$region" '
+  awk -v wanted="$1" '
     { sub(/(^| )#.*/, "") }
     /^[a-z]/ { block = /^leafnodes:/ ? "leafnodes" : "gateways" }
-    /^  [a-z]/ && block != "leafnodes" { block = /^  tunnel:/ ? "tunnel" : "gateways" }
-    /[-{] *name:/ { entry = $0; sub(/.*[-{] *name: *"?/, "", entry); sub(/[ ",}].*/, "", entry) }
-    block == wanted && (region == "" || entry == region)' "$folder/appliance.yaml" |
+    block == wanted' "$folder/appliance.yaml" |
     grep -oE "[a-z]://[^\"', ]*" | sed -E 's|.*[/@]||; s/[]}]*$//; s/:[0-9]+$//; s/[][]//g'
 }
 is_listed() { hosts_in "$1" | grep -qixF -- "$host"; }
-has_nats_server() { holds 'test -d /etc/nats/'; }
 
 # A host of another region must not get this region's passwords. Its certificate has another region.crt.
 check_region() {
@@ -514,55 +423,29 @@ check_region() {
 assign_roles() {
   if is_listed gateways; then
     hosts="$hosts $host"
-    [ "$kind" = tunnel ] || is_listed leafnodes || return 0
-  elif ! has_nats_server; then
+    is_listed leafnodes || return 0
+  elif ! holds 'test -d /etc/nats/'; then
     fail "$host is not listed under gateways in $folder/appliance.yaml, and has no /etc/nats"
-  elif [ "$kind" = tunnel ] && is_running; then
-    fail "$host runs Isthmus, but is not listed under this name for $region in $folder/appliance.yaml"
-  elif [ "$kind" = tunnel ] && ! is_switched; then
-    say 'is no tunnel and is not switched, so it stays as it is'
   fi
-  if [ "$kind" = sidecar ] || { has_nats_server && is_switched; }; then
-    servers="$servers $host"
-  fi
-}
-
-# are_nats_servers_stopped HOST...: whether these hosts have nats-servers, and none of them runs.
-are_nats_servers_stopped() {
-  has_any=false
-  for host; do
-    has_nats_server || continue
-    ! is_nats_running || return 1
-    has_any=true
-  done
-  $has_any
+  servers="$servers $host"
 }
 
 # The server that accepts a connection changes before the server that dials it. Sidecars dial their
-# nats-servers, nats-servers dial their tunnels, and a new host dials the running ones.
+# nats-servers, and a new host dials the running ones.
 apply() {
   hosts='' servers='' changed_servers='' first='' active='' stopped='' updated=''
-  was_ready=false needs_restart=false is_cluster_stopped=false
+  was_ready=false folder=$region_folder/sidecar
   # The standby gets new rules before the active server.
   any_rules=--any-rules
-  find_folder
-  [ -z "$(cd -- "$folder" && find -L . -name ca.key -o -name '*.ca.key')" ] ||
-    fail "$folder has the key of a CA, which each host would get; move it out of that folder"
-  for host; do
-    if [ "$kind" = sidecar ]; then check_files; check_region; else check_tunnel; fi
-    assign_roles
-  done
-  if [ "$kind" = tunnel ] && are_nats_servers_stopped "$@"; then is_cluster_stopped=true; fi
+  check_folder
+  for host; do check_files; check_region; assign_roles; done
   trap 'discard $hosts; rm -r "$files"' EXIT
   for host in $hosts; do prepare; done
   for host in $servers; do prepare_nats_server; done
   ! $is_dry || return 0
-  # Each restart of a tunnel loses messages, so the tunnels reload if --restart is for the nats-servers.
-  if [ "$kind" = tunnel ] && [ -n "$changed_servers" ]; then may_restart=$needs_restart; fi
-  [ "$kind" = tunnel ] || update_nats_servers
+  update_nats_servers
   for host in $first $active; do update; updated="$updated $host"; done
   for host in $stopped; do start; done
-  [ "$kind" = sidecar ] || update_nats_servers
 }
 
 # One round of a rotation, for the shell of a host. The files keep their owners, and a repeated round changes
@@ -662,131 +545,6 @@ rotate() {
   done
 }
 
-# Copies the host's /etc/nats to $files/nats. A link in the copy would lead to a file of this machine.
-fetch() {
-  mkdir "$files/nats"
-  there 'tar -C /etc/nats/ -chf - .' | tar -C "$files/nats" --no-same-owner -xf -
-  find "$files/nats" ! -type d \( ! -type f -o -name '*.new' \) -delete
-}
-
-# Turns a file of that copy into what it was before the switch.
-restore() {
-  patch --force --silent --unified --reverse --fuzz=1 "$files/nats/${1%.undo}" "$files/nats/$1" ||
-    fail "$host: /etc/nats/${1%.undo} has changed too much;" \
-      "take back the changes in /etc/nats/$1 yourself, and delete it"
-}
-
-# Imports the host's own files into $files/tunnel, as they were before a switch.
-import_own() {
-  fetch
-  each "$files/nats" '*.undo' restore
-  said=$(sh "$folder/import.sh" "$files/nats" "$files/tunnel" 2>&1) || fail "$host: $said"
-}
-
-ask() { there "curl --fail --silent --show-error --insecure --max-time 5 $(quoted "$monitor/$1")"; }
-
-# Prints the regions to which the host's nats-server is connected, one in a line.
-regions() {
-  is_nats_running || return 0
-  ask gatewayz >"$files/gatewayz" || return
-  awk -F '"' '/^  "/ { section = $2 } /^    "/ { name = $2 }
-    section == "outbound_gateways" && /"cid": [1-9]/ { print name }' "$files/gatewayz"
-}
-
-is_connected() {
-  ask healthz >/dev/null && regions >"$files/now" || return
-  ! grep -vxFf "$files/now" "$files/regions" | sed 's/^/no gateway to /' | grep .
-}
-
-# After the restart of another server, JetStream may be electing a leader.
-await_health() {
-  undo="It stays as it is. If $monitor is not its monitoring port, set MONITOR"
-  await "install.sh $action" ask healthz
-  undo=
-}
-
-is_nats_running() { holds "systemctl is-active --quiet $(quoted "$unit")"; }
-is_pending() { holds "test -e $pending"; }
-
-prepare_restart() {
-  there "systemctl cat $(quoted "$unit")" >/dev/null ||
-    fail "$host has no systemd unit $unit, so it stays as it is; set NATS_UNIT to that of its nats-server"
-  ! is_pending || return 0
-  regions >"$files/regions" || fail "$host stays as it is, because $monitor/gatewayz does not answer there"
-  there "cat >$pending" <"$files/regions"
-}
-
-restart() {
-  there "cat $pending" >"$files/regions" || exit
-  there "systemctl restart $(quoted "$unit")" ||
-    fail "$host does not start; see journalctl -u $unit there. $undo"
-  await 'the restart' is_connected
-  there "rm $pending"
-  echo "$host is ready"
-}
-
-is_switched() {
-  found=$(there "find /etc/nats/ -name '*.undo'") || fail "$host: cannot read /etc/nats"
-  [ -n "$found" ]
-}
-
-switch() {
-  if ! is_switched; then
-    check_switch
-  elif ! is_pending; then
-    echo "$host is switched already"
-    return
-  fi
-  prepare_restart
-  if ! is_switched; then
-    record "$files/imported"
-    each "$files/nats" '*.new' write_new
-  fi
-  undo="See isthmus status on the tunnels and run this command again, or go back with install.sh revert $host"
-  restart
-}
-
-# Leaves the host's changed files in $files/nats. Leaves the folder's .new files, without later edits, in
-# $files/imported, so that the next apply gives this server those edits.
-check_switch() {
-  # The nats-servers of a new region are stopped: JetStream there is not healthy without the other regions.
-  if is_nats_running; then await_health; fi
-  import_own
-  cp -RL -- "$region_folder/." "$files/imported"
-  find "$files/imported" -type f -name '*.new' -delete
-  said=$(sh "$folder/import.sh" "$files/imported" "$files/imported-tunnel" 2>&1) || fail "$said"
-  # The folder may have more lines by now, such as rules, and another monitoring address.
-  ! diff "$files/tunnel/appliance.yaml" "$folder/appliance.yaml" | grep -v '^< http:' | grep -q '^<' ||
-    fail "$host needs other tunnels than $folder/appliance.yaml;" \
-      "is it of this region, with the same gateway port, login and regions?" \
-      "Does $folder/import.sh name all tunnels?"
-  regions | while IFS= read -r other; do
-    sed -n 's/^ *- name: "\{0,1\}\([^"]*\).*/\1/p' "$folder/appliance.yaml" | grep -qxF -- "$other" ||
-      fail "$host is connected to the region $other, which the tunnels lack;" \
-        "import again with $other=HOST,HOST"
-  done
-}
-
-write_new() {
-  remote=$(quoted "/etc/nats/${1%.new}")
-  diff -U2 -- "$files/nats/${1%.new}" "$files/nats/$1" | there "umask 077 && cat >$remote.undo"
-  there "cat >$remote" <"$files/nats/$1"
-}
-
-revert() {
-  is_switched || is_pending || { echo "$host is not switched"; return; }
-  fetch
-  each "$files/nats" '*.undo' restore
-  prepare_restart
-  each "$files/nats" '*.undo' write_old
-  restart
-}
-
-write_old() {
-  remote=$(quoted "/etc/nats/${1%.undo}")
-  there "cat >$remote && rm -f $remote.undo $remote.installed $remote.before" <"$files/nats/${1%.undo}"
-}
-
 upgrade() {
   require_others "$@"
   package
@@ -795,22 +553,6 @@ upgrade() {
   there 'systemctl restart isthmus' || fail "$host does not start; see journalctl -u isthmus there. $undo"
   await 'the upgrade' is_ready
   echo "$host is ready: $(there isthmus --version)"
-}
-
-# A switched nats-server needs the tunnels of all regions. Connections tell nothing: some stay in a tunnel
-# after revert.
-refuse_switched() {
-  known=$(for host; do
-    there "! grep -qs '^ *tunnel:' /etc/isthmus/appliance.yaml ||
-      grep -o 'nats://[^], ]*' /etc/isthmus/appliance.yaml"
-  done | sed -n 's|.*[/@]\([A-Za-z0-9._-]*\):[0-9]*"\{0,1\}$|\1|p' | sort -u)
-  for host in $known; do
-    found=$(there "[ ! -d /etc/nats/ ] || find /etc/nats/ -name '*.undo' -o -name restart.pending") ||
-      say 'cannot be asked whether it uses the tunnels'
-    [ -z "$found" ] ||
-      fail "$host still uses the tunnels, so none was stopped;" \
-        "run install.sh revert first. To stop a single tunnel, run systemctl disable --now isthmus there"
-  done
 }
 
 check_files() {
@@ -822,30 +564,11 @@ check_files() {
   fi
 }
 
-check_tunnel() {
-  [ -e "$folder/import.sh" ] || fail "$folder is not the folder that isthmus import --tunnel wrote"
-}
-
-undo='' stopping='' any_rules='' has_loss=false
+undo='' any_rules='' has_loss=false
 case $action in
   apply) apply "$@" ;;
   rotate) rotate "$@" ;;
-  stop)
-    refuse_switched "$@"
-    # All at once: a connection that moved to the next tunnel would break again.
-    for host; do there 'systemctl disable --now isthmus' & stopping="$stopping $!"; done
-    for job in $stopping; do wait "$job"; done
-    ;;
-  *)
-    for host; do
-      case $action in
-        switch) find_folder; check_tunnel; switch ;;
-        revert) revert ;;
-        restart) await_health; prepare_restart; restart ;;
-        upgrade) upgrade "$@" ;;
-      esac
-      rm -rf "${files:?}"/*
-    done
-    ;;
+  upgrade) for host; do upgrade "$@"; done ;;
+  stop) for host; do there 'systemctl disable --now isthmus'; done ;;
 esac
 ! $has_loss || fail 'all hosts are done, but messages may be lost, as said above'

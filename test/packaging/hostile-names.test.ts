@@ -24,7 +24,7 @@ const PROGRAMS = {
   curl: "",
 };
 
-/** A file in which the host is a sidecar or a tunnel. */
+/** A file in which the host is a sidecar. */
 const listing = (host: string): string => `gateways: [{ urls: ["nats://${host}:7222"] }]`;
 
 let dir: string;
@@ -117,14 +117,6 @@ describe("install.sh", () => {
     });
   });
 
-  test("gives a tunnel's files to no host of another region", () => {
-    const entries =
-      "    - name: east\n      urls: [nats://other:7300]\n    - name: west\n      urls: [nats://h]\n";
-    write("east/tunnel/appliance.yaml", `gateway:\n  name: east\n  gateways:\n${entries}`);
-    write("east/tunnel/import.sh");
-    expect(run("install.sh", "apply", "east", "h").stderr).toContain("h is not listed under gateways");
-  });
-
   test("mirrors the files of a sidecar, whatever their names, and shows no content", () => {
     for (const name of NAMES) write(`east/sidecar/creds/${name}.creds`, `secret ${name}`);
     write("east/sidecar/appliance.yaml", listing("h"));
@@ -138,32 +130,6 @@ describe("install.sh", () => {
     for (const name of NAMES) expect(read(`creds/${name}.creds`)).toBe(`secret ${name}`);
     expect(readdirSync(join(dir, "host/etc/isthmus/creds"))).toHaveLength(NAMES.length);
     expect(read(".previous/creds/$(>ran)")).toBe("old secret");
-  });
-
-  test("gives a tunnel the certificate of its nats-server, whatever its path", () => {
-    for (const name of NAMES) write(`host/etc/nats/${name}`, name);
-    write("sources", NAMES.map((name, at) => `${at}.crt ${name}\n`).join(""));
-    write("east/tunnel/import.sh", 'mkdir "$2" && cp sources "$2/tls.sources"');
-    write("east/tunnel/appliance.yaml", listing("nats"));
-    for (const file of ["east/tunnel/tls.sources", "host/etc/isthmus/other"]) write(file);
-    expect(run("install.sh", "apply", "east", "nats")).toMatchObject({ exitCode: 0, stderr: "" });
-    expect(NAMES.map((_, at) => readFileSync(join(dir, `host/etc/isthmus/tls/${at}.crt`), "utf8"))).toEqual(
-      NAMES,
-    );
-  });
-
-  test("switches the files of a nats-server and back, whatever their names", () => {
-    for (const name of NAMES) write(`host/etc/nats/${name}`, "old\n");
-    write(
-      "east/tunnel/import.sh",
-      'for file in "$1"/*; do echo new >"$file.new"; done; mkdir "$2"; >"$2/appliance.yaml"',
-    );
-    write("east/tunnel/appliance.yaml");
-    const texts = () => NAMES.map((name) => readFileSync(join(dir, "host/etc/nats", name), "utf8"));
-    expect(run("install.sh", "switch", "east", "h")).toMatchObject({ exitCode: 0, stderr: "" });
-    expect(texts()).toEqual(NAMES.map(() => "new\n"));
-    expect(run("install.sh", "revert", "h")).toMatchObject({ exitCode: 0, stderr: "" });
-    expect(texts()).toEqual(NAMES.map(() => "old\n"));
   });
 
   test("reads the variables of the service, and runs none", () => {
@@ -187,14 +153,6 @@ describe("install.sh", () => {
   test("refuses a host that is neither in appliance.yaml nor a nats-server", () => {
     write("east/sidecar/appliance.yaml", listing("other"));
     expect(run("install.sh", "apply", "east", "h").stderr).toContain("h is not listed under gateways");
-  });
-
-  test("installs no tunnel on a host that is listed only as a nats-server", () => {
-    const tunnel = "gateway:\n  tunnel:\n    urls: [nats://h:7223]\n";
-    write("east/tunnel/appliance.yaml", `${tunnel}  ${listing("other")}`);
-    for (const file of ["east/tunnel/import.sh", "host/etc/nats/nats.conf"]) write(file);
-    const { stdout } = run("install.sh", "apply", "east", "h");
-    expect(stdout).toBe("h: is no tunnel and is not switched, so it stays as it is\n");
   });
 
   test("refuses a certificate without a region if the files need one", () => {

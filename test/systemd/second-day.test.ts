@@ -11,7 +11,6 @@ import {
   edit,
   expectDenied,
   filesOf,
-  hosts,
   pidOf,
   read,
   run,
@@ -206,100 +205,5 @@ describeUnless(whyNoFleet, "sidecars:", () => {
     }
     expect(await at("nats", "cat /etc/nats/leaf-tls/region.crt")).toBe(read("certificates/east.ca.crt"));
     expect(await at("gw-1", "cat /etc/isthmus/tls/ca.crt")).toBe(read("certificates/ca.crt"));
-  });
-});
-
-describeUnless(whyNoFleet, "tunnels:", () => {
-  const REGIONS = ["eu", "us"];
-  const install = (region: string) => run(`install.sh apply ${region}-files ${region}`);
-  const fileOf = (region: string) => `${region}-files/tunnel/appliance.yaml`;
-  const TLS = 'cert_file: "/etc/nats/tls.crt", key_file: "/etc/nats/tls.key", ca_file: "/etc/nats/ca.crt"';
-  const confOf = (name: string, regions: readonly string[]) => {
-    const list = regions.map((each) => `{ name: ${each}, url: "nats://${each}:7222" }`).join(", ");
-    return `accounts { APP { users: [{ user: app, password: app }] }, SYS {} }\nsystem_account: SYS
-gateway {\n  name: ${name}\n  port: 7222\n  authorization { user: gateway, password: old-secret }
-  tls { ${TLS} }\n  gateways: [${list}]\n}\n`;
-  };
-  const restartAll = async () => {
-    for (const host of REGIONS) await at(host, "systemctl restart isthmus nats-server");
-    await answers("eu", "us.open");
-  };
-  let losesNothing: Awaited<ReturnType<typeof startFlow>>;
-
-  beforeAll(async () => {
-    for (const host of hosts.keys()) await at(host, "systemctl stop 'isthmus*' 'run-*'");
-    await run("certificates.sh theirs eu us eu-2");
-    for (const name of REGIONS) {
-      await boot(name, confOf(name, REGIONS));
-      await run(`scp theirs/${name}/* root@${name}:/etc/nats/`);
-      await at(name, "chown -R nats /etc/nats && systemctl start nats-server");
-    }
-    for (const name of REGIONS) {
-      await run(`scp -r root@${name}:/etc/nats ${name}-files
-        isthmus import --tunnel ${name}-files/nats.conf -o ${name}-files/tunnel`);
-      await install(name);
-    }
-    // A line that was added to the folder does not keep a nats-server from being switched.
-    edit(fileOf("eu"), "    - name: us\n", '$&      deny: ["us.early"]\n');
-    for (const name of REGIONS) await run(`install.sh switch ${name}-files ${name}`);
-    await serve("us", "us.*");
-    losesNothing = await startFlow("eu", "us");
-  }, 900_000);
-
-  test("a new rule applies", async () => {
-    await answers("eu", "us.secret");
-    edit(fileOf("eu"), "us.early", "us.secret");
-    await losesNothing(() => install("eu"));
-    await expectDenied("eu", "us.secret");
-    await answers("eu", "us.open");
-  });
-
-  test("a new host has the same rules, and forwards when the first one stops", async () => {
-    await boot("eu-2");
-    await run("mkdir -p certificates && cp -R theirs/eu-2 certificates/");
-    for (const name of REGIONS) edit(fileOf(name), "nats://eu:7300", "$&, nats://eu-2:7300");
-    await losesNothing(() => install("us").then(() => run("install.sh apply eu-files eu eu-2")));
-    edit("eu-files/nats.conf.new", '"nats://eu:7301"', '$&, "nats://eu-2:7301"');
-    await run("install.sh --restart apply eu-files eu eu-2");
-    expect(await at("eu", "cat /etc/nats/nats.conf")).toContain("eu-2:7301");
-    await at("eu", "systemctl stop isthmus");
-    await answers("eu", "us.open");
-    await expectDenied("eu", "us.secret");
-    await install("eu");
-    await at("eu-2", "systemctl stop isthmus");
-  });
-
-  test("stop refuses while a nats-server of any region is switched", async () => {
-    await expect(run("install.sh stop us")).rejects.toThrow("eu still uses the tunnels, so none was stopped");
-    await answers("eu", "us.open");
-  });
-
-  test("the nats-servers' new CA reaches the tunnels, and all can restart after each round", async () => {
-    await run("certificates.sh next eu us");
-    for (const files of [
-      "cat theirs/ca.crt next/ca.crt >$nats/ca.crt",
-      "cat next/$host/tls.crt >$nats/tls.crt; cat next/$host/tls.key >$nats/tls.key",
-      "cat next/ca.crt >$nats/ca.crt",
-    ]) {
-      for (const host of REGIONS) {
-        await run(`host=${host} nats=${hosts.get(host)!.root}/etc/nats; ${files}`);
-        await at(host, "systemctl kill --signal=HUP nats-server");
-        await install(host);
-        await answers("eu", "us.open");
-      }
-      await restartAll();
-    }
-  });
-
-  test("a new password reaches the tunnels", async () => {
-    for (const name of REGIONS) {
-      edit(fileOf(name), "password: old-secret", "password: new-secret\n    other_password: old-secret");
-      await at(name, "sed -i s/old-secret/new-secret/ /etc/nats/nats.conf && systemctl restart nats-server");
-      expect(await install(name)).not.toContain("-secret");
-    }
-    await answers("eu", "us.open");
-    for (const name of REGIONS) edit(fileOf(name), "    other_password: old-secret\n", "");
-    for (const name of REGIONS) await install(name);
-    await restartAll();
   });
 });

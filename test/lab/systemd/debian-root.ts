@@ -9,8 +9,8 @@ import { findTool } from "../tools/promtool.ts";
 const SUITE = "bookworm";
 
 /** The root has its own systemd-nspawn, so that this machine needs none. install.sh and certificates.sh need
- *  the last three. */
-const PACKAGES = "systemd,dbus,systemd-container,iproute2,rpm,openssl,patch,curl";
+ *  the last two. */
+const PACKAGES = "systemd,dbus,systemd-container,iproute2,rpm,openssl,curl";
 
 /** Returns the folder. The first call takes a minute, and throws the error of apt or mmdebstrap. */
 export async function debianRoot(packages = PACKAGES): Promise<string> {
