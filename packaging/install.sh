@@ -23,7 +23,8 @@
 #   A nats-server keeps its own FILE. The script changes only the lines that have changed in FILE.new since
 #   the last run, and keeps the old file as FILE.orig. It ignores your edits of files without .new.
 #   The nats-servers reload before the sidecars, and get their certificates in /etc/nats/leaf-tls.
-#   The first run does not reload them: restart them yourself afterwards.
+#   The first run does not reload them: restart them yourself afterwards. In a folder that not only root
+#   can change, the script reads and writes as the user nats.
 #
 #   Write these options before the word apply:
 #   --dry-run   Only check the hosts and list the files that differ.
@@ -33,6 +34,9 @@
 # upgrade
 #   Name the Isthmus hosts of one region, the standby first. Each host gets the new package and restarts,
 #   but only while the other hosts are ready.
+#
+# stop
+#   Also removes what apply has copied into /etc/isthmus, with its keys and passwords.
 #
 # rotate
 #   Updates the sidecars and nats-servers of all regions: each host that has a folder in $CERTIFICATES.
@@ -52,7 +56,9 @@ usage='write one of these commands, which install.sh --help explains:
   install.sh [--dry-run] [--restart] apply FOLDER HOST...
   install.sh upgrade|stop HOST...
   install.sh rotate [1|2]'
-fail() { printf 'install.sh: %s\n' "$*" >&2; exit 1; }
+# Removes control characters, with which a host could send commands to the terminal.
+printable() { LC_ALL=C sed "s/$(printf '\302[\200-\237]')//g" | LC_ALL=C tr -d '\000-\010\013-\037\177'; }
+fail() { printf 'install.sh: %s\n' "$*" | printable >&2; exit 1; }
 is_dry=false may_restart=false
 while :; do
   case ${1:-} in
@@ -78,15 +84,21 @@ files=$(mktemp -d)
 trap 'rm -r "$files"' EXIT
 
 # shellcheck disable=SC2029 # The callers build the command on this machine, with `quoted`.
-there() { ssh "root@$host" "$@"; }
-# holds COMMAND: whether the command succeeds on the host. Stops the script if ssh itself fails.
+there() {
+  ssh "root@$host" "$@" 2>"$files/.errors" && code=0 || code=$?
+  [ ! -s "$files/.errors" ] || printable <"$files/.errors" >&2
+  return "$code"
+}
+# holds there|guarded ...: whether that command succeeds on the host. Stops the script if ssh itself fails.
 holds() {
-  there "$1" && return
+  "$@" && return
   [ $? != 255 ] || fail "$host cannot be reached"
   return 1
 }
 # Prints each line of its argument behind the name of the host.
-say() { printf '%s\n' "$1" | while IFS= read -r line; do printf '%s: %s\n' "$host" "$line"; done; }
+say() {
+  printf '%s\n' "$1" | printable | while IFS= read -r line; do printf '%s: %s\n' "$host" "$line"; done
+}
 # Prints its argument as one word for the shell that ssh starts.
 quoted() { printf "'%s'" "$(printf '%s\n' "$1" | sed "s/'/'\\\\''/g")"; }
 # each FOLDER PATTERN COMMAND: runs the command with the path of each such file, relative to the folder.
@@ -138,10 +150,14 @@ mirror() {
   done
 }
 replace() { rm -rf .previous && mirror . .previous && mirror .new .; }
-permit_isthmus() {
-  find . -name '.?*' -prune -o \( ! -perm -g=r -o -perm -o=r \) \
-    -exec chown root:isthmus {} + -exec chmod u=rwX,g=rX,o= {} +
+# permit GROUP: only root may change the files, and that group may read them.
+permit() {
+  [ "$(id -u)" != 0 ] || find . -name '.?*' -prune -o \( ! -perm -g=r -o -perm -o=r \) \
+    -exec chown "root:$1" {} + -exec chmod u=rwX,g=rX,o= {} +
 }
+END
+)
+variables=$(cat <<'END'
 # systemd reads this file as lines of NAME=VALUE. As a script, it would run parts of a password.
 [ ! -e /etc/default/isthmus ] || while read -r line || [ -n "$line" ]; do
   name=${line%%=*} value=${line#*=}
@@ -153,12 +169,30 @@ END
 )
 isthmus_folder=/etc/isthmus/ leaf_folder=/etc/nats/leaf-tls/
 
-# within FOLDER COMMAND: runs the command in that folder of the host, with those functions and the service's
-# variables.
+# Succeeds if only root can change where a path leads. It reads the output of `namei -l`, which has mode and
+# owner of each folder and link on the way. A sticky folder such as /tmp protects the entries that exist.
+# shellcheck disable=SC2016 # It is a program for awk.
+is_of_root='/^[dl]/ && $2 != "root" { is_foreign = 1 }
+/^d/ { is_closed = !/^d....w|^d.......w/; if (!is_closed && !/^d........t/) is_foreign = 1 }
+END { exit is_foreign || !is_closed }'
+
+# guarded PATH COMMAND: runs a command that uses this path of a nats-server, or files beside it. The user nats
+# could put a link to any file into a folder that it can change, so there the command runs as that user.
+guarded() {
+  there "set -- sh -c $(quoted "$2")
+[ \$(id -u) != 0 ] || namei -l $(quoted "$1") 2>/dev/null | awk $(quoted "$is_of_root") ||
+  set -- setpriv --reuid nats --regid \"\$(id -g nats)\" --init-groups \"\$@\"
+exec \"\$@\""
+}
+
+# within FOLDER COMMAND: runs the command in that folder of the host, with those functions. The service's
+# variables are only for its own folder.
 within() {
-  there "$functions
+  set -- "$1" "$functions
 mkdir -p $1 && cd $1 || exit
 $2"
+  if [ "$1" = $leaf_folder ]; then guarded "$@"; else there "$variables
+$2"; fi
 }
 
 # send FROM FOLDER: copies a folder of this machine to FOLDER/.new of the host.
@@ -167,9 +201,14 @@ send() {
     within "$2" 'rm -rf .new && mkdir .new && tar -C .new --no-same-owner -xf - && chmod -R go= .new'
 }
 
-check() { within $isthmus_folder "cd ./${1:-} && isthmus check -c appliance.yaml"; }
+check() {
+  said=$(within $isthmus_folder "cd ./${1:-} && isthmus check -c appliance.yaml") && is_valid=true ||
+    is_valid=false
+  [ -z "$said" ] || printf '%s\n' "$said" | printable
+  $is_valid
+}
 admin() { there "isthmus $* --admin /run/isthmus/admin.sock"; }
-is_running() { holds 'test -S /run/isthmus/admin.sock'; }
+is_running() { holds there 'test -S /run/isthmus/admin.sock'; }
 is_ready() { admin healthcheck --ready $any_rules; }
 
 # Prints what has changed, or why the server refuses. `isthmus reload` also fails if it has applied the
@@ -243,10 +282,13 @@ prepare_nats_server() {
 
 # Whether the nats-server has yet to get its certificate, or the first edits of its files.
 is_first_run() {
-  ! holds "test -e ${leaf_folder}tls.crt" || {
-    [ -n "$(find "$files/next/$host" -type f)" ] && ! holds "find /etc/nats/ -name '*.installed' | grep -q ."
+  ! holds there "test -e ${leaf_folder}tls.crt" || {
+    [ -n "$(find "$files/next/$host" -type f)" ] && ! holds there "find /etc/nats/ -name '*.installed' | grep -q ."
   }
 }
+
+# Sets $target to the path of a nats-server's file, and $remote to that path for the host's shell.
+select_file() { target=/etc/nats/$1 && remote=$(quoted "$target"); }
 
 # The files of two servers differ, at least in server_name, so each gets only the edits since the last run.
 # FILE.installed on the host is the FILE.new of that run. FILE.before is the host's old file, and exists only
@@ -254,29 +296,34 @@ is_first_run() {
 # $files/next/HOST.
 prepare_lines() {
   file=${1%.new}
-  remote=$(quoted "/etc/nats/$file")
-  there "cat $remote.before 2>/dev/null || cat $remote" >"$files/conf"
-  holds "cat $remote.installed 2>/dev/null" >"$files/base" || cp -- "$region_folder/$file" "$files/base"
+  select_file "$file"
+  holds guarded "$target" "test -w $remote" ||
+    fail "$host: $target is missing, or the user nats may change its folder and not the file;" \
+      'give both to root, or both to nats'
+  guarded "$target" "cat $remote.before 2>/dev/null || cat $remote" >"$files/conf"
+  holds guarded "$target" "cat $remote.installed 2>/dev/null" >"$files/base" ||
+    cp -- "$region_folder/$file" "$files/base"
   cp -- "$region_folder/$1" "$files/edited"
   diff3 -m -E "$files/conf" "$files/base" "$files/edited" >"$files/merged" ||
     fail "$host: /etc/nats/$file differs too much. Make the changes of $region_folder/$1 there yourself," \
       "and load them. Then copy that file to /etc/nats/$file.installed there"
-  if cmp -s "$files/conf" "$files/merged" && ! holds "test -e $remote.before"; then return; fi
+  if cmp -s "$files/conf" "$files/merged" && ! holds guarded "$target" "test -e $remote.before"; then return; fi
   mkdir -p "$(dirname "$files/next/$host/$file")"
   mv "$files/merged" "$files/next/$host/$file"
 }
 
 write_lines() {
-  remote=$(quoted "/etc/nats/$1")
-  there "{ [ -e $remote.before ] || cp -p $remote $remote.before; } && cat >$remote" <"$files/next/$host/$1"
+  select_file "$1"
+  guarded "$target" "{ [ -e $remote.before ] || cp -p $remote $remote.before; } &&
+    cat >$remote" <"$files/next/$host/$1"
 }
 restore_lines() {
-  remote=$(quoted "/etc/nats/$1")
-  there "cat $remote.before >$remote && rm $remote.before"
+  select_file "$1"
+  guarded "$target" "cat $remote.before >$remote && rm $remote.before"
 }
 record_lines() {
-  remote=$(quoted "/etc/nats/${1%.new}")
-  there "umask 077 && { [ ! -e $remote.before ] || mv $remote.before $remote.orig; } &&
+  select_file "${1%.new}"
+  guarded "$target" "umask 077 && { [ ! -e $remote.before ] || mv $remote.before $remote.orig; } &&
     cat >$remote.installed" <"$region_folder/$1"
 }
 
@@ -291,11 +338,11 @@ update_nats_servers() {
 update_nats_server() {
   if is_first_run; then is_first=true; else is_first=false; fi
   send "$certificates/$host" $leaf_folder
-  within $leaf_folder 'replace && rm -r .new && chown -R nats .'
+  within $leaf_folder 'replace && rm -r .new && permit nats'
   each "$files/next/$host" '*' write_lines
   if $is_first; then say 'restart the nats-server to open its leaf node listener'; return; fi
   if reload_nats; then return; fi
-  within $leaf_folder 'mirror .previous . && chown -R nats .'
+  within $leaf_folder 'mirror .previous . && permit nats'
   each "$files/next/$host" '*' restore_lines
   fail "$host did not reload, so it has its previous files again; see journalctl -u $unit there"
 }
@@ -306,6 +353,7 @@ stage() {
     fail "$folder has no credentials; run sh $folder/users.sh ACCOUNT... first"
   fi
   rm -f "$files/own/users.sh"
+  $is_dry || : >"$certificates/$host/.sidecar"
   copy_secrets "$files/own/tls"
   send "$files/own" $isthmus_folder
   ! is_running || refuse_rotation $isthmus_folder tls/password tls/ca.crt tls/region.crt
@@ -321,18 +369,18 @@ discard() { for host; do there 'rm -rf /etc/isthmus/.new' || true; done; }
 
 # Checks the host's new files, shows the difference, and adds the host to $first, $active or $stopped.
 prepare() {
-  if ! holds 'test -d /usr/share/isthmus/'; then
+  if ! holds there 'test -d /usr/share/isthmus/'; then
     say 'gets the package'
     ! $is_dry || return 0
     package
   fi
   rm -rf "${files:?}"/*
-  cp -RL "$folder/." "$files/own"
+  cp -R "$folder/." "$files/own"
   stage
   check .new || fail "$host refuses the files of $folder, so nothing was changed"
   say "$(within $isthmus_folder 'differences .new .' | grep . || echo 'no file differs')"
   # A server with the package's own configuration forwards nothing yet, so it counts as stopped.
-  if holds 'cmp -s /usr/share/isthmus/appliance.yaml /etc/isthmus/appliance.yaml' || ! is_running; then
+  if holds there 'cmp -s /usr/share/isthmus/appliance.yaml /etc/isthmus/appliance.yaml' || ! is_running; then
     stopped="$stopped $host"
     return
   fi
@@ -368,7 +416,7 @@ update() {
   # shellcheck disable=SC2086 # These are lists of hosts.
   ! $may_restart || ! $was_ready || require_others $first $active
   changes=$(within $isthmus_folder 'differences .new .')
-  [ -z "$changes" ] || within $isthmus_folder 'replace && permit_isthmus'
+  [ -z "$changes" ] || within $isthmus_folder 'replace && permit isthmus'
   if ! use_files; then
     why='refuses the change'
   elif $was_ready && ! succeeds is_ready; then
@@ -377,14 +425,14 @@ update() {
     return 0
   fi
   [ -n "$changes" ] || fail "$host $why; see isthmus status there"
-  within $isthmus_folder 'mirror .previous . && permit_isthmus'
+  within $isthmus_folder 'mirror .previous . && permit isthmus'
   use_files || true
   fail "$host $why, so it has its previous files again. Changed so far:${updated:- no host}"
 }
 
 start() {
   # shellcheck disable=SC2016 # The host's shell expands it.
-  within $isthmus_folder '[ -z "$(differences .new .)" ] || replace; permit_isthmus'
+  within $isthmus_folder '[ -z "$(differences .new .)" ] || replace; permit isthmus'
   there 'systemctl enable isthmus && systemctl restart isthmus' ||
     fail "$host does not start; see journalctl -u isthmus there"
   # It is not awaited, because a new sidecar may have to wait for other regions to list it.
@@ -395,7 +443,10 @@ check_folder() {
   [ -e "$folder/appliance.yaml" ] || fail "$region_folder has no sidecar/appliance.yaml"
   [ -z "$(cd -- "$region_folder" && find . -name '*
 *')" ] || fail "a name in $region_folder has a line break; remove that file"
-  [ -z "$(cd -- "$folder" && find -L . -name ca.key -o -name '*.ca.key')" ] ||
+  # The folder is a copy from a host, and a link in it leads to a file of this machine.
+  link=$(cd -- "$region_folder" && find . -type l | head -n 1)
+  [ -z "$link" ] || fail "$region_folder/${link#./} is a symbolic link; remove it, or replace it by a file"
+  [ -z "$(cd -- "$folder" && find . -name ca.key -o -name '*.ca.key')" ] ||
     fail "$folder has the key of a CA, which each host would get; move it out of that folder"
 }
 
@@ -424,7 +475,7 @@ assign_roles() {
   if is_listed gateways; then
     hosts="$hosts $host"
     is_listed leafnodes || return 0
-  elif ! holds 'test -d /etc/nats/'; then
+  elif ! holds there 'test -d /etc/nats/'; then
     fail "$host is not listed under gateways in $folder/appliance.yaml, and has no /etc/nats"
   fi
   servers="$servers $host"
@@ -497,6 +548,10 @@ prepare_rotation() {
       "because $certificates/$host has no valid certificate and key from the CA of the other hosts"
   case $roles in *server) require_monitor; servers="$servers $host" ;; esac
   case $roles in sidecar*) sidecars="$sidecars $host" ;; *) return 0 ;; esac
+  # Any host can say that it is a sidecar, and would then get the gateway password.
+  [ -e "$certificates/$host/.sidecar" ] ||
+    fail "nothing was changed, because $host has the files of a sidecar, which apply has not installed." \
+      "If it is one, create the file $certificates/$host/.sidecar"
   there '! grep -q tls/password /etc/isthmus/appliance.yaml ||
     grep -q tls/other-password /etc/isthmus/appliance.yaml' ||
     fail "nothing was changed, because $host cannot accept two passwords;" \
@@ -552,7 +607,15 @@ upgrade() {
   check || fail "$host: the new version refuses the configuration, and the old one still runs. $undo"
   there 'systemctl restart isthmus' || fail "$host does not start; see journalctl -u isthmus there. $undo"
   await 'the upgrade' is_ready
-  echo "$host is ready: $(there isthmus --version)"
+  echo "$host is ready: $(there isthmus --version)" | printable
+}
+
+# Only apply creates .previous. Without that folder the keys may be the only copies, so they stay.
+stop() {
+  there 'systemctl disable --now isthmus'
+  holds there "test -d $isthmus_folder.previous" || return 0
+  within $isthmus_folder 'find . -mindepth 1 -delete && cp /usr/share/isthmus/appliance.yaml . &&
+    permit isthmus'
 }
 
 check_files() {
@@ -569,6 +632,6 @@ case $action in
   apply) apply "$@" ;;
   rotate) rotate "$@" ;;
   upgrade) for host; do upgrade "$@"; done ;;
-  stop) for host; do there 'systemctl disable --now isthmus'; done ;;
+  stop) for host; do stop; done ;;
 esac
 ! $has_loss || fail 'all hosts are done, but messages may be lost, as said above'

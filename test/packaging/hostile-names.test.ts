@@ -1,14 +1,24 @@
 // The folder for install.sh is a copy from a nats-server, so whoever can write there chooses its names. No
-// name, and no value of a configuration, may run as a command.
+// name, and no value of a configuration, may run as a command. Nor may a host, or its user nats, make the
+// script read or write other files.
 
 import { afterEach, beforeEach, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { ROOT } from "../architecture/sources.ts";
 import { whyNoCertificates } from "../lab/certificates.ts";
-import { testUnless } from "../lab/skip.ts";
+import { describeUnless, testUnless } from "../lab/skip.ts";
 
 setDefaultTimeout(30_000);
 
@@ -139,6 +149,33 @@ describe("install.sh", () => {
     expect(run("install.sh", "apply", "east", "h").stdout).toStartWith("a=$(>ran);b=\nc d\n");
   });
 
+  test("refuses a link in the folder, which would send a file of this machine", () => {
+    write("east/sidecar/appliance.yaml", listing("h"));
+    write("id_ed25519", "a key of the administrator");
+    symlinkSync(join(dir, "id_ed25519"), join(dir, "east/sidecar/planted"));
+    expect(run("install.sh", "apply", "east", "h").stderr).toContain("sidecar/planted is a symbolic link");
+  });
+
+  test("passes no control character of a host to the terminal", () => {
+    write("east/sidecar/appliance.yaml", listing("h"));
+    write("host/etc/isthmus/\x1b[2J\u009b2Jname");
+    write("bin/isthmus", "#!/bin/sh\nprintf '\\033[2Joutput'; printf '\\033[2Jerror' >&2\n");
+    const { stdout, stderr } = run("install.sh", "apply", "east", "h");
+    expect([stdout, stderr]).toEqual([expect.stringContaining("removed [2J2Jname"), "[2Jerror"]);
+    expect(stdout).toStartWith("[2Joutput\n");
+  });
+
+  test("stop removes the keys that apply has copied, and no others", () => {
+    write("east/sidecar/appliance.yaml", listing("h"));
+    write("host/usr/share/isthmus/appliance.yaml");
+    write("host/etc/isthmus/own.key");
+    const left = () => readdirSync(join(dir, "host/etc/isthmus"), { recursive: true });
+    expect([run("install.sh", "stop", "h").exitCode, left()]).toEqual([0, ["own.key"]]);
+    run("install.sh", "apply", "east", "h");
+    expect(left()).toContain("tls/password");
+    expect([run("install.sh", "stop", "h").exitCode, left()]).toEqual([0, ["appliance.yaml"]]);
+  });
+
   test("refuses a name with a line break", () => {
     write("east/sidecar/appliance.yaml");
     write("east/a\n>ran\n.new");
@@ -159,6 +196,64 @@ describe("install.sh", () => {
     write("east/sidecar/appliance.yaml");
     write("east/nats.conf.new", 'ca_file: "/etc/nats/leaf-tls/region.crt"');
     expect(run("install.sh", "apply", "east", "h").stderr).toContain("belongs to no region");
+  });
+});
+
+const whyNoRoot =
+  process.getuid?.() === 0 && Bun.which("setpriv") !== null ? undefined : "it needs root and setpriv";
+
+describeUnless(whyNoRoot ?? whyNoCertificates(), "install.sh, with a hostile nats-server,", () => {
+  /** The user `nobody` stands in for `nats`. */
+  const NATS = "65534";
+  const shell = (command: string) =>
+    expect(Bun.spawnSync(["sh", "-ec", command], { cwd: dir }).exitCode).toBe(0);
+  const read = (path: string): string => readFileSync(join(dir, path), "utf8");
+  beforeEach(() => {
+    chmodSync(dir, 0o755);
+    const setpriv = `${Bun.which("setpriv")} --reuid ${NATS} --regid ${NATS} --clear-groups`;
+    write("bin/setpriv", `#!/bin/sh\nshift 5; exec ${setpriv} "$@"\n`);
+    write("bin/id", `#!/bin/sh\n[ "$2" = nats ] || exec ${Bun.which("id")} "$@"\n`);
+    write("bin/curl", `#!/bin/sh\necho '"config_load_time":' "$(date +%N)"\n`);
+    rmSync(join(dir, "certificates"), { recursive: true });
+    run("certificates.sh", "certificates", "h");
+    write("east/sidecar/appliance.yaml");
+    for (const file of ["east/nats.conf", "host/etc/nats/nats.conf"]) write(file, "old\n");
+    write("east/nats.conf.new", "old\nnew\n");
+    shell("echo 'of root' >of-root && chmod 600 of-root");
+  });
+
+  test("writes no file of root in a rotation", () => {
+    shell(`cp -R certificates/h host/etc/nats/leaf-tls && cd host/etc/nats/leaf-tls
+      echo planted >password && ln -s ${dir}/of-root other-password && chown -hR ${NATS} .`);
+    run("install.sh", "rotate", "2");
+    expect(read("of-root")).toBe("of root\n");
+  });
+
+  test.each([
+    ["owns", `chown ${NATS} . nats.conf`],
+    ["may write", `chgrp ${NATS} . && chmod g+w . && chown ${NATS} nats.conf`],
+  ])("reads and writes no file of root by a link in a folder that nats %s", (_, grant) => {
+    shell(`cd host/etc/nats && ${grant}`);
+    expect(run("install.sh", "apply", "east", "h")).toMatchObject({ exitCode: 0, stderr: "" });
+    expect(read("host/etc/nats/nats.conf")).toBe("old\nnew\n");
+    write("east/nats.conf.new", "old\nnewer\n");
+    shell(`cd host/etc/nats && echo old >nats.conf && ln -sf ${dir}/of-root nats.conf.installed`);
+    write("of-root", "old\n");
+    run("install.sh", "apply", "east", "h");
+    expect(read("of-root")).toBe("old\n");
+    write("of-root", "of root\n\nold\nnewer\n");
+    shell(`cd host/etc/nats && rm -f nats.conf.* && cp ${dir}/east/nats.conf.new nats.conf.installed
+      ln -s ${dir}/of-root nats.conf.before`);
+    run("install.sh", "apply", "east", "h");
+    expect(read("host/etc/nats/nats.conf")).not.toContain("of root");
+  });
+
+  test("gives no gateway password to a host that only says that it is a sidecar", () => {
+    write("host/etc/isthmus/tls/password");
+    write("host/etc/isthmus/tls/other-password");
+    write("host/etc/isthmus/appliance.yaml");
+    expect(run("install.sh", "rotate").stderr).toContain("which apply has not installed");
+    expect(read("host/etc/isthmus/tls/other-password")).toBe("");
   });
 });
 
