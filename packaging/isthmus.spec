@@ -32,9 +32,15 @@ systemctl daemon-reload || true
 if systemctl --quiet is-active isthmus; then
   echo "Isthmus still runs the old version. Run 'systemctl restart isthmus', on one server at a time, a standby first."
 fi
+if systemctl --quiet is-active 'isthmus-tunnel@*'; then
+  echo "The tunnel still runs the old version. Run \"systemctl restart 'isthmus-tunnel@*'\", on one host at a time."
+fi
 
 %preun
-if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
+[ "$1" = 0 ] || exit 0
+# If a nats-server cannot restart without its tunnel, this fails, and the package stays.
+[ -z "$(find /etc/systemd/system -name 'isthmus-tunnel@*.service.d')" ] || isthmus tunnel disable --yes || exit
+if [ -d /run/systemd/system ]; then
   systemctl disable --now isthmus || true
 fi
 
@@ -48,6 +54,7 @@ fi
 %config(noreplace) /etc/isthmus/appliance.yaml
 /usr/bin/isthmus
 /usr/lib/systemd/system/isthmus.service
+/usr/lib/systemd/system/isthmus-tunnel@.service
 /usr/share/bash-completion/completions/isthmus
 /usr/share/fish/vendor_completions.d/isthmus.fish
 /usr/share/zsh/site-functions/_isthmus

@@ -24,6 +24,7 @@ const SHARED = ["certificates.sh", "install.sh", "compose/alerts.yaml", "grafana
 const COMMON: Files = {
   "etc/isthmus/appliance.yaml": "appliance.yaml",
   "usr/lib/systemd/system/isthmus.service": "packaging/isthmus.service",
+  "usr/lib/systemd/system/isthmus-tunnel@.service": "packaging/isthmus-tunnel@.service",
   "usr/share/bash-completion/completions/isthmus": "packaging/completion/isthmus.bash",
   "usr/share/fish/vendor_completions.d/isthmus.fish": "packaging/completion/isthmus.fish",
   // install.sh tells by this copy whether the configuration was edited.

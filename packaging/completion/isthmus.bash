@@ -14,7 +14,7 @@ _isthmus() {
   esac
   case ${COMP_WORDS[1]} in
     demo) words="-h --help" ;;
-    tunnel) words="run --nats-conf --write -c --config --loopback-port -t --json -P --pid -m --http_port --admin -l --log -D --debug -h --help" ;;
+    tunnel) words="run enable disable --nats-conf --write -c --config --loopback-port -t --json -P --pid -m --http_port --admin -l --log -D --debug -h --help --unit --timeout --dry-run -y --yes" ;;
     status) words="--all --json --admin --url -h --help" ;;
     check) words="-c --config --json -h --help" ;;
     import) words="--sidecar --region --servers -o --output -h --help" ;;

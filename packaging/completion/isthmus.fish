@@ -20,6 +20,8 @@ complete -c isthmus -n __fish_use_subcommand -a log-level
 complete -c isthmus -n __fish_use_subcommand -a yield
 complete -c isthmus -n __fish_use_subcommand -a rollout
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -f -a run
+complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -f -a enable
+complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -f -a disable
 complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck top traffic tap bench diag reload drain kick log-level yield rollout' -s c -l config -r -F -d 'Configuration file'
 complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck top traffic tap bench diag reload drain kick log-level yield rollout' -s t -d 'Test configuration and exit'
 complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck top traffic tap bench diag reload drain kick log-level yield rollout' -s a -l net -l addr -x -d 'Bind to host address'
@@ -44,7 +46,7 @@ complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check
 complete -c isthmus -n '__fish_seen_subcommand_from demo' -s h -l help -d 'Show this message'
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -l nats-conf -r -F -d 'Configuration of the nats-server, which is never edited'
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -l write -r -F -d 'File to write, with which the nats-server must start'
-complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -s c -l config -r -F -d 'YAML file with rules, links, monitoring and logging'
+complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -s c -l config -r -F -d 'Rules and other settings for the tunnel'
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -l loopback-port -x -d 'Port between the tunnel and its nats-server'
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -s t -d 'Check everything, write the file, and exit'
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -l json -d 'With -t: print what was found'
@@ -54,6 +56,10 @@ complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -l admin -r -F -d 'P
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -s l -l log -r -F -d 'File for the log'
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -s D -l debug -d 'Enable debugging output'
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -s h -l help -d 'Show this message'
+complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -l unit -x -d 'Its unit'
+complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -l timeout -x -d 'Time for the gateways to come back'
+complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -l dry-run -d 'Only check, and show what would happen'
+complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -s y -l yes -d 'Do not ask on a terminal'
 complete -c isthmus -n '__fish_seen_subcommand_from status' -l all -d 'Show all problems, even beyond one screen'
 complete -c isthmus -n '__fish_seen_subcommand_from status' -l json -d 'Print JSON'
 complete -c isthmus -n '__fish_seen_subcommand_from status' -l admin -r -F -d 'Admin socket of the server'

@@ -20,6 +20,7 @@ import { tap } from "./tap.ts";
 import { top } from "./top.ts";
 import { traffic } from "./traffic.ts";
 import { TUNNEL_RUN_FLAGS, tunnelRun } from "./tunnel-run.ts";
+import { TUNNEL_DISABLE, TUNNEL_ENABLE } from "./tunnel-switch.ts";
 
 const COUNT = { takes: "count", pattern: /^\d{1,9}$/ };
 const SECONDS = { takes: "seconds", pattern: /^\d{1,6}(?:\.\d+)?$/ };
@@ -54,6 +55,8 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     flags: TUNNEL_RUN_FLAGS,
     run: tunnelRun,
   },
+  "tunnel enable": TUNNEL_ENABLE,
+  "tunnel disable": TUNNEL_DISABLE,
   status: {
     says: "Show every region and every problem, and exit with 0 or 1",
     words: [],

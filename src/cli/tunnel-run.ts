@@ -7,6 +7,7 @@ import { loadClusterFile, loadConfiguration } from "../config/load.ts";
 import { lameDuckMillisOf, monitorUrlOf } from "../config/nats-conf/server-file.ts";
 import { formatAddress } from "../config/schema/address.ts";
 import { formatDiagnostic } from "../config/schema/diagnostic.ts";
+import type { CheckedTunnel } from "../systemd/preflight.ts";
 import { LOOPBACK_PORT } from "../tunnel/loopback.ts";
 import type { Flag, Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
@@ -28,17 +29,6 @@ export const TUNNEL_RUN_FLAGS: readonly Flag[] = [
   { names: ["--json"], says: "With -t: print what was found" },
   ...SERVER_FLAGS.filter(({ names }) => ["-m", "--admin", "-P", "-l", "-D"].includes(names[0]!)),
 ];
-
-/** What `tunnel run -t --json` prints. */
-export interface CheckedTunnel {
-  readonly region: string;
-  readonly listen: string;
-  /** The other regions that nats.conf lists. */
-  readonly regions: readonly string[];
-  /** The URL of the nats-server's monitoring; null if nats.conf has none. */
-  readonly monitor: string | null;
-  readonly lame_duck_millis: number;
-}
 
 /** Runs the tunnel until it is stopped. Nothing is written unless the configuration is valid. */
 export async function tunnelRun({ flags, environment, exit }: Invocation, out: Out): Promise<number> {

@@ -14,9 +14,9 @@ const PACKAGES: Record<string, readonly string[]> = {
   "bun:ffi": ["net"],
   "node:crypto": ["load", "net", "appliance", "config", "lib", "accounts"],
   "node:fs/promises": ["appliance"],
-  "node:fs": ["load", "net", "appliance", "config", "cli"],
-  "node:os": ["monitoring", "appliance"],
-  "node:path": ["appliance", "config"],
+  "node:fs": ["load", "net", "appliance", "config", "cli", "systemd"],
+  "node:os": ["monitoring", "appliance", "systemd"],
+  "node:path": ["appliance", "config", "systemd"],
   "node:stream": ["net"],
   "node:net": ["demo", "net", "accounts"],
   "node:tls": ["net"],
@@ -30,7 +30,7 @@ const PACKAGES: Record<string, readonly string[]> = {
 
 /** Files that may use clocks, random numbers, sockets and the process. */
 const WORLDLY =
-  /^src\/(net|monitoring|cli|demo|load|appliance|dashboard)\/|^src\/main\.ts$|^src\/config\/load\.ts$|^src\/lib\/(clock|random)\.ts$/;
+  /^src\/(net|monitoring|cli|systemd|demo|load|appliance|dashboard)\/|^src\/main\.ts$|^src\/config\/load\.ts$|^src\/lib\/(clock|random)\.ts$/;
 const WORLD =
   /\b(Bun\.|setTimeout|setInterval|setImmediate|queueMicrotask|Date\b(?!\.parse)|performance\.|Math\.random|process\.|console\.|crypto\.getRandom|fetch\()/;
 

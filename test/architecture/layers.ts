@@ -4,6 +4,7 @@
 export const LAYERS: string[][] = [
   ["main.ts"],
   ["cli"],
+  ["systemd"],
   ["load"],
   ["demo"],
   ["dashboard"],

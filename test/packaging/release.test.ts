@@ -127,7 +127,9 @@ describeUnless(whyNot, "the release", () => {
       const inEtc = await $`find etc -type f`.cwd(root).text();
       expect([...read("DEBIAN/conffiles").match(/etc.*/g)!].sort()).toEqual(inEtc.trim().split("\n").sort());
       const pages = [...new Bun.Glob("usr/share/doc/isthmus/**/*.md").scanSync(root)];
-      const texts = [...pages, "usr/lib/systemd/system/isthmus.service"].map(read).join("\n");
+      const texts = [...pages, ...new Bun.Glob("usr/lib/systemd/system/*").scanSync(root)]
+        .map(read)
+        .join("\n");
       const named = texts.match(/\/usr\/(?:bin|share|share\/doc)\/isthmus[\w/.-]*\w/g)!;
       expect(named).toContain("/usr/share/isthmus/install.sh");
       expect(named.filter((path) => !existsSync(join(root, path)))).toEqual([]);

@@ -1,0 +1,112 @@
+// Takes the tunnel away from a nats-server. It needs nothing of the tunnel or of other hosts, and continues
+// from any point at which `enable` or `disable` was killed.
+
+import {
+  deferredDropInText,
+  type GatewayRegions,
+  noteIn,
+  placesOf,
+  readDropIn,
+  removeDropIn,
+  type TunnelSetup,
+  writeDropIn,
+} from "./drop-ins.ts";
+import { awaitRegions, lastingRegions, NO_REGIONS, natsRegions } from "./gateway-watch.ts";
+import { commandLineOf, commandOf, isNatsServer, type NatsUnit, readNatsUnit } from "./nats-unit.ts";
+import { natsRefusal } from "./preflight.ts";
+import { beginRestart, endRestart, pendingRegions, restart } from "./restart.ts";
+import { isSystemdRunning, runTool, showUnit, systemctl } from "./systemctl.ts";
+
+/** nats-server's default of `lame_duck_duration`. */
+const LAME_DUCK_MILLIS = 120_000;
+
+/** How long a nats-server without a monitoring port is watched after its start. */
+const START_MILLIS = 1_000;
+
+export interface Progress {
+  /** How long to wait for the gateways after the nats-server's start. */
+  readonly timeoutMillis: number;
+  say(line: string): void;
+}
+
+/** Whether `disableTunnel` will restart this nats-server. One that the operator has stopped stays stopped. */
+export function needsRestart(unit: NatsUnit): boolean {
+  const { LoadState: load, ActiveState: state, Job: job } = unit.properties;
+  if (load !== "loaded") return false;
+  const isInterrupted = pendingRegions(unit.name) !== null;
+  // A stop by the operator can end as "failed" too: nats-server 2.10 exits with 1 after SIGTERM.
+  if (state === "inactive" || state === "failed" || state === "deactivating") return isInterrupted;
+  // A process that is just starting or ending shows no command, and may be one with the tunnel's file.
+  const command = commandLineOf(unit.properties);
+  const isPlain = isNatsServer(command[0]) && !command.includes(placesOf(unit.name).written);
+  return !isPlain || (isInterrupted && !!job);
+}
+
+/** Throws an Error if the nats-server cannot start without its tunnel either; its next start is without one.
+ *  Gateways that do not come back are only reported, because other hosts may be down. */
+export async function disableTunnel(name: string, progress: Progress): Promise<void> {
+  const { natsDropIn, tunnelDropIn, tunnelUnit, stateFolder } = placesOf(name);
+  const setup = noteIn<TunnelSetup>(readDropIn(tunnelDropIn));
+  removeDropIn(natsDropIn);
+  let hasFailed = false;
+  if (isSystemdRunning()) {
+    await systemctl("daemon-reload");
+    const unit = await readNatsUnit(name);
+    if (needsRestart(unit)) await restartWithoutTunnel(unit, setup, progress);
+    else if (unit.properties["MainPID"] === "0") progress.say(`${name} stays stopped.`);
+    // Also after a restart that a killed command has begun, or that systemd has made by itself.
+    const wanted = pendingRegions(name);
+    if (wanted !== null) hasFailed = !(await awaitServer(name, wanted, setup?.monitor ?? null, progress));
+    // Both fail for a unit that systemd has unloaded.
+    for (const verb of ["stop", "reset-failed"]) await systemctl(verb, tunnelUnit).catch(() => {});
+  }
+  // The folder belongs to the nats-server's user. Unlike rmSync, rm follows no link that appears meanwhile.
+  await runTool("rm", "-rf", "--one-file-system", stateFolder);
+  if (isSystemdRunning()) await endRestart(name);
+  removeDropIn(tunnelDropIn);
+  if (hasFailed) throw new Error(`${name} has no tunnel now, but does not start; see journalctl -u ${name}`);
+}
+
+async function restartWithoutTunnel(unit: NatsUnit, setup: TunnelSetup | null, progress: Progress) {
+  const { name } = unit;
+  const { restartDropIn } = placesOf(name);
+  const isRunning = unit.properties["MainPID"] !== "0";
+  const refusal = isRunning && isNatsServer(commandOf(unit)[0]) ? await natsRefusal(unit) : null;
+  if (refusal !== null) {
+    writeDropIn(restartDropIn, deferredDropInText(name));
+    await systemctl("daemon-reload");
+    throw new Error(
+      `${name} keeps its tunnel until its next start, which would fail now; ` +
+        `correct this, and run isthmus tunnel disable again:\n${refusal}`,
+    );
+  }
+  const monitor = setup?.monitor ?? null;
+  const wanted =
+    pendingRegions(name) ?? (monitor === null ? null : await lastingRegions(monitor)) ?? NO_REGIONS;
+  beginRestart(unit, setup?.lameDuckMillis ?? LAME_DUCK_MILLIS, wanted);
+  progress.say(`Restarting ${name} without a tunnel.`);
+  await restart(name).catch(({ message }: Error) => progress.say(message));
+}
+
+/** Reports which gateways are back, and returns whether the nats-server runs. */
+async function awaitServer(name: string, wanted: GatewayRegions, monitor: string | null, progress: Progress) {
+  const { natsUnit } = placesOf(name);
+  const hasFailed = async () => !/^(?:active|reloading)$/.test((await showUnit(natsUnit))["ActiveState"]!);
+  const wait =
+    monitor === null
+      ? await Bun.sleep(START_MILLIS).then(() => null)
+      : await awaitRegions(wanted, () => natsRegions(monitor), progress.timeoutMillis, hasFailed);
+  if (await hasFailed()) return false;
+  if (wait?.connected == null) progress.say(`${name} runs. No monitoring port tells of its gateways.`);
+  else if (wait.missing.length > 0)
+    progress.say(`The gateway ${wait.missing.join(" and ")} is not back yet.`);
+  else {
+    const regions = wait.connected.outbound.join(", ") || "no region yet";
+    progress.say(`${name} reaches ${regions} directly, ${seconds(wait.tookMillis)} after its start.`);
+  }
+  return true;
+}
+
+export function seconds(millis: number): string {
+  return `${Number((millis / 1_000).toFixed(1))} s`;
+}

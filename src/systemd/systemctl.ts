@@ -1,0 +1,47 @@
+// Runs systemd's tools. As root they reach systemd by its private socket, so none of this needs D-Bus.
+
+import { existsSync } from "node:fs";
+
+/** The properties of a unit by name. One that `systemctl show` prints several times has a line for each. */
+export type UnitProperties = Readonly<Record<string, string | undefined>>;
+
+/** False in a container without systemd, and while an image is built. Source: sd_booted(3). */
+export function isSystemdRunning(): boolean {
+  return existsSync("/run/systemd/system");
+}
+
+/** Returns the command's output. Throws an Error with its message if it fails. */
+export async function runTool(...command: readonly string[]): Promise<string> {
+  const child = Bun.spawn([...command], { stdin: "ignore", stdout: "pipe", stderr: "pipe" });
+  const [output, errors] = await Promise.all([child.stdout.text(), child.stderr.text()]);
+  if ((await child.exited) !== 0) throw new Error(errors.trim() || `${command[0]} has failed`);
+  return output;
+}
+
+export function systemctl(...words: readonly string[]): Promise<string> {
+  return runTool("systemctl", ...words);
+}
+
+/** The properties of each unit that the words of `systemctl show` select. */
+export async function showUnits(...words: readonly string[]): Promise<UnitProperties[]> {
+  return (await systemctl("show", ...words)).split("\n\n").map(propertiesOf);
+}
+
+export async function showUnit(unit: string): Promise<UnitProperties> {
+  return propertiesOf(await systemctl("show", "--", unit));
+}
+
+export function propertiesOf(shown: string): UnitProperties {
+  const properties: Record<string, string> = {};
+  for (const [, key, value] of shown.matchAll(/^(\w+)=(.*)$/gm))
+    properties[key!] = properties[key!] === undefined ? value! : `${properties[key!]}\n${value}`;
+  return properties;
+}
+
+/** The last lines that a unit has logged since a time, without repetitions. Empty if there is no journal. */
+export async function lastLogLines(unit: string, since: Date, count: number): Promise<string[]> {
+  const from = `--since=@${Math.floor(since.getTime() / 1_000)}`;
+  const words = ["--quiet", "--output=cat", `--lines=${count}`, from, `_SYSTEMD_UNIT=${unit}`];
+  const text = await runTool("journalctl", ...words).catch(() => "");
+  return [...new Set(text.split("\n"))].filter((line) => line !== "");
+}
