@@ -89,7 +89,7 @@ const PARTS: Readonly<Record<string, () => Part>> = {
   systemd: () => ({
     unit: [],
     real: filesIn("test/systemd").map((file) => ({ ...testJob(file), words: `systemd ${file}` })),
-    tools: ["2.15", "cli", "mmdebstrap"],
+    tools: ["2.15", "2.10", "cli", "mmdebstrap"],
   }),
   sim: () => ({
     unit: [{ ...withEnv(testJob("test/simulation/"), { SIM_SEEDS: "50" }), words: "sim" }],
