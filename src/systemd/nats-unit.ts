@@ -92,7 +92,7 @@ const UNSHARED: Readonly<Record<string, RegExp>> = {
   "the tunnel would not get these credentials": /^(?:Load|Set|Import)Credential(?:Encrypted)?$/,
   "the tunnel would be in another network": /^(?:PrivateNetwork|NetworkNamespacePath|BindNetworkInterface)$/,
   "the tunnel would admit peers that this keeps out":
-    /^(?:IPAddressDeny|IP(?:In|E)gressFilterPath|RestrictNetworkInterfaces|NFTSet)$/,
+    /^(?:IPAddress(?:Allow|Deny)|IP(?:In|E)gressFilterPath|RestrictNetworkInterfaces|NFTSet)$/,
 };
 
 /** Programs of `ExecStartPre` that write no configuration. */

@@ -54,6 +54,7 @@ describe("a unit", () => {
     "PrivateNetwork=true",
     "NetworkNamespacePath=/run/netns/nats",
     "IPAddressDeny=any",
+    "IPAddressAllow=10.0.0.0/8",
     "ExecStartPre=-/usr/bin/confd -onetime",
     "ExecStart=/usr/bin/docker run nats",
     "ExecStart=/usr/local/bin/nats-server-start.sh",
