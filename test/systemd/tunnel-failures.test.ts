@@ -137,6 +137,24 @@ describeUnless(whyNoFleet, "a tunnel under systemd:", () => {
     await here(DISABLE);
   });
 
+  test("two nats-servers of one host get a tunnel each, and one command takes both away", async () => {
+    const ports = "s/name: east$/name: lab/; s/port: 7222/port: 7223/; /advertise/s/7222/7223/";
+    await here(`sed '${ports}; /^http\\|^cluster\\|^server_name/d' ${CONF} >/etc/lab.conf`);
+    const unit = "[Service]\nUser=nats\nExecStart=/usr/sbin/nats-server -c /etc/lab.conf -p 4223 -m 8223\n";
+    await put(HOST, "/etc/systemd/system/lab.service", unit);
+    await here("systemctl daemon-reload && systemctl start lab");
+    await prints(
+      HOST,
+      "curl -s 127.0.0.1:8223/gatewayz",
+      /"outbound_gateways": \{\s+"east".*"west".*"inbound/s,
+    );
+    expect(await here(`${ENABLE} --unit lab`)).toMatch(/lab reaches (?:east, west|west, east) through/);
+    expect(await here(`${ENABLE} --unit nats-server`)).toMatch(/reaches (?:lab, west|west, lab) through/);
+    await expect(here("isthmus status")).rejects.toThrow("several tunnels run; write --admin");
+    expect((await here(DISABLE)).match(/ directly, /g)).toHaveLength(2);
+    await here("systemctl stop lab");
+  });
+
   test("a command that is killed in the restart leaves a running server, and can be repeated or undone", async () => {
     const kill = (command: string) =>
       here(
