@@ -39,6 +39,8 @@ const HOST_NAME = /^[\w.-]{1,253}$/;
 export class Destination extends ResumableRemote<never> {
   /** Why the last login at the destination was refused; null if it was accepted. */
   refusal: (DialFailure & { readonly since: Millis; readonly lastAt: Millis }) | null = null;
+  /** Since when the nats-server of this host runs without a connection to the region; otherwise NEVER. */
+  unusedSince: Millis = NEVER;
   /** The host names in the URLs, sorted. */
   hostNames: readonly string[] = [];
   #configured: readonly ServerUrl[] = [];

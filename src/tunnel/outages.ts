@@ -1,5 +1,5 @@
-// Determines whether a tunnel can connect to another region, or to its own cluster. A tunnel without
-// connections may still be healthy, because the nats-servers may have chosen other tunnels of their region.
+// Determines whether a tunnel can connect to another region, or to its own cluster. On a host of its own,
+// a tunnel without connections may be healthy, because the nats-servers may have chosen other tunnels.
 
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { type DownReason, reasonOfError } from "../sessions/common/close.ts";
@@ -26,7 +26,7 @@ export function outageAt(destination: Destination): RemoteOutage | null {
   const sockets = socketsTo(destination);
   if (sockets.some(isWorking)) return null;
   if (state !== "connected") return { reason, why: lastError, since: outage.since };
-  if (sockets.length === 0) return recentRefusal(destination);
+  if (sockets.length === 0) return recentRefusal(destination) ?? disuse(destination);
   const since = Math.min(
     ...sockets.map(({ disconnectedAt, progress }) => Math.min(disconnectedAt, progress.stalledSince)),
   );
@@ -41,6 +41,11 @@ export function outageAt(destination: Destination): RemoteOutage | null {
  *  it has accepted a login since. */
 export function recentRefusal({ refusal, tunnel }: Destination): RemoteOutage | null {
   return refusal !== null && tunnel.host.now() - refusal.lastAt < REFUSAL_MILLIS ? refusal : null;
+}
+
+function disuse({ unusedSince: since, tunnel }: Destination): RemoteOutage | null {
+  const why = "the tunnel reaches it, but the nats-server keeps no connection; see that server's log";
+  return tunnel.host.now() - since < REFUSAL_MILLIS ? null : { reason: "Not Connected Yet", why, since };
 }
 
 /** The open sockets on which the destination has accepted a login. */

@@ -105,14 +105,17 @@ export class Visits {
       if (now >= endsAt) session.reset("Stale Connection");
       if (session.closing !== null) this.#visits.delete(session);
     }
-    if (cluster.state !== "connected") return;
     let down = 0;
     for (const region of regions.values()) {
-      if (region.outage.attempts > 0) down++;
-      else if (this.tunnel.connectionsOf(region.name, "outbound").length > 0) continue;
+      const isUp = region.outage.attempts === 0;
+      const isDue = isUp && cluster.state === "connected";
+      const isUnused = isDue && this.tunnel.connectionsOf(region.name, "outbound").length === 0;
+      region.unusedSince = isUnused ? Math.min(region.unusedSince, now) : NEVER;
+      if (!isUp) down++;
       // The server may have given up a region of gossip during an outage, so it is introduced again.
-      else if (this.#introduced.get(region) !== region.reconnects) this.#introduce(region);
+      if (isUnused && this.#introduced.get(region) !== region.reconnects) this.#introduce(region);
     }
+    if (cluster.state !== "connected") return;
     if (down > this.#regionsDown) this.#askSoon(now);
     if (down > 0) this.#downAt = now;
     this.#regionsDown = down;

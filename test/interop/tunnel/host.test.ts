@@ -139,6 +139,14 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "tunnels beside their nats-server
     await cluster.linked(WAIT_MILLIS);
   });
 
+  test("status shows a region to which the nats-server refuses to connect", async () => {
+    const top = () => ({ server_name: "twin" });
+    await using cluster = new SuperCluster({ tunnels: "beside", top });
+    await cluster.start();
+    const isShown = async () => (await commandAt(cluster.tunnels("east")[0]!, "status")).out;
+    await until("status shows it", async () => /keeps\s+no\s+connection/.test(await isShown()), 60_000);
+  });
+
   test("a server that no file lists takes over, and its certificate has only its name", async () => {
     await using cluster = new SuperCluster({ servers: 2, tunnels: 0, isSecure: true });
     const [[east], [listed, unlisted]] = [cluster.hosts("east"), cluster.servers("west")] as [
