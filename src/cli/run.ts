@@ -43,6 +43,7 @@ function splitCommand(argv: readonly string[]): [name: string, rest: readonly st
   if (Object.hasOwn(COMMANDS, first)) return [first, rest];
   if (Object.hasOwn(COMMANDS, `${first} ${rest[0]}`)) return [`${first} ${rest[0]}`, rest.slice(1)];
   const group = Object.keys(COMMANDS).filter((name) => name.startsWith(`${first} `));
+  if (group.length > 0 && ["-h", "--help"].includes(rest[0] ?? "")) return ["", rest];
   if (group.length > 0) throw new Error(`write one of: ${group.map((name) => `isthmus ${name}`).join(", ")}`);
   const near = nearest(first, Object.keys(COMMANDS));
   throw new Error(

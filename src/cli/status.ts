@@ -18,7 +18,7 @@ import type { ServerClient } from "./server-client.ts";
 /** Exits with 1 if a region has a problem, or if the server does not respond. Notices do not count. */
 export async function status(server: ServerClient, { flags }: Invocation, out: Out): Promise<number> {
   const found = (await server.get("/statusz").catch((error: Error) => {
-    const remedy = "check that the server runs (systemctl status isthmus), or ask another server";
+    const remedy = "check that the server runs (systemctl status 'isthmus*'), or ask another server";
     throw new Error(`${error.message}\nremedy: ${remedy}`);
   })) as Statusz;
   if (flags["json"] === "true") out.line(JSON.stringify(found, null, 2));
@@ -88,7 +88,7 @@ function tunnelLines({ tunnel, server_name: name }: Statusz, columns: number): s
   const uses = [...byServers].map(([names, regions]) => `${names} to ${regions.join(", ")}`).join("; ");
   return [
     "",
-    ...wrapped(`tunnel ${name}: ${uses || "no nats-server of this cluster dials it"}`, columns, ""),
+    ...wrapped(`tunnel ${name}: ${uses || "no connection of this cluster passes it"}`, columns, ""),
   ];
 }
 

@@ -87,7 +87,8 @@ describeUnless(whyNoLinux(), "tunnel run", () => {
   test("its own file adds rules to a listed region, and to one that gossip will announce", async () => {
     const entries = "[{ name: west, deny: [a] }, { name: south, deny: [b] }]";
     const yaml = `http: 127.0.0.1:8221\ngateway: { link: { max_rate: 1MB }, gateways: ${entries} }`;
-    const { conf, words, stdout } = await check({ "nats.conf": gateway(), "tunnel.yaml": yaml });
+    const { conf, words, stdout, stderr } = await check({ "nats.conf": gateway(), "tunnel.yaml": yaml });
+    expect(stderr).toContain('lists no region "south"');
     expect(JSON.parse(stdout).regions).toEqual(["west"]);
     const tunnel = { natsConf: conf, startTexts: loadClusterFile(conf, {}).texts, loopbackPort: 7219 };
     const loaded = loadConfiguration(words.at(-1)!, { environment: {}, tunnel }).configuration.gateway!;

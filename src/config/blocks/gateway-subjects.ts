@@ -30,7 +30,7 @@ export const RULES = {
   accounts: key(
     table(OF_ACCOUNT, {
       wants: "accounts by name, each with its rules",
-      example: 'EU: {allow: ["orders.>"]}',
+      example: 'EU: {deny: ["internal.>"]}',
     }),
     "Accounts that may cross, each with its own rules (default: all accounts).",
   ),

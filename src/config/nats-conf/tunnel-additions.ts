@@ -46,7 +46,9 @@ function mergedEntries(
     const key = entry.key.toLowerCase();
     const known = entries.get(key);
     if (allowed?.includes(key) === false) {
-      const why = `does not belong in this file, which adds to nats.conf; here it may have ${allowed.join(", ")}`;
+      // A tunnel refuses `allow` with a reason of its own.
+      const keys = allowed.filter((each) => each !== "allow").join(", ");
+      const why = `does not belong in this file, which adds to nats.conf; here it may have ${keys}`;
       locations.at(entry.location, [...path, entry.key], why);
     } else if (seen.has(key)) repeated.push(entry);
     else if (key !== "gateway" && key !== "gateways") entries.set(key, entry);

@@ -64,6 +64,17 @@ export function readTunnel(files: TunnelFiles, source: ConfigurationSource): Loa
   const built = loaded.configuration.gateway!;
   // The nats-server has run with its file as it is, so advice about that file would be noise.
   const advice = loaded.warnings.filter(({ file, line }) => file === source.file && line > 0);
+  for (const { name } of built.remotes.filter(({ urls }) => urls.length === 0)) {
+    const message = `nats.conf lists no region "${name}"; this entry applies only if gossip announces one`;
+    advice.push({
+      file: source.file,
+      line: 0,
+      column: 0,
+      path: "gateway.gateways",
+      message,
+      severity: "warning",
+    });
+  }
   return {
     ...loaded,
     configuration: { ...loaded.configuration, gateway: { ...built, tunnel: { ...built.tunnel!, hop } } },

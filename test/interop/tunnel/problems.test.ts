@@ -72,7 +72,7 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus() ?? whyNoCertificates(), "prob
     };
     const out = await until("status finds no problem", healthy, WAIT_MILLIS);
     expect(out).toMatch(/^west +idle +0 out, 0 in /m);
-    expect(out).toMatch(/^tunnel gw-\d.east: no nats-server of this cluster dials it$/m);
+    expect(out).toMatch(/^tunnel gw-\d.east: no connection of this cluster passes it$/m);
     expect((await commandAt(idle, "healthcheck", "--ready")).code).toBe(0);
     await scrape("healthy", cluster.tunnels());
   });
