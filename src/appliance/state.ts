@@ -41,7 +41,7 @@ function* coreState(core: AnyCore): Sliced<object> {
     outbound_gateways: outbound,
     dirty_egress: core.dirties.list.length,
     lost_bytes: core.past.lostBytes,
-    ...(core.isTunnel ? {} : yield* routerState(core)),
+    ...(core.isTunnel ? { interest: { rows: core.tunnel.interestCache.rows } } : yield* routerState(core)),
     sessions: waiting.items.map((session) => sessionState(session, core.now())),
   };
 }

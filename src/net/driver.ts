@@ -21,6 +21,7 @@ import { OutputBudget } from "./link/output-budget.ts";
 import { type Sockets, SYSTEM_SOCKETS } from "./link/sockets.ts";
 import { closeRefused } from "./link/tls-review.ts";
 import { Listener } from "./listener.ts";
+import { movesOf } from "./moves.ts";
 import { ConnectionRates } from "./rate-limit.ts";
 import { ResumableLinks } from "./resumable-links.ts";
 import { dialRoute } from "./route-dialer.ts";
@@ -73,6 +74,7 @@ export class Driver implements TickerHost {
   readonly descriptors = new Descriptors();
   readonly #serverLinks: ServerLinks;
   readonly #ticker: Ticker;
+  readonly #moves = movesOf(this, this.#links);
   #turnPlanned = false;
 
   /** Set right after the constructor, because the core needs this driver as its world. */
@@ -329,7 +331,7 @@ export class Driver implements TickerHost {
     let kept = 0;
     for (let i = 0; i < list.length; i++) {
       const egress = list[i]!;
-      const isSmall = egress.pendingBytes < leastBytes;
+      const isSmall = egress.sendableBytes < leastBytes;
       const link = isSmall ? undefined : this.#links.get(egress);
       // Skip links with deferred input. Flushing may close their session, which would then process its last
       // received bytes while another session is in the middle of a message.
@@ -368,6 +370,7 @@ export class Driver implements TickerHost {
   /** Connects a link with its session, whose output is flushed from now on. */
   bind(link: Link, session: Session): void {
     link.session = session;
+    link.moves = this.#moves;
     link.inputBudget = this.inputBudget;
     link.outputBudget = this.outputBudget;
     session.isOutOfTime = this.inputBudget.isOver;
@@ -386,10 +389,9 @@ export class Driver implements TickerHost {
 
   /** The connection of a link closed or broke. */
   linkClosed(link: Link, reason: CloseReason): void {
-    const { session } = link;
     link.close(reason);
-    if (session === null || !link.isClosed) return;
-    this.#links.delete(session.egress);
+    if (link.session === null || !link.isClosed) return;
+    this.#links.delete(link.session.egress);
     this.planTurn();
   }
 }

@@ -37,6 +37,11 @@ const DISCONNECTED_BYTES_MAX = 128 * 1024 * 1024;
  *  before that. A leaf node that is refused dials again and gets a plain connection. */
 const LEAF_LINKS_MAX = 1_000;
 
+/** A process without a tick for this long was frozen, and a peer may have abandoned its link meanwhile. The
+ *  input that waits in the socket would then arrive behind newer messages. So the socket is closed unread; a
+ *  peer that still has the link resumes it, and sends that input again. */
+const FROZEN_MILLIS: Millis = 1_800;
+
 interface Entry {
   readonly transport: ResumableTransport;
   readonly session: Session;
@@ -45,6 +50,7 @@ interface Entry {
   /** The peer's login; links with the same login are counted together for eviction. null if this server
    *  dialed the link. */
   readonly login: string | null;
+  readonly mayBeAbandoned: boolean;
 }
 
 export class ResumableLinks {
@@ -52,14 +58,18 @@ export class ResumableLinks {
   readonly #entries = new Map<string, Entry>();
   readonly #pool = new EncoderPool();
   readonly #load: ThreadLoad;
+  #tickedAt: Millis = NEVER;
 
   constructor(private readonly driver: Driver) {
     this.#load = new ThreadLoad(driver.clock);
   }
 
   tick(now: Millis): void {
+    const wasFrozen = now - this.#tickedAt >= FROZEN_MILLIS;
+    this.#tickedAt = now;
     let isAnyDisconnected = false;
-    for (const { transport } of this.#entries.values()) {
+    for (const { transport, mayBeAbandoned } of this.#entries.values()) {
+      if (wasFrozen && mayBeAbandoned) transport.connection?.close("Stale Connection");
       transport.tick(now, this.#load.at(now));
       isAnyDisconnected ||= transport.isDisconnected;
     }
@@ -210,12 +220,14 @@ export class ResumableLinks {
     const transport = new ResumableTransport(id, owner, request.options, clock, events, settings);
     session.resumable!.sent = transport;
     transport.wireBytes = session.egress.wireBytes;
+    transport.marks.acknowledged = session.sentMessages;
     const above = new Link(clock, transport);
     above.tls = link.tls;
     above.tlsPolicy = link.tlsPolicy;
     link.session = null;
     const login = request.side === "acceptor" ? (request.login ?? owner) : null;
-    this.#entries.set(id, { transport, session, link: above, login });
+    const mayBeAbandoned = request.side === "acceptor" && request.mayBeAbandoned === true;
+    this.#entries.set(id, { transport, session, link: above, login, mayBeAbandoned });
     driver.bind(above, session);
     session.resumableBegins(clock.now());
     return transport;

@@ -30,7 +30,7 @@ interface Asked {
 export class ResumableTransport implements Transport, Carried {
   readonly #resumable: ResumableLink;
   readonly #writer: ChunkWriter;
-  readonly #marks = new MessageMarks();
+  readonly marks = new MessageMarks();
   readonly #level = new CompressionLevel();
   readonly #reader: ChunkReader;
   readonly #receivesMessages: boolean;
@@ -95,11 +95,11 @@ export class ResumableTransport implements Transport, Carried {
   }
 
   get confirmedMessages(): number {
-    return this.#marks.acknowledged;
+    return this.marks.acknowledged;
   }
 
   tookMessages(count: number): void {
-    this.#marks.add(this.#resumable.acknowledged + this.#resumable.keptBytes, count);
+    this.marks.add(this.#resumable.acknowledged + this.#resumable.keptBytes, count);
   }
 
   get connection(): Link | null {
@@ -161,7 +161,7 @@ export class ResumableTransport implements Transport, Carried {
    *  cannot continue from there; it then stays as it is. */
   accepted(link: Link, received: number): boolean {
     if (!this.#resumable.accepted(received)) return false;
-    this.#marks.acknowledge(received);
+    this.marks.acknowledge(received);
     this.#attach(link);
     this.#opened();
     return true;
@@ -280,7 +280,7 @@ export class ResumableTransport implements Transport, Carried {
   #fed(link: Link | null, ending: Ending | null): void {
     // The session may have closed the connection meanwhile.
     if (link !== this.#link) return;
-    this.#marks.acknowledge(this.#resumable.acknowledged);
+    this.marks.acknowledge(this.#resumable.acknowledged);
     // Only the sender of a gateway's messages needs many contexts. No other peer may use up the pool.
     if (!this.#receivesMessages) this.#writer.compression.contextsMax = this.#reader.peerLimits.contextsMax;
     this.#silentSince = NEVER;

@@ -1,4 +1,4 @@
-// A tunnel without its sockets. It has no interest, forwarder, failover, routes or clients. Both `net` and
+// A tunnel without its sockets. It has no forwarder, election, routes or clients. Both `net` and
 // the tests drive it.
 
 import { ReplyKeys } from "../border/reply-keys.ts";
@@ -108,7 +108,6 @@ export class TunnelCore extends BaseCore implements TunnelHost {
 
   override stop(): void {
     this.tunnel.stop();
-    super.stop();
   }
 
   get systemAccountName(): string {

@@ -23,8 +23,9 @@ import {
 import { carriedBy } from "../wan/resumable/line-owners.ts";
 import { refusalAt } from "./admission.ts";
 import type { TunnelConnection } from "./connection.ts";
+import { copyMessage } from "./copy.ts";
 import type { DialedSession } from "./dialed-session.ts";
-import { greetingField, type Purpose, readPurpose } from "./greeting.ts";
+import { greetingField, NOTICE_FIELD, type Purpose, readNotice, readPurpose } from "./greeting.ts";
 import { lineOf, READERS } from "./known-fields.ts";
 import { redialAnnounced } from "./redial.ts";
 import { TunnelSession } from "./session.ts";
@@ -36,6 +37,10 @@ export class AcceptedSession extends TunnelSession {
   login: (GatewayLogin & { readonly fields: Fields; readonly purpose: Purpose | null }) | null = null;
   /** Reserves the region's memory for a large message; null on the cluster's side. */
   arriving: UnfinishedMessage | null = null;
+  /** The peer of the resumable link has owed an acknowledgement for seconds. */
+  isOverdue = false;
+  /** The link has lost its last socket because the peer was silent, or this process frozen. */
+  wasStale = false;
   readonly handshake: AcceptedHandshake = new AcceptedHandshake(this, STEPS, "AwaitingGreeting", NEVER);
 
   constructor(
@@ -99,7 +104,8 @@ export class AcceptedSession extends TunnelSession {
     this.arriving?.end();
     counters[Count.InMessages]!++;
     counters[Count.InBytes]! += core.frame.size;
-    this.connection.relay!.passMessage(core.frame, now);
+    if (this.connection.farEnd?.isReturning) copyMessage(core.frame, this.egress);
+    else this.connection.relay!.passMessage(core.frame, now);
   }
 
   protected onLine(op: Op, now: Millis): void {
@@ -108,8 +114,16 @@ export class AcceptedSession extends TunnelSession {
     if (op === Op.Err) return this.closeForError();
     // An A- or A+ from a dialer crashes a nats-server. Source: gateway.md §0.6.
     if (op !== Op.Ping && op !== Op.Pong && op !== Op.Ok) return this.closeForFault("verb-unknown");
-    this.notePing(op, now);
-    this.connection.relay!.passLine(op, this.opposite!);
+    if (!this.connection.farEnd?.isReturning) this.connection.relay!.passLine(op, this, now);
+  }
+
+  override linkPaused(why: string, now: Millis): void {
+    super.linkPaused(why, now);
+    this.wasStale = why === "Stale Connection";
+  }
+
+  override linkOverdue(isOverdue: boolean): void {
+    this.isOverdue = isOverdue;
   }
 
   override resumableBegins(now: Millis): void {
@@ -220,6 +234,7 @@ class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, Accepte
       login: `gateway ${gateway}`,
       options: () => optionsOf(connection.tunnel.options.resumable, gateway),
       admits: (links) => connection.relay?.budget.admitsLinks(links, core.now()) ?? false,
+      mayBeAbandoned: login.purpose === "connect",
       carries: carriedBy(core),
       reserve: () => connection.relay!.budget.reserveLink(),
     });
@@ -250,6 +265,9 @@ class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, Accepte
   passInfo(now: Millis): void {
     const { session } = this;
     const fields = session.readInfo("later");
-    if (fields !== null) session.connection.relay!.passInfo(fields, session.opposite!, now);
+    if (fields === null) return;
+    const { relay, farEnd } = session.connection;
+    if (!fields.has(NOTICE_FIELD)) relay!.passInfo(fields, session.opposite!, now);
+    else if (readNotice(fields) === "release") farEnd?.released(now);
   }
 }

@@ -1,5 +1,5 @@
-// The accounts of one tunneled connection: their rules, their counts, and their interest modes. A tunnel
-// tracks the modes only for monitoring, with the state table of an outbound gateway connection.
+// The accounts of one tunneled connection: their rules, their counts, and their interest modes. The modes
+// are those of the dialing nats-server, by the state table of an outbound gateway connection.
 
 import type { Charge } from "../border/budgets/allowance.ts";
 import type { SubjectRules } from "../border/rules.ts";
@@ -42,6 +42,11 @@ export class TunnelAccount {
     /** The rules that apply to the account's messages on this connection. */
     public rules: SubjectRules,
   ) {}
+
+  /** Whether the dialer has been sent the start of a snapshot, and so stores plain interest. */
+  get hasSnapshot(): boolean {
+    return this.mode === "Transitioning" || this.mode === "InterestOnly";
+  }
 
   countDenied(rule: number, isJob: boolean, now: Millis): void {
     const name = this.rules.names[rule]!;

@@ -1,5 +1,5 @@
 // One gateway connection of a nats-server, as it passes this tunnel: an accepted and a dialed socket, which
-// begin and end together. Directions are named as our cluster sees them.
+// begin and end together, unless the far end fails over. Directions are named as our cluster sees them.
 //
 //   outbound:  our nats-server ──▶ tunnel_port │ accepted ─ relay ─ dialed │ ══▶ the region
 //   inbound:   our nats-server ◀── tunnel.urls │ dialed ─ relay ─ accepted │ ◀══ listen
@@ -17,8 +17,10 @@ import { addressesTowards } from "./addresses.ts";
 import type { TunnelRefusal } from "./admission.ts";
 import type { Destination } from "./destination.ts";
 import type { DialedSession } from "./dialed-session.ts";
+import { FarEnd } from "./far-end.ts";
 import { greetingField } from "./greeting.ts";
 import { lineOf } from "./known-fields.ts";
+import type { Pings } from "./pings.ts";
 import { Relay } from "./relay.ts";
 import type { TunnelSession } from "./session.ts";
 import type { Tunnel } from "./tunnel.ts";
@@ -39,6 +41,10 @@ export class TunnelConnection {
   dialed: DialedSession | null = null;
   /** null until the dialer has logged in. */
   relay: Relay | null = null;
+  /** Set for an inbound connection from another tunnel, once our nats-server has accepted it. */
+  farEnd: FarEnd | null = null;
+  /** The dialer's first INFO; null before. */
+  #dialerInfo: Fields | null = null;
   /** The other region; for an inbound connection "" until its login. */
   region: string;
   /** The dialer has sent its INFO, so messages may pass. */
@@ -67,12 +73,30 @@ export class TunnelConnection {
   }
 
   get deadline(): Millis {
-    return Math.min(this.#dialsAt, this.#closedAt + DRAIN_MILLIS[this.direction]);
+    if (this.#closedAt !== NEVER) return this.#closedAt + DRAIN_MILLIS[this.direction];
+    const ofParts = Math.min(this.dialed?.failover?.deadline ?? NEVER, this.farEnd?.deadline ?? NEVER);
+    return Math.min(this.#dialsAt, this.#earlyPongAt, ofParts);
+  }
+
+  /** The PINGs of our own cluster. */
+  get #ownPings(): Pings {
+    return this.direction === "outbound" ? this.relay!.toAcceptor : this.relay!.toDialer;
+  }
+
+  /** A nats-server that dials us directly cannot resume, so there is nothing to wait for. */
+  get #earlyPongAt(): Millis {
+    const { accepted, direction } = this;
+    if (!this.ready || (direction === "inbound" && accepted.resumable === null)) return NEVER;
+    return this.#ownPings.earlyAt(this.wan!.disconnectedAt !== NEVER || accepted.isOverdue);
   }
 
   tick(now: Millis): void {
-    if (now >= this.#closedAt + DRAIN_MILLIS[this.direction]) this.abort("Slow Consumer (Write Deadline)");
+    if (now < this.deadline) return;
+    if (this.#closedAt !== NEVER) return this.abort("Slow Consumer (Write Deadline)");
     if (now >= this.#dialsAt) this.#dial(now);
+    if (now >= this.#earlyPongAt) this.#ownPings.answerEarly();
+    this.dialed?.failover?.tick(now);
+    this.farEnd?.tick(now);
   }
 
   // ---- the handshake ----
@@ -100,10 +124,14 @@ export class TunnelConnection {
     accepted.handshake.on("Greeted", now);
   }
 
+  get #isServerLeaving(): boolean {
+    return this.tunnel.departures.leaving.has(this.dialed!.serverId);
+  }
+
   get #ownFields(): object {
     const { options } = this.tunnel;
     const resumable = resumableField(offersResumable(options.resumable));
-    return { ...greetingField(options), ...resumable, [REPORTS_FIELD]: true };
+    return { ...greetingField(options, this.#isServerLeaving), ...resumable, [REPORTS_FIELD]: true };
   }
 
   /** Closes because no URL answers. The peer may not have logged in, so the error names no address. */
@@ -142,15 +170,31 @@ export class TunnelConnection {
   /** The dialer has sent its first INFO. */
   identified(info: Fields, now: Millis): void {
     this.ready = true;
+    this.#dialerInfo = info;
     this.tunnel.identified(this);
     this.relay!.passInfo(info, this.dialed!, now);
   }
 
+  /** The dialed socket takes lines. After a move, its new peer is sent what the first one got. */
+  opened(now: Millis): void {
+    if (this.#dialerInfo === null) return this.accepted.resume(now);
+    const [relay, dialed] = [this.relay!, this.dialed!];
+    relay.passInfo(dialed.greeting!, this.accepted, now);
+    relay.passInfo(this.#dialerInfo, dialed, now);
+    relay.toAcceptor.restart(now);
+    relay.toAcceptor.ask(() => relay.interest.begunAll(), now);
+  }
+
   /** The accepting side has accepted the login. */
-  confirmed(): void {
+  confirmed(now: Millis): void {
     const { accepted, direction, region } = this;
     const dialed = this.dialed!;
     this.destination.refusal = null;
+    if (dialed.failover?.state === "Joining") return dialed.failover.on("Confirmed", now);
+    if (accepted.resumable !== null && accepted.login!.purpose === "connect") {
+      this.farEnd = new FarEnd(accepted, dialed, this.relay!.toAcceptor);
+      if (this.#isServerLeaving) this.farEnd.tell("leaving");
+    }
     const way = `${direction === "outbound" ? "Outbound" : "Inbound"} gateway connection`;
     const ends = `"${accepted.serverName || accepted.serverId}" to "${dialed.serverName || dialed.serverId}"`;
     accepted.log.info(`${accepted.name} - ${way} from ${ends} registered`, {
@@ -167,17 +211,24 @@ export class TunnelConnection {
     const now = this.tunnel.host.now();
     const { dialed, relay } = this;
     const { opposite, closing, lastError, peerError } = first;
+    if (this.ready && first.side === "cluster" && this.tunnel.visits !== null)
+      this.tunnel.cluster.probeSoon();
+    // A server that has given a reason would give it again, so that connection does not move.
+    const isServerGone = first === dialed && (first.ended || closing === "Released");
+    if (isServerGone && this.farEnd !== null) return this.farEnd.serverClosed(now);
     this.#closedAt = now;
     this.closedBy = first;
     this.#stopDialing();
-    if (this.ready && first.side === "cluster" && this.tunnel.visits !== null)
-      this.tunnel.cluster.probeSoon();
+    this.farEnd?.cancelProbe();
     if (relay === null) return this.#closeBeforeLogin(first);
     // Before the resumable link has begun, only an -ERR from the peer means that the login was refused.
     const isRefused = dialed!.isOpen ? lastError !== "" : peerError !== null;
     if (first === dialed && !dialed.confirmed && isRefused) this.destination.refused(dialed, now);
     const isOurs = closing === "Not Resumed" || closing === "Over Budget";
-    opposite?.close(closing!, isOurs ? `tunnel: ${lastError || closing}` : peerError);
+    // Without an -ERR the near tunnel continues elsewhere, which would hide a fault of our server.
+    const isFault = first === dialed && this.farEnd !== null && !closing!.startsWith("Slow Consumer");
+    const fault = isFault ? `tunnel: ${closing}` : null;
+    opposite?.close(closing!, isOurs ? `tunnel: ${lastError || closing}` : (peerError ?? fault));
     this.tunnel.reviewPort(this.destination);
   }
 
@@ -203,6 +254,13 @@ export class TunnelConnection {
     this.#dialsAt = NEVER;
     this.#cancelDial?.();
     this.#cancelDial = null;
+  }
+
+  /** The tunnel is stopping. A near tunnel that can hear it gets its messages back, and moves. */
+  stop(now: Millis): void {
+    const { farEnd, accepted } = this;
+    if (farEnd !== null && accepted.disconnectedAt === NEVER && !accepted.isOverdue) return farEnd.stop(now);
+    for (const session of [accepted, this.dialed]) session?.close("Server Shutdown");
   }
 
   /** Closes both sockets, and drops their pending output. */

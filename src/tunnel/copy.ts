@@ -7,6 +7,7 @@ import { bytesOf, copyBytes } from "../lib/bytes.ts";
 import type { Frame } from "../protocol/frame.ts";
 import { Op } from "../protocol/op.ts";
 import type { Egress } from "../sessions/common/egress.ts";
+import { WrittenLine } from "../wan/flows/written-line.ts";
 
 const RMSG = bytesOf("RMSG");
 const HMSG = bytesOf("HMSG");
@@ -14,8 +15,6 @@ const HMSG = bytesOf("HMSG");
 const SEPARATOR_BYTES = 5;
 
 const VERBS: Readonly<Partial<Record<Op, Uint8Array>>> = {
-  [Op.Ping]: bytesOf("PING"),
-  [Op.Pong]: bytesOf("PONG"),
   [Op.Ok]: bytesOf("+OK"),
   [Op.Subscribe]: bytesOf("RS+"),
   [Op.Unsubscribe]: bytesOf("RS-"),
@@ -44,7 +43,24 @@ export function copyMessage(frame: Frame, egress: Egress): number {
   return at - from;
 }
 
-/** @hot Writes the protocol line in the frame. `op` is no message, INFO, CONNECT or -ERR. */
+/** Returns the message in the frame, in a buffer of its own. Its `tailCanonical` must be true. */
+export function copyOfMessage({ buf, lineFrom, end, headerBytes }: Frame): Uint8Array {
+  return Buffer.concat([headerBytes < 0 ? RMSG : HMSG, buf.subarray(lineFrom - 1, end)]);
+}
+
+/** Removes the output that is not in the queue, and returns its messages of which no byte was sent. */
+export function takeUnsentMessages(egress: Egress): Uint8Array[] {
+  const { lines, begunBytes } = egress.takeUnsorted();
+  const messages: Uint8Array[] = [];
+  const line = new WrittenLine();
+  for (let at = 0; at < lines.length; at = line.end) {
+    line.read(lines, at, true);
+    if (line.isMessage && at >= begunBytes) messages.push(lines.subarray(at, line.end));
+  }
+  return messages;
+}
+
+/** @hot Writes the protocol line in the frame. `op` is +OK or a line of interest. */
 export function copyLine(op: Op, { buf, lineFrom, lineTo }: Frame, egress: Egress): void {
   const verb = VERBS[op]!;
   const from = egress.reserve(verb.length + SEPARATOR_BYTES + lineTo - lineFrom);

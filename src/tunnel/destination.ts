@@ -6,7 +6,7 @@ import { REDIAL_MILLIS, REGION_URL_MAX } from "../lib/limits.ts";
 import { shuffled } from "../lib/random.ts";
 import type { DialFailure } from "../sessions/common/close.ts";
 import { pauseFactor } from "../sessions/dialing/outage.ts";
-import { ResumableRemote } from "../sessions/dialing/resumable-remotes.ts";
+import { type LinkWords, ResumableRemote } from "../sessions/dialing/resumable-remotes.ts";
 import type { ServerUrl } from "../sessions/dialing/server-url.ts";
 import { isAddress } from "../sessions/dialing/tls-name.ts";
 import { parseGatewayUrl, urlKey } from "../sessions/gateway/options.ts";
@@ -114,7 +114,7 @@ export class Destination extends ResumableRemote<never> {
 
   /** Tries the URLs one after the other, the least used first. Returns a function that ends the attempts. */
   reach(events: DialEvents, now: Millis): () => void {
-    const left = this.#inOrder(now);
+    const left = this.inOrder(now);
     let dial: Dial;
     let dialedAt = now;
     let kept: DialFailure | null = null;
@@ -135,7 +135,7 @@ export class Destination extends ResumableRemote<never> {
     };
     const dialNext = (): void => {
       dial = new Dial(this, left.shift()!, { greeted, failed });
-      this.#uses.getOrInsertComputed(urlKey(dial.url), () => new Set()).add(dial);
+      this.#use(dial);
     };
     dialNext();
     return () => {
@@ -144,7 +144,8 @@ export class Destination extends ResumableRemote<never> {
     };
   }
 
-  #inOrder(now: Millis): ServerUrl[] {
+  /** Returns the URLs, the least used first, and those that have failed last. */
+  inOrder(now: Millis): ServerUrl[] {
     const hasLogin = this.#configured.some(({ user }) => user !== null);
     const rank = (url: ServerUrl): number => {
       const failedAt = this.#failedAt.get(urlKey(url)) ?? Number.NEGATIVE_INFINITY;
@@ -155,6 +156,36 @@ export class Destination extends ResumableRemote<never> {
       return (mayBeRefused ? AVOIDED_RANK / 2 : 0) + (this.#uses.get(urlKey(url))?.size ?? 0);
     };
     return shuffled(this.tunnel.host.random, [...this.#urls]).sort((a, b) => rank(a) - rank(b));
+  }
+
+  #use(dial: Dial): void {
+    this.#uses.getOrInsertComputed(urlKey(dial.url), () => new Set()).add(dial);
+  }
+
+  /** A connection has left the socket of `earlier` for that of `next`. */
+  moved(earlier: Dial, next: DialedSession, now: Millis): void {
+    this.release(earlier);
+    this.#use(next.dial);
+    this.#reached(next, now);
+  }
+
+  /** Messages of a connection have begun to wait. `isPlanned`: the far tunnel is asked to release it. */
+  interrupted(session: DialedSession, why: string, isPlanned: boolean, now: Millis): void {
+    if (isPlanned) this.history.pushOver({ at: now, what: "paused", why });
+    else this.paused(session, this.#linkWords, why, now);
+  }
+
+  /** They flow again. `movedFor`: why the connection has moved; null if it has kept its peer. */
+  continued(session: DialedSession, movedFor: string | null, now: Millis): void {
+    if (movedFor === null) return this.resumed(session, this.#linkWords, now);
+    const seconds = ((now - session.disconnectedAt) / 1_000).toFixed(1);
+    const text = `${this.#linkWords.connection} continues at "${session.serverName}" after ${seconds} s`;
+    session.log.info(`${session.name} - ${text}: ${movedFor}`, { ...session.fields, peer: this.name });
+    this.history.pushOver({ at: now, what: "moved", why: movedFor });
+  }
+
+  get #linkWords(): LinkWords {
+    return { connection: `Connection to ${this.words}`, peer: this.name };
   }
 
   /** The socket of this dial no longer counts as a use of its URL. */

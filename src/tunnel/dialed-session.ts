@@ -1,6 +1,6 @@
 // The socket of a tunneled connection that leads to the accepting nats-server: it is sent messages, and
 // receives interest. The peer is a server of our cluster, or a tunnel or nats-server of another region. A
-// probe, a visit, a redial notice and a resumption use such a socket too, up to the peer's first INFO.
+// probe, a visit, a redial notice and a search use such a socket too, up to the peer's first INFO.
 
 import { loginFor } from "../accounts/passwords.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
@@ -8,11 +8,15 @@ import { Count } from "../lib/counters.ts";
 import { UNKNOWN_LINE_BYTES } from "../lib/limits.ts";
 import { makeLinkId } from "../lib/random.ts";
 import { type Fields, gatewayInfo } from "../protocol/documents.ts";
+import { LineReader } from "../protocol/line-reader.ts";
 import { Op } from "../protocol/op.ts";
 import { REPORT_FIELD, type Report, readReport } from "../protocol/report.ts";
 import { resumableField } from "../protocol/resumable-field.ts";
-import type { CloseReason } from "../sessions/common/close.ts";
+import { GATEWAY } from "../protocol/verbs.ts";
+import { type CloseReason, reasonOfError } from "../sessions/common/close.ts";
+import { aliveAt } from "../sessions/common/keepalive.ts";
 import { Kind } from "../sessions/common/kind.ts";
+import type { Successor } from "../sessions/common/resumable-state.ts";
 import type { Address, Connection } from "../sessions/common/session.ts";
 import type { GatewayLogin } from "../sessions/gateway/admission.ts";
 import { optionsOf } from "../sessions/gateway/options.ts";
@@ -22,9 +26,16 @@ import { isPlain, type ResumableOptions } from "../wan/resumable/options.ts";
 import type { AcceptedSession } from "./accepted-session.ts";
 import type { TunnelConnection } from "./connection.ts";
 import type { Dial } from "./dial.ts";
-import { type Purpose, readGreeting, TUNNEL_FIELD, type TunnelGreeting } from "./greeting.ts";
+import { TunnelFailover } from "./failover.ts";
+import {
+  NOTICE_FIELD,
+  type Purpose,
+  readGreeting,
+  readNotice,
+  TUNNEL_FIELD,
+  type TunnelGreeting,
+} from "./greeting.ts";
 import { lineOf } from "./known-fields.ts";
-import { Resumption } from "./resumption.ts";
 import { TunnelSession } from "./session.ts";
 import type { Sightings } from "./sightings.ts";
 
@@ -33,11 +44,12 @@ import type { Sightings } from "./sightings.ts";
  *  answer. */
 const GREETING_MILLIS = { cluster: 2_000, wan: 8_000 } as const;
 
-export class DialedSession extends TunnelSession {
+/** The opposite socket is paused while more bytes than this are pending outside the queue. Messages then wait
+ *  at their sender, which can still prioritize them. */
+const UNSORTED_BYTES_MAX = 4 * 1024 * 1024;
+
+export class DialedSession extends TunnelSession implements Successor {
   readonly kind = Kind.GatewayOutbound;
-  /** The opposite socket is paused while more bytes than this are pending outside the queue. Messages then
-   *  wait at their sender, which can still prioritize them. */
-  readonly unsortedBytesMax = 4 * 1024 * 1024;
   /** The number of messages that the socket is known to have taken. It grows to `#markedMessages` when the
    *  output is sent up to `#markedPosition`. */
   #takenMessages = 0;
@@ -55,23 +67,40 @@ export class DialedSession extends TunnelSession {
   isOpen = false;
   /** True once the peer has accepted the login, which it shows by sending any line other than -ERR. */
   confirmed = false;
-  /** Dials again while the resumable link has no socket; null without such a link. */
-  resumption: Resumption | null = null;
+  /** Set at the login, on a socket that crosses the WAN. */
+  failover: TunnelFailover | null = null;
+  /** The CONNECT that asks the peer to resume the link on a new socket; null without such a link. */
+  resumeLine: string | null = null;
   /** If set, it gets the peer's further lines, and nothing is passed on. */
   listener: ((op: Op, now: Millis) => void) | null = null;
-  readonly #handshake: DialedHandshake;
+  #handshake: DialedHandshake;
+  /** When the peer last took output that had waited for it, or greeted a probe. */
+  #aliveAt: Millis = 0;
+  #waitingAtPosition = -1;
 
   /** `local`: our end of the socket. */
   constructor(
     socket: Connection,
-    readonly dial: Dial,
-    readonly local: Address,
+    public dial: Dial,
+    public local: Address,
   ) {
     const { tunnel, side } = dial.destination;
     super(socket, tunnel.options, tunnel.host, side);
+    this.#handshake = this.#begin("AwaitingInfo", socket.now + GREETING_MILLIS[side]);
+  }
+
+  #begin(step: DialedStep, deadline: Millis): DialedHandshake {
     this.reader.messageFault = "message-from-acceptor";
     this.reader.lineMax = 4 * UNKNOWN_LINE_BYTES;
-    this.#handshake = new DialedHandshake(this, STEPS, "AwaitingInfo", socket.now + GREETING_MILLIS[side]);
+    return new DialedHandshake(this, STEPS, step, deadline);
+  }
+
+  get unsortedBytesMax(): number {
+    return this.connection?.farEnd?.isPassing === false ? Number.POSITIVE_INFINITY : UNSORTED_BYTES_MAX;
+  }
+
+  override get takesLines(): boolean {
+    return this.closing === null && this.isOpen;
   }
 
   get opposite(): AcceptedSession | null {
@@ -82,20 +111,35 @@ export class DialedSession extends TunnelSession {
     return this.dial.destination.tunnel.unknown;
   }
 
-  /** Identifies the peer process: it is equal for all sockets that lead to that process. */
-  get peerId(): string {
-    return this.peerTunnel?.id ?? this.serverId;
+  /** Whether the other socket leads to the same process. */
+  hasPeerOf(other: DialedSession): boolean {
+    return (this.peerTunnel?.id ?? this.serverId) === (other.peerTunnel?.id ?? other.serverId);
+  }
+
+  get peerName(): string {
+    return this.peerTunnel?.name ?? this.serverName;
+  }
+
+  /** Since when the peer has owed a PONG or room for output, without a sign of life; otherwise NEVER. */
+  get silentSince(): Millis {
+    const owedSince = Math.min(this.connection!.relay!.toAcceptor.owedSince, this.blockedSince);
+    return Math.max(owedSince, this.#aliveAt, aliveAt(this, this.core.now()));
+  }
+
+  /** The peer has greeted a probe, so it is slow and not silent. */
+  provenAlive(now: Millis): void {
+    this.#aliveAt = now;
+    this.failover?.on("Heard", now);
   }
 
   override get deadline(): Millis {
     if (this.closing !== null) return NEVER;
-    return Math.min(this.#handshake.deadline, this.silentAt, this.resumption?.deadline ?? NEVER);
+    return Math.min(this.#handshake.deadline, this.silentAt);
   }
 
   tick(now: Millis): void {
     if (now >= this.#handshake.deadline) this.#handshake.on("Late", now);
     else if (now >= this.silentAt) this.close("Stale Connection", "Stale Connection");
-    else this.resumption?.tick(now);
   }
 
   /** Passes the dialer's CONNECT on. `isOpen` is set at once, or when the resumable link has begun. */
@@ -108,7 +152,7 @@ export class DialedSession extends TunnelSession {
     const isReplaced = url.user !== null || (isOwnLogin && options.user !== null);
     const [user, pass] = loginFor(url, options);
     const isOffered = this.side === "wan" && gatewayInfo(this.greeting!).resumableVersion > 0;
-    const isResumable = isOffered && !isPlain(this.#resumableOptions());
+    const isResumable = isOffered && !isPlain(this.resumableOptions);
     const lineFor = (purpose: Purpose): string =>
       lineOf("CONNECT", fields, {
         ...(isReplaced ? { user, pass: pass ?? "" } : {}),
@@ -116,19 +160,20 @@ export class DialedSession extends TunnelSession {
         ...resumableField(isResumable),
       });
     this.egress.text(lineFor("connect"));
-    if (!isResumable) return this.#handshake.on("Open", now);
-    this.resumption = new Resumption(this, lineFor("resume"));
-    this.continueLink(null);
+    if (this.side === "wan") this.failover ??= new TunnelFailover(this, this.connection!.relay!);
+    this.resumeLine = isResumable ? lineFor("resume") : null;
+    if (isResumable) this.continueLink(null);
+    else this.#handshake.on("Open", now);
   }
 
   /** Switches this socket to resumable framing. It continues the link of `earlier`, or a new one if null. */
   continueLink(earlier: DialedSession | null): void {
-    const options = (): ResumableOptions => this.#resumableOptions();
+    const options = (): ResumableOptions => this.resumableOptions;
     const carries = carriedBy(this.core);
     this.requestResumable({ side: "dialer", id: makeLinkId(this.core.random), earlier, options, carries });
   }
 
-  #resumableOptions(): ResumableOptions {
+  get resumableOptions(): ResumableOptions {
     const { tunnel, name } = this.dial.destination;
     return optionsOf(tunnel.options.resumable, name);
   }
@@ -140,16 +185,67 @@ export class DialedSession extends TunnelSession {
     this.abort = true;
   }
 
-  /** Never called: the reader reports a message on this socket as a fault. */
-  protected onMessage(): void {}
+  // ---- moving to another peer ----
+
+  /** Ends this session at the next flush, and lets `successor` log in on its socket. */
+  giveSocketTo(successor: DialedSession): void {
+    this.hold();
+    this.successor = successor;
+    this.egress.mark();
+  }
+
+  get takesSocket(): boolean {
+    return this.closing === null && this.failover!.state === "Gone";
+  }
+
+  tookSocket(donor: DialedSession, now: Millis): void {
+    const { dial, local, remote, greeting, peerTunnel, serverId, serverName, version } = donor;
+    this.failover!.sent.settle();
+    this.#forgetTransport();
+    dial.destination.moved(this.dial, donor, now);
+    Object.assign(this, { dial, local, remote, greeting, peerTunnel, serverId, serverName, version });
+    Object.assign(this, { report: null, confirmed: false, lastError: "", lastActivity: now });
+    this.#handshake = this.#begin("AwaitingLogin", NEVER);
+    this.failover!.moved(now);
+    this.logIn(this.opposite!.login!, now);
+  }
+
+  override survives(reason: CloseReason, now: Millis): boolean {
+    if (this.closing !== null || !this.failover?.survives(reason, now)) return false;
+    this.#forgetTransport();
+    return true;
+  }
+
+  /** After a close by our own side, a working peer still gets all that it was sent. */
+  override lost(reason: CloseReason, now: Millis): void {
+    const hasFailed = this.connection?.closedBy !== this.opposite || this.disconnectedAt !== NEVER;
+    if (hasFailed && !this.ended) this.failover?.sent.settle();
+    super.lost(reason, now);
+  }
+
+  #forgetTransport(): void {
+    this.reader.drop();
+    this.reader = new LineReader(GATEWAY, this.core);
+    this.resumable = this.held = this.unread = null;
+    this.deferredAt = Number.NEGATIVE_INFINITY;
+    this.isOpen = this.isLoginQueued = false;
+  }
+
+  /** Only a far tunnel sends a message, and only to return it. */
+  protected onMessage(): void {
+    const { takesReturned, sent } = this.failover!;
+    if (!takesReturned || !sent.returned(this.core.frame)) this.closeForFault("message-from-acceptor");
+  }
 
   protected onLine(op: Op, now: Millis): void {
     if (op === Op.Err) return this.closeForError();
     if (op === Op.Broken) return this.closeForFault(this.reader.fault);
     if (this.listener !== null) return this.listener(op, now);
     if (!this.confirmed) this.#handshake.on("Answered", now);
+    if (this.failover?.state === "Doubted" && this.resumable === null) this.failover.on("Heard", now);
+    // A server that stops withdraws the interest of its routes, which is still there for the others.
+    if (this.connection?.farEnd?.isReturning && op !== Op.Pong) return;
     if (this.#handshake.takes(op, now)) return;
-    this.notePing(op, now);
     this.connection!.relay!.passAnswer(op, now);
   }
 
@@ -158,19 +254,34 @@ export class DialedSession extends TunnelSession {
   }
 
   override linkPaused(why: string, now: Millis): void {
-    const wasConnected = this.disconnectedAt === NEVER;
     super.linkPaused(why, now);
-    if (this.closing === null) this.resumption!.lost(why, wasConnected, now);
+    this.failover!.on("Cut", now, why);
+    this.linkRefused(why, now);
+  }
+
+  override linkRefused(why: string, now: Millis): void {
+    this.failover!.notResumed(reasonOfError(why) === "Authentication Failure" ? why : null, now);
   }
 
   override linkResumed(now: Millis): void {
-    this.resumption!.resumed(now);
     super.linkResumed(now);
+    this.failover!.on("Heard", now);
+  }
+
+  override linkOverdue(isOverdue: boolean): void {
+    if (isOverdue) this.failover!.on("Silent", this.core.now());
+    else if (this.failover!.state === "Doubted") this.failover!.on("Heard", this.core.now());
+  }
+
+  override get disconnectedAt(): Millis {
+    return Math.min(super.disconnectedAt, this.failover?.heldSince ?? NEVER);
   }
 
   override flushed(now: Millis): void {
     super.flushed(now);
     const { egress } = this;
+    if (this.#waitingAtPosition >= 0 && egress.sentBytes > this.#waitingAtPosition) this.#aliveAt = now;
+    this.#waitingAtPosition = egress.sendableBytes > 0 ? egress.sentBytes : -1;
     if (egress.sentBytes < this.#markedPosition) return;
     const written = this.counters[Count.OutMessages]!;
     this.#takenMessages = egress.pendingBytes === 0 ? written : this.#markedMessages;
@@ -185,7 +296,7 @@ export class DialedSession extends TunnelSession {
   }
 
   protected onClosing(): void {
-    this.resumption?.cancel();
+    this.failover?.stop();
     this.dial.closed(this, this.core.now());
     this.connection?.closing(this);
   }
@@ -232,20 +343,24 @@ class DialedHandshake extends Handshake<DialedSession, DialedStep, DialedResult>
     const { session } = this;
     session.isOpen = true;
     session.useServerLimits();
-    session.opposite!.resume(now);
+    if (session.resumable !== null && session.peerTunnel !== null) session.reader.messageFault = null;
+    session.connection!.opened(now);
   }
 
-  confirm(): void {
+  confirm(now: Millis): void {
     this.session.confirmed = true;
-    this.session.connection!.confirmed();
+    this.session.connection!.confirmed(now);
   }
 
   passInfo(now: Millis): void {
     const { session } = this;
     const fields = session.readInfo("later");
     if (fields === null) return;
-    if (!fields.has(REPORT_FIELD)) return session.connection!.relay!.passInfo(fields, session.opposite!, now);
-    session.report = readReport(fields.get(REPORT_FIELD), session.dial.remote, session.report);
+    const notice = session.resumable === null ? null : readNotice(fields);
+    if (notice !== null) session.failover!.noticed(notice, now);
+    else if (fields.has(REPORT_FIELD))
+      session.report = readReport(fields.get(REPORT_FIELD), session.dial.remote, session.report);
+    else if (!fields.has(NOTICE_FIELD)) session.connection!.relay!.passInfo(fields, session.opposite!, now);
   }
 
   override timeOut(): void {

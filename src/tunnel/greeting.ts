@@ -18,18 +18,35 @@ export interface TunnelGreeting {
   /** A random id, new with each start of the tunnel. */
   readonly id: string;
   readonly name: string;
+  /** The nats-server behind it is in lame duck mode. */
+  readonly isLeaving: boolean;
+}
+
+/** The field of an INFO by which two tunnels prepare a failover. Only `release` comes from the dialer. */
+export const NOTICE_FIELD = "isthmus_notice";
+const NOTICES = ["leaving", "stalled", "recovered", "stopped", "delivered", "release"] as const;
+export type Notice = (typeof NOTICES)[number];
+
+export function noticeLine(notice: Notice): string {
+  return `INFO ${JSON.stringify({ [NOTICE_FIELD]: notice })}\r\n`;
+}
+
+/** Returns null for an INFO without a notice that this version knows. */
+export function readNotice(info: Fields): Notice | null {
+  return NOTICES.find((notice) => notice === info.get(NOTICE_FIELD)) ?? null;
 }
 
 /** Returns the field for our INFO. */
-export function greetingField({ identity }: TunnelOptions): object {
-  return { [TUNNEL_FIELD]: { id: identity.serverId, name: identity.serverName } };
+export function greetingField({ identity }: TunnelOptions, isLeaving = false): object {
+  const leaving = isLeaving || undefined;
+  return { [TUNNEL_FIELD]: { id: identity.serverId, name: identity.serverName, leaving } };
 }
 
 /** Returns null if the INFO is not from a tunnel. A part of the wrong type counts as empty. */
 export function readGreeting(info: Fields): TunnelGreeting | null {
   if (!info.has(TUNNEL_FIELD)) return null;
-  const { id, name } = Object(info.get(TUNNEL_FIELD));
-  return { id: textOf(id), name: textOf(name) };
+  const { id, name, leaving } = Object(info.get(TUNNEL_FIELD));
+  return { id: textOf(id), name: textOf(name), isLeaving: leaving === true };
 }
 
 /** Returns null if the CONNECT is not from a tunnel. */

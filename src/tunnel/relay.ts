@@ -7,7 +7,7 @@ import { configuredRules, OPEN_RULES, rulesOf } from "../border/rules.ts";
 import { Crossing } from "../border/traffic-meter.ts";
 import type { Millis } from "../lib/clock.ts";
 import { Count } from "../lib/counters.ts";
-import { commandAccount, type Fields, gatewayInfo } from "../protocol/documents.ts";
+import { commandAccount, type Fields, flag, gatewayInfo } from "../protocol/documents.ts";
 import type { Frame } from "../protocol/frame.ts";
 import { Op } from "../protocol/op.ts";
 import { denyWaiting } from "../sessions/gateway/waiting-denied.ts";
@@ -18,9 +18,10 @@ import type { TunnelConnection } from "./connection.ts";
 import { copyLine, copyMessage } from "./copy.ts";
 import type { DialedSession } from "./dialed-session.ts";
 import type { TunnelHost } from "./host.ts";
-import { InterestFilter } from "./interest-filter.ts";
 import { isUnknownCommand, lineOf } from "./known-fields.ts";
+import { Pings } from "./pings.ts";
 import type { TunnelSession } from "./session.ts";
+import { ToldInterest } from "./told-interest.ts";
 
 const CROSSINGS = {
   outbound: { passed: Crossing.Written, denied: Crossing.DeniedOutbound },
@@ -29,10 +30,12 @@ const CROSSINGS = {
 
 export class Relay {
   readonly accounts: TunnelAccounts;
+  readonly interest: ToldInterest;
+  readonly toAcceptor: Pings;
+  readonly toDialer: Pings;
   readonly #host: TunnelHost;
   readonly #tables: Charge;
-  readonly #interest: InterestFilter;
-  /** The id of the system account if Visits reads its messages; otherwise -1. */
+  /** The id of the system account if the messages come from our cluster; otherwise -1. */
   readonly #observed: number;
 
   constructor(
@@ -41,17 +44,21 @@ export class Relay {
     private readonly dialed: DialedSession,
     readonly budget: RegionBudget,
   ) {
-    const { host, visits, options } = connection.tunnel;
+    const { host, interestCache, options } = connection.tunnel;
     this.#host = host;
-    const isFromOwn = visits !== null && connection.direction === "outbound";
-    this.#observed = isFromOwn ? host.accounts.idOf(options.systemAccount) : -1;
+    const isOutbound = connection.direction === "outbound";
+    this.#observed = isOutbound ? host.accounts.idOf(options.systemAccount) : -1;
     // The messages come from the accepted socket's server, so a warning about them names that server.
     const { queue } = dialed.egress;
     if (queue !== null)
       queue.warn = (text) =>
         accepted.log.warn(`${accepted.name} - "${accepted.serverName}": ${text}`, accepted.fields);
     this.#tables = new Charge(budget.tables);
-    this.#interest = new InterestFilter(new Charge(budget.withheld));
+    this.toAcceptor = new Pings(accepted, dialed);
+    this.toDialer = new Pings(dialed, accepted);
+    const place = { region: connection.region, budget, dialer: accepted, names: host.accounts };
+    const isKept = isOutbound && flag(dialed.greeting!, "gateway_iom");
+    this.interest = new ToldInterest(interestCache, place, isKept ? null : "its server is older than 2.9");
     this.accounts = new TunnelAccounts(this.#host.accounts, budget.id, this.#tables, this.#rules());
   }
 
@@ -72,7 +79,7 @@ export class Relay {
   /** Applies the current rules, also to the messages that wait for the region. Returns false if only a new
    *  connection can correct the dialer's interest. */
   reviewRules(now: Millis): boolean {
-    const { accounts, accepted } = this;
+    const { accounts } = this;
     const changes = accounts.setRules(this.#rules());
     if (changes.size === 0) return true;
     const stateOf = (id: number): TunnelAccount => accounts.all.get(id) ?? accounts.all.get(0)!;
@@ -81,9 +88,8 @@ export class Relay {
       (id) => changes.get(stateOf(id)),
       (frame, rule) => stateOf(frame.account).countDenied(rule, frame.queuesTo > frame.queuesFrom, now),
     );
-    const lines = this.#interest.review();
-    if (lines.length > 0 && accepted.closing === null) accepted.egress.bytes(lines);
-    return this.#interest.forgotten.isDisjointFrom(changes);
+    this.interest.rulesChanged();
+    return this.interest.forgotten.isDisjointFrom(changes);
   }
 
   /** @hot */
@@ -98,7 +104,7 @@ export class Relay {
     const crossing = CROSSINGS[direction][rule >= 0 ? "denied" : "passed"];
     this.#host.meter?.count(crossing, region, account.account, frame, 1);
     if (rule >= 0) return account.countDenied(rule, frame.queuesTo > frame.queuesFrom, now);
-    if (account.account === this.#observed) this.connection.tunnel.visits!.observe(frame, now);
+    if (account.account === this.#observed) this.#observe(frame, now);
     account.messages++;
     account.bytes += size;
     account.wireBytes += copyMessage(frame, dialed.egress);
@@ -106,9 +112,19 @@ export class Relay {
     dialed.counters[Count.OutBytes]! += size;
   }
 
+  /** @hot */
+  #observe(frame: Frame, now: Millis): void {
+    const { visits, departures } = this.connection.tunnel;
+    visits?.observe(frame, now);
+    departures.observe(frame, this.accepted.serverId, now);
+  }
+
   /** Passes the line in the frame as it is. */
-  passLine(op: Op, to: TunnelSession): void {
-    if (to.closing === null) copyLine(op, this.#host.frame, to.egress);
+  passLine(op: Op, from: TunnelSession, now: Millis): void {
+    const isFromDialer = from === this.accepted;
+    if (op === Op.Ping) (isFromDialer ? this.toAcceptor : this.toDialer).passPing(now);
+    else if (op === Op.Pong) (isFromDialer ? this.toDialer : this.toAcceptor).passPong(now);
+    else if (from.opposite!.takesLines) copyLine(op, this.#host.frame, from.opposite!.egress);
   }
 
   /** Passes a line from the accepting nats-server to the dialing one. An INFO goes through passInfo()
@@ -118,26 +134,30 @@ export class Relay {
     const { frame } = this.#host;
     if (op === Op.AccountAdd || op === Op.AccountRemove) {
       const account = accounts.named(frame.buf, frame.lineFrom, frame.lineTo);
+      if (!this.interest.accountChanged(account)) return;
       accounts.heard(account, op === Op.AccountAdd ? "A+" : "A-", now);
     } else if (op === Op.Subscribe || op === Op.Unsubscribe) {
       const account = accounts.of(frame.account, frame.buf, frame.accountFrom, frame.accountTo);
       const isAdded = op === Op.Subscribe;
       if (frame.queuesTo === frame.queuesFrom) accounts.heard(account, isAdded ? "RS+" : "RS-", now);
       else if (isAdded) accounts.heard(account, "Queue", now);
-      if (!(isAdded ? this.#interest.added(account, frame) : this.#interest.removed(frame))) return;
+      if (!(isAdded ? this.interest.added(account, frame) : this.interest.removed(account, frame))) return;
     }
-    this.passLine(op, this.accepted);
+    this.passLine(op, this.dialed, now);
   }
 
   /** Passes on the known fields of an INFO. Gossip about a region that the tunnel does not lead to is left
    *  out: the nats-server would dial that region directly. */
   passInfo(fields: Fields, to: TunnelSession, now: Millis): void {
-    if (to.closing !== null || isUnknownCommand(fields)) return;
+    if (!to.takesLines || isUnknownCommand(fields)) return;
     const { tunnel } = this.connection;
     const { gateway, command, commandPayload } = gatewayInfo(fields);
     const name = to === this.accepted && command >= 2 ? commandAccount(commandPayload) : null;
-    if (name !== null)
-      this.accounts.heard(this.accounts.named(name), command === 2 ? "Start" : "Complete", now);
+    if (name !== null) {
+      const [account, event] = [this.accounts.named(name), command === 2 ? "Start" : "Complete"] as const;
+      if (!this.interest.snapshot(account, event)) return;
+      this.accounts.heard(account, event, now);
+    }
     if (!hasAddresses(fields)) return to.egress.text(lineOf("INFO", fields));
     const { direction, destination } = this.connection;
     const isPassed =
@@ -153,7 +173,7 @@ export class Relay {
   /** Frees the relay's state. Call it after the connection has ended and monitoring has taken its counts. */
   clear(): void {
     this.accounts.clear();
-    this.#interest.clear();
+    this.interest.clear();
     this.#tables.clear();
   }
 }

@@ -18,9 +18,8 @@ import type { Sightings } from "./sightings.ts";
  *  because copying them is cheap. */
 const COPIED_LINES = 256;
 
-/** A tunnel closes a connection that has been silent for this long, in case both nats-servers are gone. It
- *  sends no PINGs itself: the nats-servers detect a dead peer with their own PINGs, at least four a
- *  minute. */
+/** A tunnel closes a connection that has been silent for this long, in case both nats-servers are gone. They
+ *  send at least four PINGs a minute. */
 const SILENT_MILLIS: Millis = 300_000;
 
 export abstract class TunnelSession extends ProtocolSession<TunnelHost> {
@@ -46,6 +45,11 @@ export abstract class TunnelSession extends ProtocolSession<TunnelHost> {
     readonly side: Side,
   ) {
     super(connection, options, core, GATEWAY);
+  }
+
+  /** Whether lines of the opposite socket may be written to this one now. */
+  get takesLines(): boolean {
+    return this.closing === null;
   }
 
   override get isLongDistance(): boolean {
@@ -110,13 +114,5 @@ export abstract class TunnelSession extends ProtocolSession<TunnelHost> {
     const text = this.errorText.replace(/^'(.*)'$/, "$1");
     this.lastError = this.peerError = text;
     this.close(reasonOfError(text) ?? "Client Closed");
-  }
-
-  /** Notes a PING or PONG that passes through, to measure the round trip time of each socket. */
-  protected notePing(op: Op, now: Millis): void {
-    if (op === Op.Pong) this.keepalive.pong(now);
-    if (op !== Op.Ping) return;
-    this.opposite?.keepalive.asked();
-    this.opposite?.keepalive.sent();
   }
 }

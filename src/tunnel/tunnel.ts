@@ -19,7 +19,9 @@ import { Destination } from "./destination.ts";
 import type { Dial } from "./dial.ts";
 import { DialedSession } from "./dialed-session.ts";
 import { Directory } from "./directory.ts";
+import { Departures } from "./far-end.ts";
 import type { TunnelHost } from "./host.ts";
+import { TunnelInterestCache } from "./interest-cache.ts";
 import { hopAddress } from "./loopback.ts";
 import type { TunnelOptions } from "./options.ts";
 import { RateShares } from "./rate-shares.ts";
@@ -44,6 +46,8 @@ export class Tunnel {
     this.host.world.log.warn(`${peer} - This version does not know ${part}, and leaves it out (logged once)`),
   );
   readonly budgets: RegionBudgets;
+  readonly interestCache: TunnelInterestCache;
+  readonly departures = new Departures(this);
   /** Called for each connection that was ready and has ended, while it still has its counts. */
   onEnded: (connection: TunnelConnection, now: Millis) => void = () => {};
   readonly #rateShares = new RateShares();
@@ -64,6 +68,7 @@ export class Tunnel {
       () => this.#budgetUsers(),
       host.refusals,
     );
+    this.interestCache = new TunnelInterestCache(host);
     this.visits = options.hop && new Visits(this, options.hop);
     this.#applyOptions();
   }
@@ -126,9 +131,12 @@ export class Tunnel {
     for (const region of this.regions.values()) this.reviewPort(region);
   }
 
+  /** Closes all sockets. Those of a connection that moves close a round trip later. */
   stop(): void {
     this.#isStarted = false;
     for (const destination of this.#destinations) destination.stop();
+    for (const connection of this.connections) connection.stop(this.host.now());
+    for (const session of this.#dialed) if (session.connection === null) session.close("Server Shutdown");
   }
 
   get #destinations(): Destination[] {
@@ -160,6 +168,7 @@ export class Tunnel {
       this.#divideRate(region.name, now);
       if (this.visits !== null) this.reviewPort(region);
     }
+    this.interestCache.tick();
     this.budgets.tick(now);
   }
 

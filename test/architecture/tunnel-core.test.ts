@@ -12,7 +12,6 @@ const OF_ROUTER = [
   /^src\/server\/auth\/(logins|configured-users)\.ts$/,
   /^src\/routing\/(forward|propagate)\.ts$/,
   /^src\/routing\/fast-path\//,
-  /^src\/interest\/store\.ts$/,
   /^src\/sidecar\//,
 ];
 

@@ -17,6 +17,7 @@ export interface Mutation {
 }
 
 const DELIVERY = "test/interop/delivery/delivery.test.ts";
+const FAILOVER = "test/simulation/tunnel/failover/failover.test.ts";
 const SAME_BYTES = "test/interop/tunnel/same-bytes.test.ts";
 const SAME_OUTCOMES = "test/interop/tunnel/same-outcomes.test.ts";
 
@@ -166,9 +167,9 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     what: "a tunnel passes the interest in denied subjects",
-    file: "src/tunnel/interest-filter.ts",
-    from: "if (!isWithheld && frame.queuesTo === frame.queuesFrom) return true;",
-    to: "if (frame.queuesTo === frame.queuesFrom) return true;",
+    file: "src/tunnel/told-interest.ts",
+    from: "const isCorrectable = isGroup || !isAllowed;",
+    to: "const isCorrectable = isGroup;",
     tests: ["test/tunnel/relay.test.ts", "is withheld"],
   },
   {
@@ -193,10 +194,10 @@ export const MUTATIONS: readonly Mutation[] = [
     tests: [SAME_BYTES, "large messages"],
   },
   {
-    what: "a tunnel loses the end of a plain subscription while there is a queue group",
-    file: "src/tunnel/interest-filter.ts",
-    from: "if (entry === undefined) return true;",
-    to: "if (entry === undefined) return false;",
+    what: "a tunnel loses the end of a plain subscription",
+    file: "src/tunnel/told-interest.ts",
+    from: "    return isTold;\n  }\n\n  /** The start",
+    to: "    return isTold && frame.queuesTo > frame.queuesFrom;\n  }\n\n  /** The start",
     tests: [SAME_BYTES, "odd subjects"],
   },
   {
@@ -205,6 +206,27 @@ export const MUTATIONS: readonly Mutation[] = [
     from: 'int32: "proto port',
     to: 'int32: "port',
     tests: [SAME_BYTES, "handshake"],
+  },
+  {
+    what: "returned messages are sent again in the wrong order",
+    file: "src/tunnel/sent-messages.ts",
+    from: "[...this.#returned, ",
+    to: "[...this.#returned.reverse(), ",
+    tests: [FAILOVER, "in seed [1-7]$"],
+  },
+  {
+    what: "after a move, interest that the new server does not have stays",
+    file: "src/tunnel/told-interest.ts",
+    from: "this.#hasBegunAll = true;",
+    to: "",
+    tests: [FAILOVER, "in seed [1-9]$"],
+  },
+  {
+    what: "the PINGs that were under way at a move get no PONG",
+    file: "src/tunnel/pings.ts",
+    from: "i < this.#expected;",
+    to: "i < 0;",
+    tests: [FAILOVER, "in seed [1-7]$"],
   },
   ...onFullLink(
     {

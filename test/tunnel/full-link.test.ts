@@ -42,7 +42,10 @@ describe("without configuration", () => {
     world.pass(300);
     expect(acceptor.messages).toEqual(["PAY request"]);
     world.pass(9_000);
-    expect(acceptor.lines.at(-1)).toMatchObject({ rest: "APP large 8000000", size: 8_000_000 });
+    expect(acceptor.lines.findLast(({ size }) => size >= 0)).toMatchObject({
+      rest: "APP large 8000000",
+      size: 8_000_000,
+    });
   });
 
   test("accounts share the link in bytes, whatever the sizes of their messages", () => {

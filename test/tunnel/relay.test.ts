@@ -128,10 +128,11 @@ describe.each(["sending", "receiving"])("rules at the %s tunnel", (side) => {
     world.pass(1_000);
     tunnel.reload({ entry: { budget, accounts: { APP: { deny: ["old.>"] }, OTHER: {} } } });
     world.pass(100);
-    expect(dialer.isClosed).toBe(false);
+    expect(acceptor.isClosed).toBe(false);
     tunnel.reload({ entry: { budget } });
     world.pass(1_000);
-    expect(dialer.isClosed).toBe(true);
+    // If the far tunnel closes, the near one logs in again, and so gets all interest anew.
+    expect([acceptor.isClosed, dialer.isClosed]).toEqual([true, side === "sending"]);
   });
 });
 

@@ -183,6 +183,7 @@ export class Tunneled extends World {
       this.accepted[name].push(peer);
       peer.send(infoLine({ gateway: name, urls: [`${name}:${CLUSTER_PORT}`] }));
       peer.onLine = ({ verb, rest }) => {
+        if (verb === "PING") peer.send("PONG\r\n");
         if (verb !== "CONNECT") return;
         if (JSON.parse(rest).pass === LOGIN.pass) return peer.send("PING\r\n");
         peer.send("-ERR 'Authorization Violation'\r\n");

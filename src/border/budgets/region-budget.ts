@@ -48,6 +48,8 @@ export const INTEREST_KEY = "gateway.budget.interest";
 const CONNECTIONS_PART = 1 / 2;
 const TABLES_PART = 1 / 16;
 const WITHHELD_PART = 1 / 16;
+/** A tunnel, which routes nothing, has this further fraction for its copy of the region's interest. */
+const CACHED_PART = 1 / 4;
 /** The fraction for our messages that wait on one connection to the region. With the default budget under an
  *  allow list, that is 32 MiB: as much as a JetStream consumer may send before it waits for flow control. */
 export const PENDING_PART = 1 / 4;
@@ -82,6 +84,8 @@ export class RegionBudget {
   /** Denied interest, which is kept only in case the rules change. It has its own allowance, so that it takes
    *  no room from allowed interest. */
   readonly withheld = new Allowance();
+  /** The plain interest that a tunnel has passed to its nats-servers. */
+  readonly cached = new Allowance();
   readonly usualInterest = new Allowance();
   readonly longInterest = new Allowance();
   /** Messages that wait for room, the oldest first. */
@@ -114,6 +118,7 @@ export class RegionBudget {
     this.#contexts.max = memoryBytes * CONTEXTS_PART;
     this.tables.max = memoryBytes * TABLES_PART;
     this.withheld.max = memoryBytes * WITHHELD_PART;
+    this.cached.max = memoryBytes * CACHED_PART;
     this.longInterest.max = interestBytes * LONG_PART;
     this.usualInterest.max = interestBytes - this.longInterest.max;
     this.admitWaiting();

@@ -58,7 +58,7 @@ const PAGES = 44;
 const PAGES_MAX = 65_536;
 
 export class InterestMemory {
-  /** Compiled for the first store, so that a tunnel, which has none, runs without WebAssembly. */
+  /** Compiled for the first store, so that a command without one starts sooner. */
   static #module: WebAssembly.Module | null = null;
   /** Two views of the whole memory, replaced when it grows. */
   words: Int32Array<ArrayBuffer>;

@@ -17,6 +17,7 @@ const LISTED_MILLIS: Millis = 5 * 60_000;
 const NORMAL_REASONS: ReadonlySet<CloseReason> = new Set([
   "Client Closed",
   "Server Shutdown",
+  "Released",
   "Configuration Changed",
 ]);
 
@@ -61,7 +62,7 @@ export function recentlyResumed({ core }: MonitorSource): JsonObject[] {
     let broken: string | null = null;
     for (const { at, what, why } of remote.history.toArray()) {
       if (at < from) continue;
-      if (what === "resumed" && broken !== null) {
+      if ((what === "resumed" || what === "moved") && broken !== null) {
         count++;
         reason = broken;
         last = timeText(core.world.clock, at);

@@ -127,7 +127,7 @@ export abstract class LinkInput {
     this.#clear(session.isLowPriority);
     if (this.closeReason !== null) return this.close(this.closeReason);
     this.transport.resume?.();
-    if (session.wantsTls || session.resumable?.request) this.flush();
+    if (session.wantsTls || session.resumable?.request || session.successor !== null) this.flush();
   }
 
   /** Processes all deferred input at once. */

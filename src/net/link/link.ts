@@ -49,6 +49,8 @@ export class Link extends LinkInput {
   /** Begins the resumable link that the session requested; null: not supported by this transport. */
   startResumable: (() => void) | null = null;
   carried: Carried | null = null;
+  /** For a session that outlives its transport; see moves.ts. Set by the driver. */
+  moves: { park(session: Session): void; passOn(link: Link): void } | null = null;
   /** Set between startTls() and secured(), while nothing may be written. */
   #isSecuring = false;
 
@@ -89,7 +91,7 @@ export class Link extends LinkInput {
   #isSlow(session: Session): boolean {
     const { egress } = session;
     const compresses = egress.isEncoded || this.transport.chunkBytes !== undefined;
-    const isLarge = egress.pendingBytes > (compresses ? QUICK_COMPRESSED_BYTES : QUICK_BYTES);
+    const isLarge = egress.sendableBytes > (compresses ? QUICK_COMPRESSED_BYTES : QUICK_BYTES);
     return isLarge || Boolean(session.resumable?.request) || !session.isSnapshotSent;
   }
 
@@ -123,7 +125,8 @@ export class Link extends LinkInput {
     session.isLoginQueued &&= this.hasDeferredInput || this.isOutputQueued;
     session.flushed(now);
     if (session.closing !== null && (session.abort || egress.pendingBytes === 0)) this.#end();
-    else if (egress.pendingBytes > 0 || this.hasDeferredInput) return;
+    else if (egress.sendableBytes > 0 || this.hasDeferredInput) return;
+    else if (session.successor !== null) this.moves!.passOn(this);
     else if (session.wantsTls) this.#secure();
     else if (session.resumable?.request) this.#startResumable();
   }
@@ -135,7 +138,7 @@ export class Link extends LinkInput {
     const offered = transport.chunkBytes ?? (isTls && egress.queue !== null ? OFFERED_BYTES_MAX : Infinity);
     if (egress.queue !== null) egress.queue.begun.bytesMax = transport.unfinishedBytesMax ?? 0;
     for (let progress = false; ; progress = true) {
-      if (progress && this.outputBudget?.isOver && egress.pendingBytes > 0) {
+      if (progress && this.outputBudget?.isOver && egress.sendableBytes > 0) {
         this.outputBudget.queue(this.#flushNow, region);
         return true;
       }
@@ -173,9 +176,15 @@ export class Link extends LinkInput {
     }
     if (session !== null) this.readLast(session);
     this.isClosed = true;
-    this.attempt(() => session?.lost(reason, this.clock.now()));
+    this.attempt(() => session && this.#part(session, reason));
     this.transport.terminate();
     this.carried?.disconnected(reason);
+  }
+
+  #part(session: Session, reason: CloseReason): void {
+    if (!session.survives(reason, this.clock.now())) return session.lost(reason, this.clock.now());
+    this.session = null;
+    this.moves!.park(session);
   }
 
   #startResumable(): void {

@@ -38,6 +38,7 @@ export type CloseReason =
   | "Duplicate Remote LeafNode Connection"
   | "Minimum Version Required"
   | "Not Resumed"
+  | "Released"
   | "Over Budget"
   | "Destination Down"
   | "Internal Error"

@@ -7,7 +7,9 @@ import type { Arena, ArenaBlock } from "../../lib/arena.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { Encoder } from "../../lib/encoder.ts";
-import type { FlowQueue, PartWriter } from "../../wan/flows/flow-queue.ts";
+import type { FlowQueue } from "../../wan/flows/flow-queue.ts";
+import type { PartWriter } from "../../wan/flows/part.ts";
+import { EncodedOutput } from "./encoded-output.ts";
 
 const NOTHING = new Uint8Array(0);
 /** The size of a new block is this multiple of the bytes written since the buffer was last empty. */
@@ -67,11 +69,8 @@ export class Egress implements ArenaBlock {
   #quietAt = 0;
   #burstBytes = 0;
 
-  #encoder: Encoder | null = null;
-  /** Encoded blocks, if there is an encoder. */
-  readonly #encoded: ArenaBlock[] = [];
-  /** The number of bytes that the blocks in `#encoded` had before encoding. */
-  #encodedOf = 0;
+  /** null without an encoder. */
+  #encoded: EncodedOutput | null = null;
 
   /** Gets whole lines with their payloads as they are written, before encoding; null for none. */
   #observer: ((lines: Uint8Array) => void) | null = null;
@@ -102,13 +101,38 @@ export class Egress implements ArenaBlock {
     return this.#unsortedBytes + (this.queue?.lineBytes ?? 0);
   }
 
+  /** The pending bytes, without the messages that are held. */
+  get sendableBytes(): number {
+    return this.queue?.isHeld ? this.bytesBeforeLines : this.pendingBytes;
+  }
+
+  /** While messages are held, only protocol lines are sent, and what the transport may have begun. */
+  holdMessages(isHeld: boolean): void {
+    this.sort(this.queue!);
+    this.queue!.isHeld = isHeld;
+    this.mark();
+  }
+
+  /** Removes the output that is not in the queue, and returns it from the start of a line. The transport has
+   *  taken or may have taken its first `begunBytes`. Not for encoded output. */
+  takeUnsorted(): { readonly lines: Uint8Array; readonly begunBytes: number } {
+    this.#seal();
+    const blocks = this.#sealed.splice(0);
+    const lines = Buffer.concat(blocks.map((block) => block.buf.subarray(startOf(block), block.to)));
+    const begunBytes = lines.length - this.#sealedBytes + this.begunBytesMax;
+    for (const block of blocks) this.arena.release(block);
+    this.#sealedBytes = this.#lineEnd = 0;
+    this.#isFirstFixed = false;
+    return { lines, begunBytes };
+  }
+
   /** Whether the transport has taken all output, except what waits in the queue. */
   get isTakenUpToQueue(): boolean {
     return this.#unsortedBytes === 0;
   }
 
   get #unsortedBytes(): number {
-    return this.#encodedOf + this.#sealedBytes + (this.to - this.from);
+    return (this.#encoded?.plainBytes ?? 0) + this.#sealedBytes + (this.to - this.from);
   }
 
   /** The number of bytes ever written, which is the position in the stream. */
@@ -170,24 +194,21 @@ export class Egress implements ArenaBlock {
   }
 
   get isEncoded(): boolean {
-    return this.#encoder !== null;
+    return this.#encoded !== null;
   }
 
   /** Encodes everything that is written from now on. Pending bytes are sent unchanged. */
   encodeWith(encoder: Encoder): void {
     this.#seal();
-    for (const block of this.#sealed) this.#encoded.push(block);
-    this.#sealed.length = 0;
-    this.#encodedOf += this.#sealedBytes;
+    this.#encoded = new EncodedOutput(this.arena, encoder, this.#sealed.splice(0), this.#sealedBytes);
     this.#sealedBytes = 0;
-    this.#encoder = encoder;
   }
 
   /** Returns the next bytes for the transport; null if there are none. If the transport is not ready for more
    *  (`isReady`), nothing is taken from the queue, because a more urgent message may still arrive. */
   head(isReady = true): ArenaBlock | null {
     if (this.queue !== null) this.#useQueue(this.queue, isReady);
-    if (this.#encoder !== null) return this.#encodedHead(this.#encoder);
+    if (this.#encoded !== null) return this.#encodedHead(this.#encoded);
     const sealed = this.#sealed[0];
     if (sealed !== undefined) return sealed;
     return this.to > this.from ? this : null;
@@ -197,7 +218,10 @@ export class Egress implements ArenaBlock {
   consumed(count: number): void {
     this.wireBytes += count;
     if (this.queue !== null && this.queue.bytes > 0) this.queue.moves();
-    if (this.#encoder !== null) return this.#encodedConsumed(count);
+    if (this.#encoded !== null) {
+      this.sentBytes += this.#encoded.consumed(count);
+      return this.#updateFull();
+    }
     this.sentBytes += count;
     const sealed = this.#sealed[0];
     const block = sealed ?? this;
@@ -235,14 +259,13 @@ export class Egress implements ArenaBlock {
     if (this.queue !== null && this.pendingBytes > 0) {
       this.sort(this.queue);
       const [first] = this.#sealed;
-      if (first !== undefined && this.#encoder === null)
+      if (first !== undefined && this.#encoded === null)
         this.queue.add(first.buf, this.queue.lineFrom(first.buf, startOf(first), first.from), first.to);
       this.queue.close();
     }
     for (const block of this.#sealed) this.arena.release(block);
-    for (const block of this.#encoded) this.arena.release(block);
-    this.#sealed.length = this.#encoded.length = 0;
-    this.#sealedBytes = this.#encodedOf = 0;
+    this.#encoded?.clear();
+    this.#sealed.length = this.#sealedBytes = 0;
     this.arena.release(this);
     this.#close();
   }
@@ -258,7 +281,7 @@ export class Egress implements ArenaBlock {
   #useQueue(queue: FlowQueue, isReady: boolean): void {
     const isLarge = this.#largestBytes > UNSORTED_MESSAGE_BYTES && queue.begun.isLarge(this.#largestBytes);
     this.#largestBytes = 0;
-    if (queue.bytes === 0 && !isLarge) {
+    if (queue.bytes === 0 && !isLarge && !queue.isHeld) {
       if (this.#unsortedBytes === 0) return;
       this.#updateFull();
       const now = queue.host.now();
@@ -269,7 +292,7 @@ export class Egress implements ArenaBlock {
       if (now - this.#seenAt < UNSORTED_MILLIS) return;
     }
     this.sort(queue);
-    if (this.#sealed.length + this.#encoded.length > 0 || !isReady) return;
+    if (this.#sealed.length + (this.#encoded?.blocks.length ?? 0) > 0 || !isReady) return;
     const buf = queue.next();
     if (buf === null) return;
     this.#sealed.push({ buf, base: -1, from: 0, to: buf.length, limit: buf.length });
@@ -292,8 +315,8 @@ export class Egress implements ArenaBlock {
   sort(queue: FlowQueue): void {
     if (this.to > this.from) this.#seal();
     // While messages wait in the queue, the transport is offered nothing else.
-    const isOffered = this.#sealed.length > 0 && this.#encoder === null && queue.bytes === 0;
-    if (isOffered) this.#fixFirst(queue, this.#sealed[0]!);
+    const isOffered = this.#sealed.length > 0 && this.#encoded === null && queue.bytes === 0;
+    if (isOffered && !queue.isHeld) this.#fixFirst(queue, this.#sealed[0]!);
     const kept = this.#isFirstFixed ? 1 : 0;
     for (let i = kept; i < this.#sealed.length; i++) {
       const block = this.#sealed[i]!;
@@ -342,39 +365,19 @@ export class Egress implements ArenaBlock {
 
   /** Encodes the next block only after the previous one is sent. The open block grows meanwhile, and larger
    *  chunks compress better; also, protocol lines can still overtake output that is not encoded yet. */
-  #encodedHead(encoder: Encoder): ArenaBlock | null {
-    const waiting = this.#encoded[0];
+  #encodedHead(encoded: EncodedOutput): ArenaBlock | null {
+    const waiting = encoded.blocks[0];
     if (waiting !== undefined) return waiting;
     if (this.#sealed.length === 0) {
       if (this.to === this.from) return null;
       this.#seal();
     }
     const block = this.#sealed[0]!;
-    const bytes = Math.min(block.to - block.from, encoder.chunkBytes);
-    const out: ArenaBlock = { buf: NOTHING, base: -1, from: 0, to: 0, limit: 0 };
-    const most = encoder.maxBytes(bytes);
-    this.arena.acquire(out, most, most);
-    out.to = encoder.encode(block.buf, block.from, block.from + bytes, out.buf, out.from);
-    block.from += bytes;
+    const out = encoded.encode(block);
     if (block.from < block.to) this.#isFirstFixed = true;
     else this.arena.release(this.#unseal());
-    this.#encoded.push(out);
-    this.#encodedOf = bytes;
-    this.#sealedBytes -= bytes;
+    this.#sealedBytes -= encoded.plainBytes;
     return out;
-  }
-
-  #encodedConsumed(count: number): void {
-    const block = this.#encoded[0]!;
-    block.from += count;
-    if (block.from === block.to) {
-      this.arena.release(block);
-      this.#encoded.shift();
-    }
-    if (this.#encoded.length > 0) return;
-    this.sentBytes += this.#encodedOf;
-    this.#encodedOf = 0;
-    this.#updateFull();
   }
 
   #grow(size: number): void {

@@ -29,7 +29,7 @@ import { type Connection, type PingOptions, Session } from "./session.ts";
 const FAST_SHIFT = 8;
 
 export abstract class ProtocolSession<Core extends SessionBase = SessionCore> extends Session {
-  override readonly reader: LineReader;
+  override reader: LineReader;
   readonly #fastPathBackoff = new FastPathBackoff();
   #hasLoggedInvalid = false;
 

@@ -20,6 +20,12 @@ export class ResumableState {
   constructor(public request: ResumableRequest | null = null) {}
 }
 
+/** A session that can give up its transport for the socket of another one; see net/moves.ts. */
+export interface Successor extends Session {
+  readonly takesSocket: boolean;
+  tookSocket(donor: Session, now: Millis): void;
+}
+
 /** How the resumable link begins. */
 export type ResumableRequest = {
   /** Returns the current options, which a reload may change. */
@@ -48,5 +54,7 @@ export type ResumableRequest = {
       readonly login?: string;
       /** Whether the login may have this many links, counting the new one. */
       readonly admits?: (links: number) => boolean;
+      /** The peer may go on at another server if this process freezes. */
+      readonly mayBeAbandoned?: boolean;
     }
 );

@@ -16,7 +16,7 @@ import { aliveAt, Keepalive } from "./keepalive.ts";
 import { KIND_WORDS, Kind } from "./kind.ts";
 import type { Observer } from "./observer.ts";
 import { PendingAge } from "./pending-age.ts";
-import type { ResumableState } from "./resumable-state.ts";
+import type { ResumableState, Successor } from "./resumable-state.ts";
 import { RoutedReplies } from "./routed-replies.ts";
 import type { CertificateNames, SessionTransport } from "./transport.ts";
 
@@ -51,7 +51,7 @@ export abstract class Session {
   abstract readonly label: string;
   readonly id: number;
   readonly egress: Egress;
-  readonly remote: Address;
+  remote: Address;
   readonly transport: SessionTransport;
   readonly log: Log;
   readonly counters = makeCounters();
@@ -82,6 +82,8 @@ export abstract class Session {
   /** The session is no longer needed. Usually it has passed its connection to an earlier session, whose
    *  resumable link continues on that connection. */
   isReplaced = false;
+  /** The session that gets this one's socket at the next flush. */
+  successor: Successor | null = null;
   /** Age of the oldest pending byte. */
   readonly pendingAge = new PendingAge();
   /** Stalls and bottlenecks of the connection. Only measured for gateways and leaf nodes. */
@@ -233,6 +235,11 @@ export abstract class Session {
     this.#tooLargeSeen = this.counters[Count.TooLarge]!;
     const said = this.egress.queue?.drops.lossPeriod.update(now) ?? null;
     if (said !== null) this.log.warn(`${this.name} - ${said}`, { ...this.fields, reason: "Link Too Slow" });
+  }
+
+  /** The transport is closed. Returns true to stay without one, instead of lost(). */
+  survives(_reason: CloseReason, _now: Millis): boolean {
+    return false;
   }
 
   /** The transport is closed. The driver calls it once, even if the session requested the close. */

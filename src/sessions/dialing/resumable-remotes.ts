@@ -18,7 +18,7 @@ import { Remote, Remotes } from "./remotes.ts";
 /** An entry in the history of a remote, for monitoring. */
 export interface RemoteEvent {
   readonly at: Millis;
-  readonly what: "connected" | "standby" | "closed" | "dial failed" | "paused" | "resumed";
+  readonly what: "connected" | "standby" | "closed" | "dial failed" | "paused" | "resumed" | "moved";
   readonly why: string;
 }
 

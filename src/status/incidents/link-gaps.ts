@@ -151,7 +151,7 @@ export class LinkGaps {
   #tunneledEnded(accepted: AcceptedSession, now: Millis): void {
     const { closing, connection, serverId } = accepted;
     const { region: about, closedBy, tunnel } = connection;
-    if (!tunnel.regions.has(about)) return;
+    if (!tunnel.regions.has(about) || closing === "Released") return;
     this.#redials.expect(about, serverId, now);
     if (closing === "Server Shutdown") this.log.add({ about, cause: "stop", at: now });
     else if (closedBy !== accepted || !BY_PEER.has(closing!)) this.#disconnected(connection.wan!, [], now);

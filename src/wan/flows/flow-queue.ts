@@ -10,12 +10,12 @@ import { MESSAGE_OVERHEAD_BYTES } from "./backlog-bound.ts";
 import { Batch } from "./batch.ts";
 import { BegunMessages } from "./begun-messages.ts";
 import { Drops } from "./drops.ts";
-import type { BegunMessage, Flow } from "./flow.ts";
+import { type BegunMessage, type Flow, inOrderOfArrival } from "./flow.ts";
 import type { FlowHost } from "./host.ts";
 import { Lane, largestOf } from "./lane.ts";
 import type { LossCause } from "./losses.ts";
 import type { LinkOptions } from "./options.ts";
-import type { MessagePart } from "./part.ts";
+import type { PartWriter } from "./part.ts";
 import { Publisher } from "./publisher.ts";
 import type { WaitingAccount } from "./scheduler.ts";
 import { SortedMessages, type Warn } from "./sorted-messages.ts";
@@ -24,10 +24,6 @@ import { WrittenLine } from "./written-line.ts";
 
 /** A longer time in which the transport takes nothing is a stall. */
 const STALL_MILLIS: Millis = 2_000;
-
-export interface PartWriter {
-  writePart?(part: MessagePart): void;
-}
 
 type IsDenied = (buf: Uint8Array, at: number) => boolean;
 
@@ -47,6 +43,8 @@ export class FlowQueue {
   account = 0;
   /** Send protocol lines after the messages: the last line is the error with which the connection closes. */
   linesLast = false;
+  /** Messages wait, whatever room the transport has. */
+  isHeld = false;
   /** Bytes a second that the driver lets the socket send; 0: no limit. */
   rateMax = 0;
   /** Writes a warning to the log, with the name of the peer. */
@@ -62,8 +60,7 @@ export class FlowQueue {
   readonly #line = new WrittenLine();
   readonly #publisher: Publisher;
   readonly #batch = new Batch();
-  /** The sequence number of the last message. */
-  #number = 0;
+  #lastNumber = 0;
   /** When the transport last took bytes, and when it last did so after a stall. */
   #movedAt: Millis = 0;
   #stallEndedAt: Millis = 0;
@@ -140,10 +137,30 @@ export class FlowQueue {
     this.rateMax = options.rateMax ?? 0;
     const isSame = isDeepStrictEqual([lanes, weights], [options.lanes, options.weights]);
     if (isDenied === undefined && this.#lanes.length > 0 && isSame) return;
-    const flows = this.#flows;
     this.#leftOver = [...this.begun.all];
-    this.#lanes = options.lanes.map((lane) => new Lane(lane));
+    this.#sortAgain([], isDenied);
+  }
+
+  /** Prepares for a new peer: drops the protocol lines, and puts these messages, and then the begun ones,
+   *  before those that wait. */
+  putBack(messages: readonly Uint8Array[]): void {
+    this.bytes -= this.#lines.bytes;
+    this.#lines.dropAll();
+    const begun = [...this.begun.all].sort((one, other) => one.number - other.number);
+    for (const { sentBytes } of begun) this.bytes += sentBytes;
+    for (const { message } of begun) this.#count(-1, -message.length);
+    this.#leftOver = [];
+    const first = [...messages, ...begun.map(({ message }) => message)];
+    if (first.length > 0) this.#sortAgain(first);
+    for (const each of begun) this.begun.end(each);
+  }
+
+  #sortAgain(first: readonly Uint8Array[], isDenied?: IsDenied): void {
+    const flows = this.#flows;
+    const since = flows.reduce((least, { nextSince }) => Math.min(least, nextSince), this.host.now());
+    this.#lanes = this.options.lanes.map((lane) => new Lane(lane));
     this.#reset();
+    for (const message of first) this.#addSince(message, 0, message.length, since);
     for (const flow of inOrderOfArrival(flows)) {
       const { nextSince, nextBytes } = flow;
       const { buf, at } = flow.locate("oldest");
@@ -210,7 +227,7 @@ export class FlowQueue {
     publisher.read(buf, this.#line, this.account);
     this.#count(1, size);
     this.isLastImported = publisher.account !== publisher.wireAccount;
-    this.lastFlow = this.#sorted.add(publisher, buf, size, ++this.#number, since);
+    this.lastFlow = this.#sorted.add(publisher, buf, size, ++this.#lastNumber, since);
     return this.lastFlow;
   }
 
@@ -240,9 +257,9 @@ export class FlowQueue {
   /** Returns the next whole lines and messages to send, which stay valid until the next call. Returns null if
    *  nothing waits, or if sendPart() is due. */
   next(): Uint8Array | null {
-    this.moves();
+    if (!this.isHeld) this.moves();
     let to = this.linesLast ? 0 : this.#takeLines(0);
-    to = this.#takeMessages(to);
+    if (!this.isHeld) to = this.#takeMessages(to);
     if (this.linesLast && this.#messages === 0) to = this.#takeLines(to);
     this.#batch.followRate(to, this.#movedAt);
     return to === 0 ? null : this.#batch.buf.subarray(0, to);
@@ -276,7 +293,7 @@ export class FlowQueue {
   /** Sends the next part of a large message, and returns its bytes; 0 if no message waits. Call it only when
    *  next() has just returned null. */
   sendPart(transport: PartWriter): number {
-    if (this.#messages === 0) return 0;
+    if (this.#messages === 0 || this.isHeld) return 0;
     const isLeftOver = this.#leftOver.length > 0;
     const begun = this.#leftOver[0] ?? this.#begunOf(this.#sorted.scheduler.next());
     const { flow, channel, message, sentBytes: from } = begun;
@@ -380,18 +397,4 @@ export class FlowQueue {
     this.#lanes = this.#lanes.map((lane) => new Lane(lane.options));
     this.#reset();
   }
-}
-
-/** Yields for each message of the flows, oldest first, the flow that has it. */
-function* inOrderOfArrival(flows: readonly Flow[]): Iterable<Flow> {
-  const first = flows.reduce(
-    (least, { nextNumber }) => Math.min(least, nextNumber),
-    Number.POSITIVE_INFINITY,
-  );
-  // Each key holds the message's number and its flow's index, so that a typed array can sort them.
-  const keys = new Float64Array(flows.reduce((sum, { count }) => sum + count, 0));
-  let at = 0;
-  for (const [index, flow] of flows.entries())
-    for (let i = 0; i < flow.count; i++) keys[at++] = (flow.numberAt(i) - first) * flows.length + index;
-  for (const key of keys.sort()) yield flows[key % flows.length]!;
 }

@@ -3,7 +3,7 @@
 import type { Millis } from "../../lib/clock.ts";
 
 /** max_age: waited too long. max_pending: too many bytes waited. closed: still waited when the connection
- *  ended. unconfirmed: sent, but not acknowledged when the resumable link ended; some may have arrived. */
+ *  ended. unconfirmed: sent, but not acknowledged when the peer was given up; some may have arrived. */
 export type LossCause = "max_age" | "max_pending" | "closed" | "unconfirmed";
 
 export interface Loss {
@@ -22,6 +22,8 @@ export class Losses {
   readonly #counts = new Map<string, Loss>();
   /** Number of dropped messages. */
   messages = 0;
+  /** How many of them were too old, or too many. */
+  forSlowness = 0;
   /** When the last message was dropped. */
   lastAt: Millis = Number.NEGATIVE_INFINITY;
 
@@ -29,6 +31,7 @@ export class Losses {
   add(count: Loss, messages: number, bytes: number, now: Millis): void {
     this.lastAt = Math.max(this.lastAt, now);
     this.messages += messages;
+    if (count.cause === "max_age" || count.cause === "max_pending") this.forSlowness += messages;
     count.messages += messages;
     count.bytes += bytes;
   }
@@ -77,12 +80,12 @@ export class LossPeriod {
 
   /** Messages lost in this period. */
   get messages(): number {
-    return this.since === null ? 0 : this.losses.messages - this.#before;
+    return this.since === null ? 0 : this.losses.forSlowness - this.#before;
   }
 
   /** Must be called several times a second. Returns a log line when a period begins or ends, else null. */
   update(now: Millis): string | null {
-    const { messages } = this.losses;
+    const messages = this.losses.forSlowness;
     if (messages > this.#seen) {
       const before = this.#seen;
       this.#seen = messages;

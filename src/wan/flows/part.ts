@@ -11,3 +11,7 @@ export interface MessagePart {
   readonly from: number;
   readonly to: number;
 }
+
+export interface PartWriter {
+  writePart?(part: MessagePart): void;
+}

@@ -11,6 +11,7 @@ import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import type { Sites } from "../../lab/topology/wan-world.ts";
 import { Flow } from "../../lab/traffic/flow.ts";
 import { Wan, whyNoWan } from "../../lab/wan/wan.ts";
+import { connectionIds } from "./checks.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();
@@ -34,16 +35,18 @@ describeUnless(missing, "tunnels on a packet network", () => {
     expect(cluster.tunnels("east")[0]!.log).not.toContain("BBR");
   });
 
-  test("close a connection whose far host falls silent, and the nats-server gets another one", async () => {
+  test("continue a connection at another tunnel when the far one's host falls silent", async () => {
     const flow = await Flow.established(await cluster.client("east"), await cluster.client("west"));
+    const ids = await connectionIds(cluster.servers("east"));
     const [used] = await inbound(cluster.servers("west")[0]!, "east");
     const victim = cluster
       .tunnels("west")
       .find(({ process }) => portsOf(sites.west, process.pid).includes(used!.port))!;
     const repair = silence(sites.west, victim);
     stack.defer(() => void repair());
-    await cluster.tunnels("east")[0]!.process.logged(/Not Resumed: .* does not answer, but/, 60_000);
+    await cluster.tunnels("east")[0]!.process.logged(/continues at .* does not answer, but/, 60_000);
     await flow.flows(10, 30_000);
-    await flow.stop();
+    expect(await flow.stop()).toMatchObject({ duplicated: 0, reordered: 0 });
+    expect(await connectionIds(cluster.servers("east"))).toEqual(ids);
   });
 });

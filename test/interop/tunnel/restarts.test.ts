@@ -1,7 +1,6 @@
 // Two regions with three nats-servers and two tunnels each, of which one after the other stops.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
-import type { Statusz } from "../../../src/monitoring-api/shapes/statusz.ts";
 import type { Member } from "../../lab/member.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { outbound } from "../../lab/monitoring/gatewayz.ts";
@@ -9,8 +8,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import { collect, reaches } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
-import { whyNoTunnels, withEntry } from "./checks.ts";
+import { connectionIds, whyNoTunnels, withEntry } from "./checks.ts";
 
 setDefaultTimeout(120_000);
 guardProcesses();
@@ -47,21 +45,16 @@ describeUnless(whyNoTunnels(), "two tunnels in each region", () => {
     await cluster.world.closeClients();
   }
 
-  test("when a far tunnel is killed, its connections close at once and go through the other one", async () => {
+  test("when a far tunnel is killed, its connections continue at the other one", async () => {
     const logs = cluster.tunnels("east").map((tunnel) => tunnel.logFromNow());
-    const lossesAt = async (tunnel: Member) => (await monitor<Statusz>(tunnel, "/statusz")).losses ?? [];
-    expect(await Promise.all(cluster.tunnels("east").map(lossesAt))).toEqual([[], []]);
+    const ids = await connectionIds(cluster.servers("east"));
     for (const tunnel of cluster.tunnels("west")) {
       await tunnel.kill();
       await allConnected();
       await tunnel.start();
     }
-    expect(logs.map((log) => log()).join()).toMatch(/Not Resumed: .* does not answer, but "gw-\d.west" does/);
-    const isShown = async () => {
-      const all = (await Promise.all(cluster.tunnels("east").map(lossesAt))).flat();
-      return all.some(({ region, about, uncounted }) => region === "east" && about === "west" && uncounted);
-    };
-    await until("a tunnel shows the loss", isShown, 30_000);
+    expect(logs.map((log) => log()).join()).toMatch(/continues at .* does not answer, but "gw-\d.west" does/);
+    expect(await connectionIds(cluster.servers("east"))).toEqual(ids);
   });
 
   test("max_rate limits all connections of a tunnel to a region together", async () => {

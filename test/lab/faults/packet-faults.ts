@@ -1,6 +1,7 @@
 // What can happen to the packets between a site and the rest of a WAN, in both directions. Each function
 // begins a fault and returns its repair.
 
+import { LOOPBACK_PORT } from "../../../src/tunnel/loopback.ts";
 import type { Member } from "../member.ts";
 import type { Conditions } from "../wan/uplink.ts";
 import type { Site } from "../wan/wan.ts";
@@ -41,7 +42,9 @@ export function resetAll(site: Site): Repair {
 /** The host of one process falls silent: no packet leaves any of its sockets, not even to its own site. */
 export function silence(site: Site, { process }: Member): Repair {
   process.signal("SIGSTOP");
-  const rules = portsOf(site, process.pid).map((port) => `pref 1 ipproto tcp sport ${port} blackhole`);
+  // All tunnels and nats-servers of a site share the port of the loopback hop.
+  const ports = portsOf(site, process.pid).filter((port) => port !== LOOPBACK_PORT);
+  const rules = ports.map((port) => `pref 1 ipproto tcp sport ${port} blackhole`);
   const ip = (command: string): string => site.run("ip", "rule", ...command.split(" "));
   // The rule for local addresses comes first, unless it is moved.
   for (const command of ["add pref 2 lookup local", "del pref 0", ...rules.map((rule) => `add ${rule}`)])

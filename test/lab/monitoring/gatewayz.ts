@@ -27,6 +27,8 @@ export interface GatewayRemote {
 interface GatewayAccount {
   readonly name: string;
   readonly interest_mode: string;
+  readonly num_subs?: number;
+  readonly num_queue_subs?: number;
   /** With `acc_name` and `subs`. */
   readonly subscriptions_list?: readonly string[];
   /** Not in nats-server. */

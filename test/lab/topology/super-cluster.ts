@@ -23,7 +23,10 @@ export interface SuperClusterLayout {
   /** east and west if absent. */
   readonly regions?: readonly string[];
   /** The nats-servers of each region; 1 if absent. */
-  readonly servers?: number;
+  readonly servers?: number | ((region: string) => number);
+  /** No other region dials the first of a region's nats-servers: it advertises the address of the second.
+   *  So a gateway connection never settles on the server that a test keeps for its clients. */
+  readonly hidesFirst?: boolean;
   /** The tunnels of each region; 1 if absent. With 0, the region's nats-servers dial by themselves.
    *  "beside": each nats-server has one at its own address, and the configuration of plain gateways. */
   readonly tunnels?: number | "beside" | ((region: string) => number);
@@ -93,7 +96,8 @@ export class SuperCluster {
     this.regions = regions;
     this.authority = isSecure ? new Authority(this.world.dir, "gateways") : null;
     for (const region of regions) {
-      this.#servers.set(region, Array.from({ length: servers }, freePorts));
+      const length = typeof servers === "number" ? servers : servers(region);
+      this.#servers.set(region, Array.from({ length }, freePorts));
       this.#tunnels.set(region, this.#placesOf(region));
       const entrances = layout.isTapped ? this.#entrancesOf(region) : [];
       this.#taps.set(
@@ -223,9 +227,12 @@ export class SuperCluster {
   /** The servers that other regions dial: the region's tunnels, or else its nats-servers. */
   #entrancesOf(region: string): readonly Pick<TunnelPlace, "host" | "ports">[] {
     const tunnels = this.#tunnels.get(region)!;
-    return tunnels.length > 0
-      ? tunnels
-      : this.#servers.get(region)!.map((ports) => ({ host: "127.0.0.1", ports }));
+    const servers = this.#servers.get(region)!.slice(this.#hiddenIn(region));
+    return tunnels.length > 0 ? tunnels : servers.map((ports) => ({ host: "127.0.0.1", ports }));
+  }
+
+  #hiddenIn(region: string): number {
+    return this.layout.hidesFirst && this.#servers.get(region)!.length > 1 ? 1 : 0;
   }
 
   /** Where other regions reach a region, as `host:port`. */
@@ -256,7 +263,7 @@ export class SuperCluster {
     const gateway = {
       name: region,
       listen: `${this.#hostOf(region)}:${ports.gateway}`,
-      advertise: own[index % own.length]!,
+      advertise: own[Math.max(0, index - this.#hiddenIn(region)) % own.length]!,
       gateways: this.regions
         .filter((other) => other !== region)
         .map((name) => ({ name, urls: addressesOf(name).map(urlOf) })),

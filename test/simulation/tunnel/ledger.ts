@@ -41,7 +41,8 @@ export class Ledger {
     return messageLine("RMSG", "HMSG", entry.words, ...contentOf(entry));
   }
 
-  arrived({ args, header, body, wireBytes }: Line): void {
+  /** `mayBeLate`: it is in no order with the others. */
+  arrived({ args, header, body, wireBytes }: Line, mayBeLate = false): void {
     const { world } = this;
     const entry = this.#entries[Number(/#(\d+) /.exec(header + body.slice(0, 12))?.[1])];
     const words = args.slice(0, header === "" ? -1 : -2).join(" ");
@@ -56,7 +57,7 @@ export class Ledger {
     if (this.#newerThan(entry, entry.outbound.server) !== null) this.overtakenCount++;
     for (const order of entry.orders) {
       const newer = this.#newerThan(entry, order);
-      if (newer === null || mayPass(newer, entry)) continue;
+      if (newer === null || mayBeLate || mayPass(newer, entry)) continue;
       world.fail(`${disorderOf(entry, newer)}: ${order}: ${nameOf(entry)} arrived behind ${nameOf(newer)}`);
     }
   }

@@ -136,6 +136,7 @@ export class PlayedServer {
     peer.onLine = (line) => {
       peer.lines.length = 0;
       if (line.verb === "CONNECT") peer.send(`PING\r\n${INTEREST}`);
+      if (line.verb === "PING") peer.send("PONG\r\n");
       if (line.size >= 0) this.ledger.arrived(line);
     };
   }

@@ -1,6 +1,9 @@
-// The commands `tunnel` and `tunnel-replay` of `bun run sim`. Each returns whether all is well.
+// The commands `tunnel` and `tunnel-replay` of `bun run sim`. Each returns whether all is well. A seed has
+// two trials: one of a full link, and one of a failover.
 
 import { TunnelDeployment } from "./deployment.ts";
+import { FailoverDeployment } from "./failover/deployment.ts";
+import { failoverTrialOf } from "./failover/trial.ts";
 import { tunnelTrialOf } from "./trial.ts";
 
 const SEEDS_SHOWN = 8;
@@ -9,9 +12,10 @@ export function searchTunnel(count = 200, first = 1): boolean {
   const found: { seed: number; kind: string; example: string }[] = [];
   let arrivedCount = 0;
   for (let seed = first; seed < first + count; seed++) {
-    const { violations, ledger } = run(seed);
-    arrivedCount += ledger.arrivedCount;
-    for (const [kind, example] of violations) found.push({ seed, kind, example });
+    for (const { violations, ledger } of run(seed)) {
+      arrivedCount += ledger.arrivedCount;
+      for (const [kind, example] of violations) found.push({ seed, kind, example });
+    }
   }
   for (const [kind, all] of Map.groupBy(found, (each) => each.kind)) {
     const seeds = all.slice(0, SEEDS_SHOWN).map(({ seed }) => seed);
@@ -24,16 +28,20 @@ export function searchTunnel(count = 200, first = 1): boolean {
 
 /** Prints the faults, the log lines and each arrival. */
 export function replayTunnel(seed = 1): boolean {
-  const { trace, trial, violations } = run(seed);
-  console.log(
-    [trace.tail(Number.POSITIVE_INFINITY), JSON.stringify(trial), ...violations.values()].join("\n"),
-  );
-  return violations.size === 0;
+  const worlds = run(seed);
+  for (const { trace, trial, violations } of worlds)
+    console.log(
+      [trace.tail(Number.POSITIVE_INFINITY), JSON.stringify(trial), ...violations.values()].join("\n"),
+    );
+  return worlds.every(({ violations }) => violations.size === 0);
 }
 
-function run(seed: number): TunnelDeployment {
+function run(seed: number): (TunnelDeployment | FailoverDeployment)[] {
   try {
-    return new TunnelDeployment(tunnelTrialOf(seed)).run();
+    return [
+      new TunnelDeployment(tunnelTrialOf(seed)).run(),
+      new FailoverDeployment(failoverTrialOf(seed)).run(),
+    ];
   } catch (cause) {
     throw new Error(`seed ${seed} has crashed a tunnel or the test`, { cause });
   }

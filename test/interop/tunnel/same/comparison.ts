@@ -1,6 +1,7 @@
 // Compares what one nats-server wrote to a gateway connection with what the other one read. A plain gateway
 // is one socket, so the written bytes are what it would deliver. The only differences that are accepted are
-// the addresses in INFO, and the order between different publishers.
+// the addresses in INFO, the order between different publishers, PING and PONG, which tunnels also send, and
+// queue groups that are withdrawn while a link is away, and restored.
 
 import { expect } from "bun:test";
 import { until } from "../../../lab/wait.ts";
@@ -14,6 +15,7 @@ export const READER = "_READER";
 const ADDRESSES = /(?<="gateway_urls":)\[[^\]]+\]|(?<="gateway_url":)"[^"]+"/g;
 /** Where the tests' consumers send deliveries and heartbeats: to mirrors, and to READER's inboxes. */
 const DELIVERY_SUBJECTS = RegExp(`^(\\$JS\\.M|${READER})\\.`);
+const GROUP_LINE = /^RS([+-]) ([^ ]+ [^ ]+ [^ ]+)(?: \d+)?\r\n$/;
 /** How many characters of a differing frame a failure shows. */
 const SHOWN_MAX = 300;
 
@@ -21,6 +23,18 @@ const SHOWN_MAX = 300;
 export async function expectSameBytes({ title, dialer, acceptor }: BothEnds): Promise<void> {
   await expectSameFrames(`${title}, from the dialer`, dialer.forth, acceptor.forth);
   await expectSameFrames(`${title}, from the acceptor`, acceptor.back, dialer.back);
+  const areSame = (): boolean => Bun.deepEquals(groupsIn(dialer.back), groupsIn(acceptor.back));
+  await until(`${title}: both ends know the same queue groups`, areSame, WAIT_MILLIS);
+}
+
+/** The queue groups that were announced and not withdrawn. */
+function groupsIn({ frames }: Recording): Set<string> {
+  const groups = new Set<string>();
+  for (const frame of frames) {
+    const [, sign, group] = GROUP_LINE.exec(frame) ?? [];
+    if (group !== undefined) groups[sign === "+" ? "add" : "delete"](group);
+  }
+  return groups;
 }
 
 /** The servers never stop sending. So each publisher's frames must have been read up to where they were
@@ -45,7 +59,10 @@ async function expectSameFrames(title: string, writer: Recording, reader: Record
 }
 
 function byPublisher({ frames }: Recording): Map<string, string[]> {
-  return Map.groupBy(frames, publisherOf);
+  return Map.groupBy(
+    frames.filter((frame) => !/^P[IO]NG\r\n$/.test(frame) && !GROUP_LINE.test(frame)),
+    publisherOf,
+  );
 }
 
 /** Who has published a frame. All clients of an account count as one, which is stricter than NATS's promise.

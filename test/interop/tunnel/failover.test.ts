@@ -1,0 +1,221 @@
+// A gateway connection outlives its far server. bench/tunnel/failover.ts measures how long that takes.
+
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
+import { cut, delay, during, freeze } from "../../lab/faults/faults.ts";
+import { whyAbsent } from "../../lab/member.ts";
+import { monitor, problemsAt } from "../../lab/monitoring/endpoints.ts";
+import { gatewayz, inbound } from "../../lab/monitoring/gatewayz.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { describeUnless, whyNoLinux } from "../../lab/skip.ts";
+import type { HostTunnel } from "../../lab/topology/host-tunnel.ts";
+import { SuperCluster } from "../../lab/topology/super-cluster.ts";
+import { Flow } from "../../lab/traffic/flow.ts";
+import { type Collector, collect, reaches, unique } from "../../lab/traffic/messages.ts";
+import { farHost, farServer, Watched } from "../../lab/traffic/watched.ts";
+import { until } from "../../lab/wait.ts";
+import { connectionIds, whyNoTunnels, withGateway } from "./checks.ts";
+
+setDefaultTimeout(240_000);
+guardProcesses();
+
+const WITHIN_MILLIS = 60_000;
+
+/** The clients are at east-1 and west-1, and the connection from east ends at west-2 or west-3. */
+const LAYOUT = {
+  servers: (region: string) => (region === "west" ? 3 : 1),
+  hidesFirst: true,
+  tunnels: "beside",
+  isSecure: true,
+} as const;
+
+const CONTINUED = { wasClosed: false, duplicated: 0, reordered: 0 };
+const LOSSLESS = { ...CONTINUED, lost: 0 };
+
+/** Runs `fail` under traffic, and returns what became of it when it flows again. */
+async function faredIn(cluster: SuperCluster, fail: () => unknown) {
+  const watched = await Watched.start(cluster);
+  await fail();
+  const fared = await watched.recovered();
+  expect(fared.longestGapMillis).toBeFinite();
+  return fared;
+}
+
+type Fault = readonly [name: string, fail: (far: HostTunnel) => unknown, expected: object];
+
+/** Each fault hits the host at which the connection ends by then. */
+async function survives(cluster: SuperCluster, faults: readonly Fault[]): Promise<void> {
+  for (const [name, fail, expected] of faults) {
+    const far = await farHost(cluster);
+    const hadTunnel = far.isEnabled;
+    const fared = await faredIn(cluster, () => fail(far)).finally(async () => {
+      // A nats-server that thawed would deliver what was in its socket, behind newer messages.
+      await Promise.all([far.server.kill(), far.tunnel.kill()]);
+    });
+    expect({ name, ...fared }).toMatchObject({ name, ...expected });
+    await (hadTunnel ? far.enable() : far.server.start());
+    await cluster.linked(WITHIN_MILLIS);
+  }
+}
+
+const SERVER_FAULTS: readonly Fault[] = [
+  // A nats-server that stops may drop what it has read.
+  ["stop", ({ server }) => server.stop(), CONTINUED],
+  ["kill", ({ server }) => server.kill(), CONTINUED],
+  ["freeze", ({ server }) => freeze(server), CONTINUED],
+];
+
+describeUnless(whyNoTunnels() ?? whyNoLinux(), "between two tunnels, a connection continues", () => {
+  let cluster: SuperCluster;
+  beforeAll(async () => {
+    const top = () => ({ lame_duck_duration: "10m", lame_duck_grace_period: "5m" });
+    cluster = await SuperCluster.up({ ...LAYOUT, top });
+  });
+  afterAll(() => cluster?.[Symbol.asyncDispose]());
+
+  test("when the far server stops, is killed or freezes", async () => {
+    await survives(cluster, SERVER_FAULTS);
+  });
+
+  test("when the far tunnel stops, is killed or freezes", async () => {
+    await survives(cluster, [
+      ["stop", ({ tunnel }) => tunnel.stop(), LOSSLESS],
+      ["kill", ({ tunnel }) => tunnel.kill(), CONTINUED],
+      ["freeze", ({ tunnel }) => freeze(tunnel), CONTINUED],
+    ]);
+  });
+
+  test("and learns what has changed in the far region's interest meanwhile", async () => {
+    const [east, west] = [await cluster.client("east"), await cluster.client("west")];
+    const knows = (...subjects: string[]) =>
+      until(
+        `east knows ${subjects}`,
+        async () => `${await knownAtEast(cluster)}` === `${subjects}`,
+        WITHIN_MILLIS,
+      );
+    const gone = [await collect(west, "app.gone"), await collect(west, "app.gone.jobs", "workers")];
+    await collect(west, "app.stays");
+    await knows("app.gone", "app.gone.jobs", "app.stays");
+    const [ids, far] = [await connectionIds(cluster.servers("east")), await farServer(cluster)];
+    freeze(far);
+    for (const { unsubscribe } of gone) unsubscribe();
+    await collect(west, "app.new");
+    await collect(west, "app.new.jobs", "workers");
+    await far.kill();
+    await knows("app.new", "app.new.jobs", "app.stays");
+    await reaches(east, west, WITHIN_MILLIS);
+    expect(await connectionIds(cluster.servers("east"))).toEqual(ids);
+    await far.start();
+    await cluster.linked(WITHIN_MILLIS);
+  });
+
+  test("and leaves a server in lame duck mode while that still has its client", async () => {
+    const far = await farServer(cluster);
+    const client = await cluster.world.client(far.name, { account: "APP" });
+    const fared = await faredIn(cluster, async () => {
+      far.process.signal("SIGUSR2");
+      await until("the connection has moved", async () => (await farServer(cluster)) !== far, WITHIN_MILLIS);
+    });
+    expect(fared).toMatchObject(LOSSLESS);
+    await client.flush();
+    await far.kill();
+  });
+});
+
+describeUnless(whyNoTunnels() ?? whyNoLinux(), "a nats-server keeps its connection", () => {
+  test("when a far server without a tunnel stops, is killed or freezes", async () => {
+    await using cluster = await SuperCluster.up({ ...LAYOUT, tunnels: 0 });
+    await cluster.hosts("east")[0]!.enable();
+    await cluster.linked(WITHIN_MILLIS);
+    await survives(cluster, SERVER_FAULTS);
+  });
+
+  test("through tunnels on hosts of their own, when the far one stops or is killed", async () => {
+    await using cluster = await SuperCluster.up({ tunnels: (region) => (region === "west" ? 2 : 1) });
+    const [east, west] = [await cluster.client("east"), await cluster.client("west")];
+    const ids = await connectionIds(cluster.servers("east"));
+    for (const [how, expected] of [
+      ["stop", LOSSLESS],
+      ["kill", CONTINUED],
+    ] as const) {
+      const { connections } = (await monitor<Gatewayz>(cluster.tunnels("east")[0]!, "gatewayz")).tunnel!;
+      const far = cluster.world.member(connections.find(({ direction }) => direction === "outbound")!.via!);
+      // The responses to requests may pass that tunnel too, on a connection that ends with it.
+      const flow = await Flow.established(east, west, { everyMillis: 20 });
+      await far[how]();
+      await flow.flows(20, WITHIN_MILLIS);
+      const wasClosed = `${await connectionIds(cluster.servers("east"))}` !== `${ids}`;
+      expect({ wasClosed, ...(await flow.stop(WITHIN_MILLIS)) }).toMatchObject(expected);
+      await far.start();
+    }
+  });
+
+  test.concurrent("with ping_interval: 1s, through a black hole of 8 s", async () => {
+    const top = () => ({ ping_interval: "1s" });
+    await using cluster = await SuperCluster.up({ ...LAYOUT, servers: 1, isTapped: true, top });
+    const cables = cluster.taps().map((tap) => [tap] as const);
+    const fared = await faredIn(cluster, async () => {
+      // The tunnel learns the interval from the first PINGs.
+      await Bun.sleep(4_000);
+      await during(cut("unplug", cables), 8_000);
+    });
+    expect(fared).toMatchObject(LOSSLESS);
+  });
+
+  test.concurrent("to a silent region, whose jobs go to a third one until it is back", async () => {
+    const regions = ["east", "west", "north"];
+    await using cluster = new SuperCluster({ ...LAYOUT, regions, servers: 1, isTapped: true });
+    // A nats-server sends jobs to the nearest region.
+    delay(cluster.taps("north"), 150);
+    await cluster.start();
+    await cluster.linked(WITHIN_MILLIS);
+    const east = await cluster.client("east");
+    const workers = async (region: string) => collect(await cluster.client(region), "jobs", "workers");
+    const [west, north] = [await workers("west"), await workers("north")];
+    const jobsGoTo = (worker: Collector): Promise<unknown> => {
+      const job = unique("job");
+      const hasJob = (): boolean => {
+        east.publish("jobs", job);
+        return worker.texts.includes(job);
+      };
+      return until(`${worker.client.getServer()} gets a job`, hasJob, WITHIN_MILLIS);
+    };
+    await reaches(east, north.client, WITHIN_MILLIS);
+    await jobsGoTo(west);
+    const ids = await connectionIds(cluster.servers("east"));
+    await during(cut("unplug", [[cluster.taps("west")[0]!]]), jobsGoTo(north));
+    await jobsGoTo(west);
+    expect(await connectionIds(cluster.servers("east"))).toEqual(ids);
+  });
+});
+
+/** The subjects of the test in which east's first server knows west to have interest. */
+async function knownAtEast(cluster: SuperCluster): Promise<string[]> {
+  const { outbound_gateways: regions } = await gatewayz(cluster.servers("east")[0]!, "?acc_name=APP&subs=1");
+  const subjects = regions?.["west"]?.accounts?.[0]?.subscriptions_list ?? [];
+  return subjects.filter((subject) => subject.startsWith("app.")).sort();
+}
+
+describeUnless(whyNoTunnels() ?? whyNoLinux() ?? whyAbsent("2.8"), "a connection is closed", () => {
+  test("as by gateways with nats-server 2.8, whose interest is not complete", async () => {
+    await using cluster = await SuperCluster.up({ ...LAYOUT, kind: "2.8" });
+    await survives(cluster, [["kill", ({ server }) => server.kill(), { ...CONTINUED, wasClosed: true }]]);
+  });
+
+  test("if the only other server has a certificate for another name", async () => {
+    await using cluster = new SuperCluster(LAYOUT);
+    const [, trusted, misnamed] = cluster.hosts("west") as [HostTunnel, HostTunnel, HostTunnel];
+    const tls = cluster.authority!.tls("misnamed", { names: "DNS:elsewhere.test" });
+    await misnamed.server.edit(withGateway({ tls }));
+    await cluster.start();
+    await cluster.linked(WITHIN_MILLIS);
+    const [east, tunnel] = [cluster.servers("east"), cluster.tunnels("east")[0]!];
+    await reaches(await cluster.client("east"), await cluster.client("west"), WITHIN_MILLIS);
+    const ids = await connectionIds(east);
+    await trusted.tunnel.kill();
+    await until("it is closed", async () => `${await connectionIds(east)}` !== `${ids}`, WITHIN_MILLIS);
+    const says = async () => /certificate/.test(JSON.stringify(await problemsAt(tunnel)));
+    await until("status names the certificate", says, WITHIN_MILLIS);
+    expect(await inbound(misnamed.server, "east")).toEqual([]);
+  });
+});

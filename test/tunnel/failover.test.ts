@@ -1,0 +1,186 @@
+// What a connection does when its far server or the way there fails.
+
+import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { Failing } from "./failing.ts";
+
+setDefaultTimeout(60_000);
+
+const BOTH = ["paired", "none"] as const;
+
+function expectAllArrived(world: Failing): void {
+  expect(world.arrived).toEqual(Array.from({ length: world.sentCount }, (_, i) => i));
+  expect([world.countedLost, world.history("moved"), world.dialer.isClosed]).toEqual([0, [], false]);
+}
+
+describe.each([...BOTH])("with tunnels: %s", (tunnels) => {
+  test("a region that is away loses the queue groups that another one has, and gets them back", () => {
+    const world = new Failing({ tunnels });
+    const shared = ["APP events", "APP jobs workers"];
+    world.west.toggle(...shared, "APP jobs own", "APP later workers", "OTHER jobs workers");
+    world.north.toggle(...shared);
+    const { dialer } = world.connect();
+    const all = dialer.interest;
+    const missing = () => all.filter((each) => !dialer.interest.includes(each));
+    world.cause("black hole", 12_000);
+    world.publish(3_500);
+    expect(missing()).toEqual(["APP jobs workers"]);
+    world.north.toggle("APP jobs workers", "APP later workers");
+    world.pass(500);
+    expect(missing()).toEqual(["APP later workers"]);
+    world.pass(10_000);
+    expect(dialer.interest).toEqual(all);
+    expectAllArrived(world);
+  });
+
+  test("after a move only the difference passes, also of an account that the new server has not loaded", () => {
+    const world = new Failing({ tunnels, servers: 1 });
+    world.west.toggle("APP stays", "APP stays q", "APP goes", "APP goes q", "IDLE a");
+    const { dialer } = world.connect();
+    const told = () => dialer.lines.filter(({ verb, rest }) => /^(RS|A)[+-]/.test(verb) || /_cmd/.test(rest));
+    const before = told().length;
+    world.cause("kill", 500);
+    world.west.toggle("APP goes", "APP goes q", "APP comes", "IDLE a");
+    world.pass(2_000);
+    dialer.send("RMSG IDLE a 0\r\n\r\n");
+    world.pass(100);
+    world.west.toggle("IDLE b");
+    world.pass(500);
+    const lines = told()
+      .slice(before)
+      .map(({ verb, rest }) => `${verb} ${rest}`);
+    expect(lines.sort()).toEqual([
+      "RS+ APP comes",
+      "RS+ IDLE b",
+      "RS- APP goes",
+      "RS- APP goes q",
+      "RS- IDLE a",
+    ]);
+    expect(dialer.interest).toEqual([...world.west.interest].sort());
+  });
+
+  test("a full link is not silence", () => {
+    const world = new Failing({ tunnels, rate: 40 }).connect();
+    world.publish(5_000);
+    world.pass(12_000);
+    expectAllArrived(world);
+    expect(world.history("paused")).toEqual([]);
+  });
+
+  test("a long round trip is not silence", () => {
+    const world = new Failing({ tunnels, delayMillis: 400 }).connect();
+    world.pass(3_000);
+    world.publish(8_000, 10);
+    world.pass(2_000);
+    expectAllArrived(world);
+    expect(world.history("paused")).toEqual([]);
+  });
+
+  test("a server that reads nothing for seconds, but greets, keeps its connection", () => {
+    const world = new Failing({ tunnels }).connect();
+    world.cause("busy", 8_000);
+    world.publish(9_000);
+    world.pass(1_000);
+    expectAllArrived(world);
+  });
+
+  test("what a peer had not confirmed counts as lost if the connection is closed", () => {
+    const world = new Failing({ tunnels, servers: 1 }).connect();
+    world.cause("busy", 60_000);
+    world.publish(200);
+    world.cause("black hole", 60_000);
+    world.pass(45_000);
+    expect([world.dialer.isClosed, world.arrived.length, world.countedLost]).toEqual([true, 0, 20]);
+  });
+});
+
+test("a black hole of 3 s behind a load balancer loses nothing", () => {
+  for (let seed = 1; seed <= 5; seed++) {
+    const world = new Failing({ tunnels: "balanced", seed }).connect();
+    world.cause("black hole", 3_000);
+    world.publish(5_000, 10);
+    world.pass(500);
+    expectAllArrived(world);
+    expect(world.history("paused")).toEqual(["Stale Connection"]);
+  }
+});
+
+test.each(["reset", "black hole"] as const)("a link behind a load balancer is resumed after a %s", (kind) => {
+  for (let seed = 1; seed <= 3; seed++) {
+    const world = new Failing({ tunnels: "balanced", seed }).connect();
+    world.publish(100, 10);
+    world.cause(kind, 15_000);
+    world.publish(100, 10);
+    world.pass(17_000);
+    expectAllArrived(world);
+  }
+});
+
+test("a connection behind a load balancer leaves a killed tunnel within a second", () => {
+  const world = new Failing({ tunnels: "balanced", delayMillis: 40 }).connect();
+  world.cause("kill tunnel", 60_000);
+  world.pass(1_000);
+  expect(world.history("moved").length).toBe(1);
+});
+
+test("a connection moves if its tunnel answers, but has ended the link meanwhile", () => {
+  const world = new Failing().connect();
+  world.cause("partition", 2_000);
+  world.pass(100);
+  world.farEnd.abort("Destination Down");
+  for (const server of world.others) server.kill();
+  world.pass(4_000);
+  expect([world.history("moved").length, world.dialer.isClosed]).toEqual([1, false]);
+});
+
+test.each([
+  ["does not finish its lame duck mode in time", "busy", "lame duck"],
+  ["is frozen while its host is silent", "freeze", "silent host"],
+  ["is busy while its host is silent", "busy", "silent host"],
+  ["is busy while the tunnel is frozen", "busy", "freeze tunnel"],
+] as const)("a far tunnel drops its backlog for a server that %s", (_, first, second) => {
+  const world = new Failing().connect();
+  const { peer } = world;
+  world.cause(first, 8_000);
+  world.publish(1_200, 2_000);
+  world.cause(second, second === "freeze tunnel" ? 8_000 : 20_000);
+  world.publish(9_000, 100);
+  expect(world.peer).not.toBe(peer);
+  expect(world.inOrder).toEqual(world.inOrder.toSorted((a, b) => a - b));
+  expect(world.sentCount - world.arrived.length).toBeLessThanOrEqual(world.countedLost + 2);
+});
+
+describe("the connection is closed, and its history says why", () => {
+  function reasonOf(world: Failing): string {
+    world.pass(1_000);
+    expect([world.dialer.isClosed, world.history("moved")]).toEqual([true, []]);
+    return world.history("closed").join();
+  }
+
+  test.each([...BOTH])("if its server is older than 2.9, with tunnels: %s", (tunnels) => {
+    const world = new Failing({ tunnels });
+    for (const server of world.west.servers) server.quirks = { iom: false };
+    world.connect().cause("kill", 60_000);
+    expect(reasonOf(world)).toContain("its server is older than 2.9");
+  });
+
+  test.each([{ iom: false }, { headers: false }])("if the next server has %j", (quirks) => {
+    const world = new Failing().connect();
+    for (const server of world.others) server.quirks = quirks;
+    world.cause("kill", 60_000);
+    expect(reasonOf(world)).toMatch(/cannot continue at "west\d", which is older/);
+  });
+
+  test.each([...BOTH])("if links are not resumed, with tunnels: %s", (tunnels) => {
+    const world = new Failing({ tunnels, gateway: { link: { resume: false } } });
+    world.connect().cause("kill", 60_000);
+    world.pass(1_000);
+    expect([world.dialer.isClosed, world.history("moved")]).toEqual([true, []]);
+  });
+
+  test.each([...BOTH])("if its server sends an error, with tunnels: %s", (tunnels) => {
+    const world = new Failing({ tunnels }).connect();
+    for (const { peer } of world.peer.inbound) peer.send("-ERR 'Maximum Payload Violation'\r\n");
+    expect(reasonOf(world)).toContain("Maximum Payload Violation");
+    expect(world.dialer.got("-ERR")).toEqual(["'Maximum Payload Violation'"]);
+  });
+});
