@@ -64,8 +64,8 @@ const WAVE_AT_ONCE = 20;
 const CLOSED_BYTES_MAX = 1_000;
 const WITHIN_MILLIS = 30_000;
 
-/** "east active", "gw-1.east" and "east-2" all belong to east. */
-const partOf = (role: string): Part => role.replace(/^gw-\d\.|[ -].*/g, "") as Part;
+/** "east active", "tunnel.east-2" and "east-2" all belong to east. */
+const partOf = (role: string): Part => role.replace(/^tunnel\.|[ -].*/g, "") as Part;
 
 export type Act<S extends Setup = Setup> = (server: Member, scene: Scene<S>) => Promise<unknown>;
 

@@ -10,6 +10,7 @@ import type { Setup } from "./setup.ts";
 export interface Holding {
   /** Without the two sockets of each connection that passes a tunnel: faults move these between tunnels. */
   readonly descriptors: number;
+  /** Without those that a tunnel needs: JetStream's interest changes with its leaders. */
   readonly rows: number;
   readonly timers: number;
   /** After a full garbage collection. Without WebAssembly memory, which only counts as resident. */
@@ -70,7 +71,7 @@ export class Holdings {
       const all = await Promise.all(
         servers.map(async ([role, one]) => [role, await lowestHoldingOf(one, topology)] as const),
       );
-      return logs.every((read) => !/connection|is active/.test(read())) && all;
+      return logs.every((read) => !/connection|is active/i.test(read())) && all;
     };
     return until("the servers are at rest", look, REST_MILLIS);
   }
@@ -108,7 +109,7 @@ async function holdingOf(server: Member, topology: Setup): Promise<Holding> {
   return {
     ...probed,
     descriptors,
-    rows: interest.rows,
+    rows: Math.max(0, interest.rows - ((await topology.rowsNeededBy?.(server)) ?? 0)),
     residentBytes: memoryOf(server.process.pid).resident,
   };
 }

@@ -18,9 +18,9 @@ import type { Part } from "./setup.ts";
 export const GONE_MILLIS = 500;
 /** A silent one after 2 seconds, and one that misses a region after 1. The gaps there are up to 2.8 s. */
 export const SILENT_MILLIS = 3_000;
-/** A nats-server dials again a second after its tunnel has stopped. Source: tunnel.md; benchmarks-tunnel.md
- *  has gaps of up to 2 s. */
-export const REDIALED_MILLIS = 2_000;
+/** When a far server or tunnel is killed, its connections lose at most a round trip of messages. When it
+ *  falls silent, they deliver again within 5 seconds. Source: tunnel.md. */
+export const CONTINUED_MILLIS = { killed: 100, silent: 5_000 } as const;
 /** From the end of a fault until all has recovered. */
 export const RECOVERY_MILLIS = 5_000;
 /** Without a fault, a message takes less than this. */
@@ -214,6 +214,6 @@ function combined(event: Event, path: Path, events: readonly Event[]): Event {
     (other) => other.effect === "wait" && other.connections === undefined && isOnPath(other, path),
   );
   const isUnchanged = event.effect === "wait" ? !isCut : all.every((other) => other === event);
-  // Any other fault can hold up the connection that replaces a closed one, or close it again.
+  // Any other fault can hold up the move to another server, or hit that one too.
   return isUnchanged ? event : { ...event, effect: "loss", to: Math.max(...all.map(({ to }) => to)) };
 }

@@ -83,8 +83,10 @@ export async function runRound(
   });
   const alone = events.filter((event) => event.effect === "nothing" || !isEntangled(event, events));
   const [bulk, brokenByBulk] = judgeBulk(events, alone, gateways);
+  const redialed = (await topology.redialed?.()) ?? [];
   const broken = [
     ...stuck,
+    ...(mayClose(events) ? [] : redialed.map((connection) => `${connection} was closed`)),
     ...verdicts.flatMap(({ broken, isExplained }) => (isExplained ? [] : broken)),
     ...alone.flatMap(({ name, result }) =>
       result instanceof Error ? [`${name}: ${result.message.split("\n")[0]}`] : [],
@@ -123,6 +125,12 @@ export async function runRound(
   );
   if (gateways !== undefined) acts.push(`Plain gateways have lost ${JSON.stringify(gateways)}\n`);
   return [round, `Begun at ${date.toISOString()}\n${acts.join("")}${log}`];
+}
+
+/** Whether a server has failed while a second fault may have left no other one of its region in reach. */
+function mayClose(events: readonly Event[]): boolean {
+  const severe = events.filter(({ effect }) => effect !== "delay");
+  return severe.some((event) => event.connections !== undefined && isEntangled(event, severe));
 }
 
 /** `alone`: the events whose link had no second fault. */
@@ -177,6 +185,7 @@ export async function warmUp(topology: Setup, traffic: Traffic): Promise<void> {
   const [, stuck] = await recover(topology, traffic);
   if (stuck.length > 0) throw new Error(stuck.join("\n"));
   for (const [, flow] of traffic.flows) flow.take();
+  await topology.redialed?.();
 }
 
 /** Waits under traffic until all has recovered, all flows deliver, and the damping of switchovers has ended.

@@ -19,7 +19,6 @@ export const PLACES = {
   // The nats-servers of the super-cluster with tunnels.
   "east-1": ["east"],
   "west-1": ["west"],
-  "west-2": ["west"],
   "north-1": ["north"],
 } as const;
 
@@ -48,8 +47,14 @@ export interface Setup extends AsyncDisposable {
   readonly samples: number;
   /** One for each flow. */
   readonly routes: readonly Route[];
-  /** Where the stream and its mirror are. `api`: the prefix of the stream's JetStream, if that is another. */
-  readonly mirror: { readonly from: Place; readonly to: Place; readonly api?: string };
+  /** Where the stream and its mirror are. `api`: the prefix of the stream's JetStream, if that is another.
+   *  `isTagged`: each place is the tag of one server, which gets the stream. */
+  readonly mirror: {
+    readonly from: Place;
+    readonly to: Place;
+    readonly api?: string;
+    readonly isTagged?: true;
+  };
   /** The Isthmus server to which short-lived clients connect. */
   readonly visited?: Member;
   /** What the verdict must know about a route besides its parts. */
@@ -64,6 +69,10 @@ export interface Setup extends AsyncDisposable {
   certify(server: Member): JsonObject | undefined;
   /** The gateway connections that passed a tunnel or nats-server when all was last whole. */
   connectionsAt?(server: Member): string[];
+  /** How many rows of interest a tunnel needs now for its connections. */
+  rowsNeededBy?(tunnel: Member): Promise<number>;
+  /** The gateway connections that a nats-server with clients has had to dial again since the last call. */
+  redialed?(): Promise<string[]>;
 }
 
 export function bothWays(one: Place, other: Place): Route[] {

@@ -115,11 +115,11 @@ const TUNNELED = { connections: ["east-1 to west"] };
 /** A tunnel of east is killed, through which this connection passes. */
 const killed = (connection: string): Event => ({
   ...fault(2_000),
-  holds: ["gw-1.east"],
+  holds: ["tunnel.east-2"],
   connections: [connection],
 });
 
-test("a tunnel that stops excuses a loss only on its own connections, until they are dialed again", () => {
+test("a tunnel that stops excuses a loss only on its own connections, and only for its time", () => {
   const own = { events: [killed("east-1 to west")] };
   expect(broken(3, LOST, own, TUNNELED)).toBe("");
   expect(broken(5, LOST, own, TUNNELED)).toBe("were lost after the promised time");

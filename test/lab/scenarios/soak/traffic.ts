@@ -50,12 +50,14 @@ export class Traffic {
       return [path, new Flow(clients[from], receivers, { kind, subject: `flow.${i}` })];
     });
     const traffic = new Traffic(topology, clients, flows);
-    const { from, to, api } = topology.mirror;
+    const { from, to, api, isTagged } = topology.mirror;
     // A stream is placed in the cluster of the client that creates it.
+    const placed = (place: Place) =>
+      isTagged ? { placement: { cluster: PLACES[place][0], tags: [place] } } : {};
     const add = (place: Place, config: Partial<StreamConfig> & { name: string }) =>
       until(
         `${place} has ${config.name}`,
-        async () => (await traffic.#streams(place)).add(config),
+        async () => (await traffic.#streams(place)).add({ ...config, ...placed(place) }),
         MIRROR_MILLIS,
       );
     await add(from, { ...STREAM, subjects: ["log"] });

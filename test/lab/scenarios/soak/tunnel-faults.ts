@@ -1,11 +1,13 @@
-// The faults of the soak with tunnels, each with what it may do to messages. No server of west is restarted,
-// and no nats-server that has clients.
+// The faults of the soak with tunnels, each with what it may do to messages. No host that has clients fails,
+// and the tunnel of west-2 is never restarted.
 
-import { cut, delay, during, throttle } from "../../faults/faults.ts";
-import type { JsonObject } from "../../member.ts";
+import { cut, delay, during, freeze, throttle } from "../../faults/faults.ts";
+import type { JsonObject, Member } from "../../member.ts";
 import { withGateways } from "../../topology/sidecars.ts";
+import { until } from "../../wait.ts";
 import { withBulk } from "./bulk.ts";
 import {
+  type Act,
   at,
   DELAY_MILLIS,
   type Fault,
@@ -17,28 +19,58 @@ import {
   restart,
   SHORT,
 } from "./faults.ts";
-import { REDIALED_MILLIS } from "./promises.ts";
-import { FULL_BYTES_PER_SECOND, type Part, PLACES, type Place } from "./setup.ts";
+import { CONTINUED_MILLIS, type Effect } from "./promises.ts";
+import { FULL_BYTES_PER_SECOND, type Part, PLACES, type Place, START_MILLIS } from "./setup.ts";
 import { REGIONS, type Tunnels } from "./tunnels.ts";
 
-const tunnelsOf = (region: Part): string[] => [`gw-1.${region}`, `gw-2.${region}`];
-const ALL = REGIONS.flatMap(tunnelsOf);
-const RESTARTED = [...tunnelsOf("east"), ...tunnelsOf("north")];
+const tunnelOf = (server: string): string => `tunnel.${server}`;
+const tunnelsOf = (region: Part): string[] => [1, 2, 3].map((number) => tunnelOf(`${region}-${number}`));
+const DIALED = REGIONS.flatMap((region) => [`${region}-2`, `${region}-3`]);
+const REPLACED = DIALED.filter((server) => server !== "west-2");
 const LINKS: readonly [Part, Part][] = [
   ["east", "west"],
   ["west", "north"],
   ["north", "east"],
 ];
 
-const onItsConnections = (seconds: readonly number[]) => ({ isOfConnections: true, seconds }) as const;
+/** A fault of a nats-server or a tunnel. No other fault of the round touches that host. */
+function ofHosts(roles: string[], name: string, effect: Effect, act: Act, seconds = [0]): Fault<Tunnels>[] {
+  return roles.flatMap((role) => {
+    const beside = DIALED.includes(role) ? tunnelOf(role) : role.replace(tunnelOf(""), "");
+    return at([role], name, effect, act, { isOfConnections: true, seconds, holds: [role, beside] });
+  });
+}
+
+const lameDuck: Act = async (server) => {
+  server.process.signal("SIGUSR2");
+  await until(`${server.name} has stopped`, () => !server.running, START_MILLIS);
+  await server.start();
+};
+
+/** A nats-server that thawed would deliver what was in its socket, behind newer messages. */
+async function frozenAndKilled(members: readonly Member[], millis: number): Promise<void> {
+  for (const member of members) freeze(member);
+  await Bun.sleep(millis);
+  for (const member of members) await member.kill();
+  for (const member of members) await member.start();
+}
+
+const hung: Act = (server, { millis }) => frozenAndKilled([server], millis);
+const silentHost: Act = (one, { server, millis }) =>
+  frozenAndKilled([server(tunnelOf(one.name)), one], millis);
+
+const { killed: KILLED, silent: SILENT } = CONTINUED_MILLIS;
 
 const SERVERS: readonly Fault<Tunnels>[] = [
-  ...at(RESTARTED, "kill: a tunnel", REDIALED_MILLIS, killed, onItsConnections(SHORT)),
-  ...at(RESTARTED, "upgrade: a tunnel stops and starts", REDIALED_MILLIS, restart, onItsConnections([0])),
-  ...at(["east-2", "north-2"], "kill: a nats-server", "loss", killed, onItsConnections(SHORT)),
-  ...at(ALL, "freeze: a tunnel", "wait", frozen, onItsConnections(SHORT)),
-  // The far tunnels give it up after about 14 seconds. Source: benchmarks-tunnel.md.
-  ...at(ALL, "freeze: a tunnel, for too long", "loss", frozen, onItsConnections([18])),
+  ...ofHosts(DIALED, "restart: a nats-server", "lossless", restart),
+  ...ofHosts(DIALED, "restart: a nats-server, by lame duck mode", "lossless", lameDuck),
+  ...ofHosts(REPLACED.map(tunnelOf), "upgrade: a tunnel stops and starts", "lossless", restart),
+  ...ofHosts(DIALED, "kill: a nats-server", KILLED, killed, SHORT),
+  ...ofHosts(REPLACED.map(tunnelOf), "kill: a tunnel", KILLED, killed, SHORT),
+  ...ofHosts(DIALED, "freeze: a nats-server, which is then killed", SILENT, hung, LONG),
+  ...ofHosts(REPLACED, "freeze: a host, which is then killed", SILENT, silentHost, LONG),
+  ...ofHosts(DIALED.map(tunnelOf), "freeze: a tunnel", SILENT, frozen, LONG),
+  ...ofHosts(DIALED.map(tunnelOf), "freeze: a tunnel, briefly", "wait", frozen, [0.3, 1]),
 ];
 
 function linksCut(how: "unplug" | "sever", name: string): Fault<Tunnels>[] {
@@ -47,8 +79,7 @@ function linksCut(how: "unplug" | "sever", name: string): Fault<Tunnels>[] {
     effect: "wait",
     parts: [one, other],
     holds: [`${one} to ${other}`],
-    // A tunnel dials again after 10 seconds of silence.
-    seconds: [...SHORT, 12],
+    seconds: [...SHORT, 20],
     act: ({ topology, millis }) => during(cut(how, topology.cablesBetween(one, other)), millis),
   }));
 }
@@ -81,7 +112,7 @@ function full(from: Place, to: Place): Fault<Tunnels> {
 
 /** Adds a rule to the entry of another region, or removes it. */
 function toggleRule({ deny, ...entry }: JsonObject): JsonObject {
-  return deny === undefined && "tunnel_port" in entry ? { ...entry, deny: ["internal.>"] } : entry;
+  return deny === undefined ? { ...entry, deny: ["internal.>"] } : entry;
 }
 
 const withOtherRules = withGateways((entries) => entries.map(toggleRule));
@@ -105,7 +136,7 @@ export const TUNNEL_FAULTS: readonly Fault<Tunnels>[] = [
   ...linksCut("unplug", "cut: a link between tunnels is silent"),
   ...REGIONS.map(slow),
   full("east-1", "west-1"),
-  full("west-2", "north-1"),
+  full("west-1", "north-1"),
   ...REGIONS.map(newRule),
-  ...at(ALL, "certificate: renewed", "nothing", renewed, { needsTls: true }),
+  ...at(REGIONS.flatMap(tunnelsOf), "certificate: renewed", "nothing", renewed, { needsTls: true }),
 ];

@@ -1,18 +1,21 @@
 // The servers of the soak with tunnels: a super-cluster with one JetStream. Each of the regions east, west
-// and north has two nats-servers and two tunnels, and all connections between tunnels pass taps.
-// reference.ts starts the same regions without tunnels.
+// and north has three nats-servers with a tunnel beside each, and all connections between tunnels pass taps.
+// The first server of a region has its clients, and other regions dial the other two. reference.ts starts the
+// same regions without tunnels.
 //
-//   east-1, east-2 ── gw-1.east, gw-2.east ═══ gw-1.west, gw-2.west ── west-1, west-2
+//   east-1 ── tunnel.east-1 ═══ tunnel.west-2 ── west-2 ── route ── west-1
 
 import type { NatsConnection } from "@nats-io/transport-node";
 import type { Gatewayz } from "../../../../src/monitoring-api/shapes/gatewayz.ts";
 import { type Cable, throttle } from "../../faults/faults.ts";
 import type { Member } from "../../member.ts";
 import { monitor, problemsAt } from "../../monitoring/endpoints.ts";
+import { gatewayz, outbound } from "../../monitoring/gatewayz.ts";
 import { ownerOfPort } from "../../sockets.ts";
 import { tlsBlocksOf } from "../../topology/sidecars.ts";
 import { SuperCluster } from "../../topology/super-cluster.ts";
 import type { World } from "../../topology/world.ts";
+import { sum } from "../../traffic/delivery.ts";
 import { until } from "../../wait.ts";
 import {
   ACCOUNTS,
@@ -32,17 +35,15 @@ export const REGIONS = ["east", "west", "north"] as const;
 const ROUTES: readonly Route[] = [
   ...bothWays("east-1", "west-1"),
   ...bothWays("east-1", "north-1"),
-  ...bothWays("west-2", "north-1"),
-  ["messages", "west-2", "east-1"],
-  ["messages", "west-1", "north-1"],
-  ["queue group", "east-1", "west-1", "west-2"],
-  ["queue group", "west-2", "east-1", "north-1"],
+  ...bothWays("west-1", "north-1"),
+  ["queue group", "east-1", "west-1", "west-1"],
+  ["queue group", "west-1", "east-1", "north-1"],
   ["queue group", "north-1", "east-1", "east-1"],
-  ["requests", "east-1", "west-2"],
+  ["requests", "east-1", "west-1"],
   ["requests", "west-1", "north-1"],
   ["requests", "north-1", "east-1"],
   ["new subscriptions", "west-1", "east-1"],
-  ["new subscriptions", "north-1", "west-2"],
+  ["new subscriptions", "north-1", "west-1"],
 ];
 
 /** The wait after a killed tunnel takes 30 seconds, and must not keep the tunnels busy with requests. */
@@ -51,13 +52,15 @@ const POLL_MILLIS = 200;
 export class Tunnels implements Setup {
   readonly world: World;
   readonly isthmuses: readonly Member[];
-  readonly lasting = ["gw-1.west", "gw-2.west"];
-  /** The tunnels of a region call each other every 5 seconds, which briefly takes sockets and timers. */
-  readonly samples = 8;
+  readonly lasting = ["tunnel.east-1", "tunnel.west-1", "tunnel.west-2"];
+  /** A tunnel probes its nats-server and other tunnels, which briefly takes sockets and timers. */
+  readonly samples = 4;
   readonly routes = ROUTES;
-  readonly mirror = { from: "west-1", to: "east-1" } as const;
+  readonly mirror = { from: "west-1", to: "east-1", isTagged: true } as const;
   /** By gateway connection: the names of its two nats-servers and its two tunnels. */
   #passed = new Map<string, readonly (string | undefined)[]>();
+  /** By gateway connection of a nats-server with clients: its id there. */
+  readonly #ids = new Map<string, number | undefined>();
 
   private constructor(readonly cluster: SuperCluster) {
     this.world = cluster.world;
@@ -69,9 +72,11 @@ export class Tunnels implements Setup {
   static async start(tunnelCommand: readonly string[] | null, isSecure: boolean): Promise<Tunnels> {
     const cluster = new SuperCluster({
       regions: REGIONS,
-      servers: 2,
-      ...(tunnelCommand === null ? { tunnels: 0 } : { tunnels: 2, tunnelCommand }),
+      servers: 3,
+      hidesFirst: true,
+      ...(tunnelCommand === null ? { tunnels: 0 } : { tunnels: "beside", tunnelCommand }),
       jetstream: true,
+      top: (region, index) => ({ server_tags: [`${region}-${index + 1}`] }),
       accounts: ACCOUNTS,
       isTapped: true,
       isSecure,
@@ -113,7 +118,7 @@ export class Tunnels implements Setup {
     return this.world.client(place, { account });
   }
 
-  /** `isCalm`: and until no tunnel lists a problem. A tunnel looks for the others only every 5 seconds. */
+  /** `isCalm`: and until no tunnel lists a problem. */
   async whole(withinMillis: number, isCalm = false): Promise<void> {
     if (this.isthmuses.length === 0) return this.cluster.linked(withinMillis);
     const isRecovered = async (): Promise<boolean> => {
@@ -154,6 +159,31 @@ export class Tunnels implements Setup {
     return [...this.#passed].flatMap(([connection, servers]) => (servers.includes(name) ? [connection] : []));
   }
 
+  /** One for each subject that its nats-server knows of other regions, and for each inbound connection one
+   *  for each queue group of its own region. */
+  async rowsNeededBy(tunnel: Member): Promise<number> {
+    const { server } = this.cluster.hosts().find((host) => host.tunnel === tunnel)!;
+    const own = await gatewayz(server, "?accs=1");
+    const other = await gatewayz(
+      this.cluster.servers(REGIONS.find((each) => each !== own.name))[0]!,
+      "?accs=1",
+    );
+    const known = Object.values(own.outbound_gateways ?? {}).flatMap(({ accounts = [] }) => accounts);
+    const groups = other.outbound_gateways?.[own.name]?.accounts?.map((each) => each.num_queue_subs ?? 0);
+    const inboundCount = Object.values(own.inbound_gateways ?? {}).flat().length;
+    return sum(known.map((each) => each.num_subs ?? 0)) + inboundCount * sum(groups ?? []);
+  }
+
+  async redialed(): Promise<string[]> {
+    const before = new Map(this.#ids);
+    for (const region of REGIONS) {
+      const server = this.cluster.servers(region)[0]!;
+      for (const other of REGIONS.filter((each) => each !== region))
+        this.#ids.set(connectionName(server.name, other), (await outbound(server, other))?.cid);
+    }
+    return [...before].flatMap(([connection, id]) => (this.#ids.get(connection) === id ? [] : [connection]));
+  }
+
   /** The connections between two regions, in both dial directions. */
   cablesBetween(one: Part, other: Part): Cable[] {
     const { cluster } = this;
@@ -170,7 +200,8 @@ export class Tunnels implements Setup {
   /** The servers of a region share these files. The subject stays, since a resumable link belongs to it. */
   certify(tunnel: Member): undefined {
     const region = REGIONS.find((each) => this.cluster.tunnels(each).includes(tunnel));
-    this.cluster.authority!.renew(tlsBlocksOf(tunnel).gateway, { subject: `/CN=${region}` });
+    const { gateway } = tlsBlocksOf(this.cluster.servers(region)[0]!);
+    this.cluster.authority!.renew(gateway, { subject: `/CN=${region}` });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
