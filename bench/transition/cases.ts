@@ -3,12 +3,14 @@
 
 import { grouped } from "../lib/table.ts";
 import type { ChurnSpec } from "./churn.ts";
+import type { MovingSpec } from "./moving.ts";
 import type { ReceivingSpec } from "./receiving.ts";
 import type { SendingSpec } from "./sending.ts";
 
 export type Case = { readonly name: string } & (
   | { readonly kind: "receive"; readonly spec: ReceivingSpec }
   | { readonly kind: "send" | "threshold"; readonly spec: SendingSpec }
+  | { readonly kind: "move"; readonly spec: MovingSpec }
   | { readonly kind: "churn"; readonly spec: ChurnSpec }
 );
 
@@ -33,7 +35,13 @@ const LIVE_REMOTES = 5;
 export function transitionCases(quick: boolean): Case[] {
   if (quick) {
     const live = receiving(1, 100_000, "new account");
-    return [receiving(100, 1_000), receiving(1_000, 1), sending(100, 1_000, FEW_REMOTES), live];
+    return [
+      receiving(100, 1_000),
+      receiving(1_000, 1),
+      sending(100, 1_000, FEW_REMOTES),
+      live,
+      moving(100_000),
+    ];
   }
   return [
     ...SHAPES.map(([accounts, subjects]) => receiving(accounts, subjects)),
@@ -42,6 +50,7 @@ export function transitionCases(quick: boolean): Case[] {
     ...SHAPES.map(([accounts, subjects]) => sending(accounts, subjects, remotesOf(accounts * subjects))),
     sending(1, 100_000, LIVE_REMOTES, true),
     threshold(20, 1_000),
+    moving(100_000),
     churn(1_500),
   ];
 }
@@ -68,6 +77,10 @@ function sending(accounts: number, subjects: number, remotes: number, live = fal
 function threshold(accounts: number, subjects: number): Case {
   const name = `send ${shapeOf(accounts, subjects)} after 1,001 unwanted messages`;
   return { name, kind: "threshold", spec: { accounts, subjects, live: false, rounds: 1 } };
+}
+
+function moving(subjects: number): Case {
+  return { name: `move to another far server, ${shapeOf(1, subjects)}`, kind: "move", spec: { subjects } };
 }
 
 function churn(millis: number): Case {

@@ -23,6 +23,8 @@ const CHUNK_LINES = 10_000;
 export class FarRegion {
   /** The connection that the system dialed: it receives our interest and carries the system's messages. */
   accepted: WireEnd | null = null;
+  /** The interest that each new connection gets after its handshake. */
+  snapshot: readonly Uint8Array[] = [];
   #introduced = false;
   readonly #listener: { port: number; stop(): void };
 
@@ -34,7 +36,10 @@ export class FarRegion {
     this.#listener = listenWire(tls, (end) => {
       this.accepted = end;
       end.onLine = (line) => {
-        this.#introduced ||= line.startsWith("INFO ");
+        if (!line.startsWith("INFO ")) return;
+        this.#introduced = true;
+        end.onLine = () => {};
+        for (const chunk of this.snapshot) end.send(chunk);
       };
       end.sendText(gatewayInfo(this.#listener.port, old));
     });

@@ -1,13 +1,14 @@
 // Calculates ratios, plots and lost messages from the samples of a case.
 
 import type { Interval, Latency } from "../lib/live.ts";
-import { type Ratio, ratioOf } from "../lib/ratios.ts";
+import { figureText, type Ratio, ratioOf } from "../lib/ratios.ts";
 import type { Section, Series, SummaryRow } from "../lib/report.ts";
 import { spread } from "../lib/stats.ts";
 import { type Both, both, TITLES } from "../lib/systems.ts";
 import { grouped } from "../lib/table.ts";
 import type { Case } from "./cases.ts";
 import type { ChurnSample } from "./churn.ts";
+import type { MovingSample } from "./moving.ts";
 import {
   LIVE_PER_SECOND,
   type LiveSample,
@@ -57,6 +58,10 @@ const SENDING: readonly Row<SendingSample>[] = [
   ["CPU per transition", "µs", "lower", ({ rounds }) => middle(rounds.map((one) => one.cpuMicrosSwitch))],
   ["duration", "ms", "lower", ({ rounds }) => middle(rounds.map((one) => one.seconds * 1e3))],
 ];
+const MOVING: readonly Row<MovingSample>[] = [
+  ["applied after", "ms", "lower", ({ millis }) => middle(millis)],
+  ["memory per entry, beside its subject", "B", "lower", ({ entryBytes }) => entryBytes],
+];
 const CHURN: readonly Row<ChurnSample>[] = [
   ["lag p50", "µs", "lower", ({ lag }) => lag.p50],
   ["lag p99", "µs", "lower", ({ lag }) => lag.p99],
@@ -96,6 +101,7 @@ export function ratiosOf({ spec, samples }: CaseResult): Ratio[] {
     ];
     return rows(name, sides, figures);
   }
+  if (spec.kind === "move") return rows(name, samples as Both<MovingSample | null>, MOVING);
   return rows(name, samples as Both<ChurnSample | null>, CHURN);
 }
 
@@ -103,6 +109,7 @@ export function ratiosOf({ spec, samples }: CaseResult): Ratio[] {
 export function summaryOf(results: readonly CaseResult[]): Section {
   const rows = results.flatMap((result): SummaryRow[] => {
     const { kind, spec } = result.spec;
+    if (kind === "move") return [moveRow(spec.subjects, ratiosOf(result))];
     if (kind !== "receive" && kind !== "send") return [];
     const ratios = ratiosOf(result);
     const figure = (...ends: string[]) => ratios.find(({ name }) => ends.some((end) => name.endsWith(end)));
@@ -132,6 +139,14 @@ export function summaryOf(results: readonly CaseResult[]): Section {
   return { title: "Mode transition to interest-only", rows };
 }
 
+function moveRow(subjects: number, [millis, bytes]: readonly Ratio[]): SummaryRow {
+  const perSecond = both((system) => millis![system] && (subjects * 1_000) / millis![system]);
+  const [time, size] = [millis!, bytes!].map(({ isthmus }) => figureText(isthmus));
+  const note = `A tunnel applies the difference after ${time} ms, and caches ${size} bytes beside each subject.`;
+  const name = `another far server, ${grouped(subjects)} lines`;
+  return { name, hasTls: true, perSecond, ratio: millis!.ratio, note };
+}
+
 /** While interest is received, every other live message is one that nobody wants. */
 function deliveredPerSecond(during: readonly Interval[], kind: "receive" | "send"): number | null {
   const shares = during.map(({ count, lost }) => count / Math.max(1, count + lost));
@@ -155,7 +170,7 @@ export function seriesOf({ spec, samples }: CaseResult): Series[] {
 
 export function lossesOf({ spec, samples }: CaseResult, system: keyof Both<unknown>): string[] {
   const sample = samples[system];
-  if (sample === null || spec.kind === "threshold") return [];
+  if (sample === null || spec.kind === "threshold" || spec.kind === "move") return [];
   const intervals =
     spec.kind === "churn"
       ? [(sample as ChurnSample).messages]

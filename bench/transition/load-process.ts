@@ -4,6 +4,7 @@ import { answer } from "../lib/worker.ts";
 import { churn } from "./churn.ts";
 import { FarRegion } from "./far-region.ts";
 import type { Answer, Question } from "./messages.ts";
+import { moveInterest } from "./moving.ts";
 import { receiveInterest } from "./receiving.ts";
 import { sendInterest, threshold } from "./sending.ts";
 
@@ -22,6 +23,8 @@ answer(async (question: Question): Promise<Answer> => {
       return sendInterest(region, question.system, question.spec);
     case "threshold":
       return threshold(region, question.system, question.spec);
+    case "move":
+      return moveInterest(region, question.system, question.spec);
     case "churn":
       return churn(region, question.system, question.spec);
   }

@@ -3,6 +3,7 @@
 import type { Tls } from "../lib/tls.ts";
 import type { ChurnSample, ChurnSpec } from "./churn.ts";
 import type { TestedSystem } from "./far-region.ts";
+import type { MovingSample, MovingSpec } from "./moving.ts";
 import type { ReceivingSample, ReceivingSpec } from "./receiving.ts";
 import type { SendingSample, SendingSpec, ThresholdSample } from "./sending.ts";
 
@@ -10,7 +11,8 @@ export type Question =
   | { readonly ask: "listen"; readonly old: boolean; readonly tls: Tls }
   | { readonly ask: "receive"; readonly system: TestedSystem; readonly spec: ReceivingSpec }
   | { readonly ask: "send" | "threshold"; readonly system: TestedSystem; readonly spec: SendingSpec }
+  | { readonly ask: "move"; readonly system: TestedSystem; readonly spec: MovingSpec }
   | { readonly ask: "churn"; readonly system: TestedSystem; readonly spec: ChurnSpec };
 
 /** The port for "listen", or the requested sample. */
-export type Answer = number | ReceivingSample | SendingSample | ThresholdSample | ChurnSample;
+export type Answer = number | ReceivingSample | SendingSample | ThresholdSample | MovingSample | ChurnSample;

@@ -2,6 +2,7 @@
 // The results are its duration, its CPU time and its effect on live messages, at both ends.
 
 import { Authority } from "../../test/lab/certificates.ts";
+import { HostTunnel } from "../../test/lab/topology/host-tunnel.ts";
 import { World } from "../../test/lab/topology/world.ts";
 import { pinning } from "../lib/machine.ts";
 import { progress } from "../lib/progress.ts";
@@ -33,7 +34,7 @@ export async function run(options: SuiteOptions): Promise<Report> {
     const samples: Both<unknown> = { nats: null, isthmus: null };
     for (const name of ["nats", "isthmus"] as const) {
       try {
-        samples[name] = await sampled(systems[name], spec);
+        samples[name] = await sampled(systems, name, spec);
       } catch (error) {
         failures.push(`${spec.name}, ${systems[name].title}: ${(error as Error).message}`);
       }
@@ -52,21 +53,29 @@ export async function run(options: SuiteOptions): Promise<Report> {
   };
 }
 
-async function sampled(system: System, { kind, spec }: Case): Promise<Answer> {
+async function sampled(
+  systems: Both<System>,
+  name: keyof Both<System>,
+  { kind, spec }: Case,
+): Promise<Answer> {
+  // In a move, Isthmus is the tunnel beside a nats-server.
+  const system = systems[kind === "move" ? "nats" : name];
   await using world = new World();
   await using load = new Worker<Question, Answer>(LOAD_SCRIPT, pinning()?.load);
   const tls = new Authority(world.dir, "bench").tls("both");
   const old = kind === "receive" && spec.live;
   const loadPort = (await load.ask({ ask: "listen", old, tls: tls as unknown as Tls })) as number;
-  const names = Array.from({ length: kind === "churn" ? 1 : spec.accounts }, (_, at) => accountName(at));
+  const names = Array.from({ length: "accounts" in spec ? spec.accounts : 1 }, (_, at) => accountName(at));
   const accounts = Object.fromEntries(names.map((user) => [user, { users: [{ user, password: "bench" }] }]));
   // The repeated lists name 100,000 accounts that the server does not have: more than a budget holds.
   const own = { budget: { memory: "8GB" }, ...(kind === "threshold" && { interest_only_threshold: 1_000 }) };
   const gateway = system.isNats ? { tls } : { tls, ...own };
-  const { process, ports } = await startGateway(world, system, loadPort, { accounts, gateway });
+  const server = await startGateway(world, system, loadPort, { accounts, gateway });
+  const host = system === systems[name] ? null : new HostTunnel(world, server, systems[name]);
+  await host?.enable();
   const tested: TestedSystem = {
-    ...ports,
-    pid: process.pid,
+    ...server.ports,
+    pid: (host?.tunnel ?? server).process.pid,
     warmMillis: system.isNats ? 0 : COMPILING_MILLIS,
   };
   return await load.ask({ ask: kind, system: tested, spec } as Question);

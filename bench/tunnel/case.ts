@@ -1,6 +1,8 @@
 // What a case of the tunnel suite gets, and the rows of the table that it returns.
 
 import type { Delivery } from "../../test/lab/traffic/delivery.ts";
+import type { Fared } from "../../test/lab/traffic/watched.ts";
+import { figureText } from "../lib/ratios.ts";
 import type { Section, Series, SuiteOptions } from "../lib/report.ts";
 import { type Both, both } from "../lib/systems.ts";
 import { grouped } from "../lib/table.ts";
@@ -52,6 +54,20 @@ export function orderRows(deliveries: Both<Delivery>): Row[] {
     goal: none(deliveries.isthmus[key]),
   });
   return [row("out of order", "reordered"), row("duplicated", "duplicated")];
+}
+
+export function closedRow(connections: Both<readonly Fared[]>): Row {
+  const closed = both((system) => connections[system].filter(({ wasClosed }) => wasClosed).length);
+  const cells = both((system) => `${closed[system]} of ${connections[system].length}`);
+  return { name: "gateway connections closed", ...cells, goal: none(closed.isthmus) };
+}
+
+/** An infinite time is that of messages that never came again. */
+export function secondsRow(name: string, millis: Both<number>, millisMax?: number): Row {
+  const text = (each: number): string => (Number.isFinite(each) ? figureText(each / 1_000) : "stays down");
+  const row = { name: `${name}, s`, ...both((system) => text(millis[system])) };
+  if (millisMax === undefined) return row;
+  return { ...row, goal: { wanted: `≤ ${millisMax / 1_000}`, holds: millis.isthmus <= millisMax } };
 }
 
 /** The failures of a case in which the tunnels must deliver each message once and in order. */

@@ -23,7 +23,11 @@ export const TUNNEL_COUNT = 2;
 
 const ELECTION_MILLIS = 60_000;
 
-type Layout = SuperClusterLayout & { readonly roundTripMillis?: number; readonly bytesPerSecond?: number };
+type Layout = SuperClusterLayout & {
+  readonly servers?: number;
+  readonly roundTripMillis?: number;
+  readonly bytesPerSecond?: number;
+};
 
 /** One JetStream for two tenants. Each server has its name as a tag. */
 const JETSTREAM: Layout = {
@@ -31,6 +35,11 @@ const JETSTREAM: Layout = {
   accounts: ["SHOP", "PAY"],
   top: (region, index) => ({ server_tags: [`${region}-${index + 1}`], max_payload: 8 << 20 }),
 };
+
+/** Each nats-server has a tunnel at its own address, in place of the region's TUNNEL_COUNT. */
+export function besideFor(system: keyof Both<unknown>): Pick<Layout, "tunnels"> {
+  return { tunnels: system === "isthmus" ? "beside" : 0 };
+}
 
 export interface Regions {
   readonly cluster: SuperCluster;

@@ -1,5 +1,5 @@
 // A super-cluster whose gateways pass through tunnels, beside the same super-cluster without them: on a full
-// link, in outages, when a tunnel fails, and on a link that is not full. Each figure is judged by its goal.
+// link, in outages, in failovers, and on a link that is not full. Each figure is judged by its goal.
 
 import { describeKind } from "../../test/lab/member.ts";
 import { whyNoWan } from "../../test/lab/wan/wan.ts";
@@ -9,7 +9,7 @@ import { NATS_LINE } from "../lib/systems.ts";
 import { tableFor } from "../lib/table.ts";
 import type { Case, Outcome } from "./case.ts";
 import { COST_CASE } from "./cost.ts";
-import { FAILURE_CASES } from "./failures.ts";
+import { FAILOVER_CASES } from "./failover.ts";
 import { FLOOD_CASES } from "./flood.ts";
 import { FULL_LINK_CASES } from "./full-link.ts";
 import { OUTAGE_CASES } from "./outages.ts";
@@ -26,7 +26,7 @@ const CASES: readonly Case[] = [
   ...FLOOD_CASES,
   ...WAN_BYTES_CASES,
   ...OUTAGE_CASES,
-  ...FAILURE_CASES,
+  ...FAILOVER_CASES,
   WAY_IN_CASE,
   COST_CASE,
   REST_CASE,
@@ -73,7 +73,7 @@ function textOf(results: readonly Result[], isMarkdown: boolean): string {
     "",
     `${goals.filter(({ holds }) => holds).length} of ${goals.length} goals hold.`,
     `Unless a heading differs: TLS, 20 Mbit/s, a round trip of ${ROUND_TRIP_MILLIS} ms, and in each region`,
-    `${SERVER_COUNT} ${describeKind(NATS_LINE)} and ${TUNNEL_COUNT} tunnels.`,
+    `${SERVER_COUNT} ${describeKind(NATS_LINE)} and ${TUNNEL_COUNT} tunnels; in outages and failovers, one beside each.`,
     ...(why === undefined ? [] : [`The WAN is a proxy, not a packet network: ${why}.`]),
   ].join("\n");
 }

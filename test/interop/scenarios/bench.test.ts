@@ -35,6 +35,7 @@ testUnless(
   "the mode transition and one hop have a ratio",
   async () => {
     expectOneScreen(await bench("transition", "--only", "receive 1,000×1"), 1);
+    expectOneScreen(await bench("transition", "--only", "move"), 1);
     expectOneScreen(await bench("forward", "--only", "TLS"), 1);
   },
   120_000,
