@@ -62,7 +62,8 @@ const silentHost: Act = (one, { server, millis }) =>
 const { killed: KILLED, silent: SILENT } = CONTINUED_MILLIS;
 
 const SERVERS: readonly Fault<Tunnels>[] = [
-  ...ofHosts(DIALED, "restart: a nats-server", "lossless", restart),
+  // After SIGTERM, a nats-server drops what it reads in its last milliseconds.
+  ...ofHosts(DIALED, "restart: a nats-server", KILLED, restart),
   ...ofHosts(DIALED, "restart: a nats-server, by lame duck mode", "lossless", lameDuck),
   ...ofHosts(REPLACED.map(tunnelOf), "upgrade: a tunnel stops and starts", "lossless", restart),
   ...ofHosts(DIALED, "kill: a nats-server", KILLED, killed, SHORT),
