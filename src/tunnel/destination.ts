@@ -237,9 +237,9 @@ export class Destination extends ResumableRemote<never> {
     const isOnHop = this.side === "cluster" && this.tunnel.visits !== null;
     const isAbsent = isOnHop && reason === "Dial Failed";
     this.lastError = isOnHop
-      ? "the nats-server does not run with the file of --write"
+      ? "the nats-server of this host is down, or does not run with the file of --write"
       : `no URL in ${this.key} works: ${why}`;
-    if (isOnHop && !isAbsent) this.lastError += `, or does not answer: ${why}`;
+    if (isOnHop && !isAbsent) this.lastError += `: ${why}`;
     const fields = { kind: "gateway", peer: this.name } as const;
     // The nats-server starts after its tunnel, so its absence is no error at first.
     if (isAbsent && (this.outage.attempts + 1) % ABSENT_ATTEMPTS !== 0) this.outage.failed(reason, now);
