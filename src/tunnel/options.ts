@@ -7,7 +7,7 @@ import type { LoopbackHop } from "./loopback.ts";
 
 export interface TunnelOptions extends GatewayOptions {
   /** The addresses between the tunnel and the nats-server of its host; null for a tunnel on a host of its
-   *  own. Only that one needs `ownUrls`, `hosts` and `ports`. */
+   *  own. Only such a tunnel needs `ownUrls`, `hosts` and `ports`. */
   readonly hop: LoopbackHop | null;
   /** The gateway listeners of the nats-servers of our cluster. */
   readonly clusterUrls: readonly ServerUrl[];

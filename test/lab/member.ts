@@ -51,7 +51,7 @@ export class Member {
   readonly ports: MemberPorts;
   /** Runs in place of the command of its kind, from the next start on. */
   command: readonly string[] | undefined;
-  /** The server starts with this file in place of its own, which that one includes. */
+  /** The server starts with this file, which includes its own configuration. */
   startFile: string | undefined;
   #config: string;
   readonly #dir: string;

@@ -47,7 +47,7 @@ describeUnless(whyNoFleet, "a tunnel under systemd:", () => {
   afterEach(async () => {
     const left = await leftovers();
     await here(`cat good >${CONF}; rm -f /etc/systemd/system/*.d/test.conf; systemctl daemon-reload`);
-    // So that one failure does not fail the later tests.
+    // Keeps a failed test from failing the later ones.
     if (left !== "") await here(`${DISABLE}; systemctl start nats-server`);
     expect(left).toBe("");
     await expectHolder("nats-server");

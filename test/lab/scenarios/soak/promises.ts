@@ -214,6 +214,6 @@ function combined(event: Event, path: Path, events: readonly Event[]): Event {
     (other) => other.effect === "wait" && other.connections === undefined && isOnPath(other, path),
   );
   const isUnchanged = event.effect === "wait" ? !isCut : all.every((other) => other === event);
-  // Any other fault can hold up the move to another server, or hit that one too.
+  // Any other fault can hold up the move to another server, or hit the new server too.
   return isUnchanged ? event : { ...event, effect: "loss", to: Math.max(...all.map(({ to }) => to)) };
 }
