@@ -1,5 +1,6 @@
 // The shapes of the responses about servers as a whole: /varz, /serversz and the health probes.
 
+import type { Hop } from "./delivery.ts";
 import type { ResponseHead, TrafficFields } from "./parts.ts";
 
 /**
@@ -76,6 +77,8 @@ export interface Problem {
   readonly account?: string;
   /** What the problem is about: a region, a server, a file or a subject. */
   readonly about?: string;
+  /** Only in a tunnel: the part of the messages' path that is at fault. */
+  readonly hop?: Hop;
   /** `reason` and `remedy` are sentences without a full stop. */
   readonly reason: string;
   readonly remedy: string;

@@ -1,6 +1,7 @@
 // /statusz: every region and every problem, as one server knows them. `isthmus status`, `top`, the dashboard
 // and the metrics show this one list.
 
+import type { Delivery } from "./delivery.ts";
 import type { Sent } from "./gatewayz.ts";
 import type { Problem } from "./servers.ts";
 
@@ -78,6 +79,8 @@ export interface RegionStatus {
    */
   readonly connections?: { readonly outbound: number; readonly inbound: number };
   readonly sent?: Sent;
+  /** Only for a tunnel: one for each outbound connection to the region, or one for the lack of any. */
+  readonly deliveries?: readonly Delivery[];
   /** Absent: the region has sent no report, so nothing is known but the link. */
   readonly report?: RegionReport;
   /** Why there is no report, such as "nats-servers send no report": a sentence without a full stop. */

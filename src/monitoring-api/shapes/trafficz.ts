@@ -39,6 +39,9 @@ export interface Trafficz extends ResponseHead, CountingServer {
   /** By verdict: the totals of all rows that the options select, before `limit` is applied. */
   readonly totals: Readonly<Record<Verdict, TrafficVolume & { readonly rows: number }>>;
   readonly rows: readonly TrafficRow[];
+  /** Only for the estate: the number of tunnels whose counts are added up, and the servers that do not answer. */
+  readonly tunnels?: number;
+  readonly missing?: readonly string[];
 }
 
 export interface TrafficVolume {
@@ -48,6 +51,8 @@ export interface TrafficVolume {
 }
 
 export interface LinkTraffic extends Readonly<Record<Verdict, TrafficVolume>> {
+  /** Only for the estate: the sending region. `region` is then the receiving one, and the direction outbound. */
+  readonly from?: string;
   readonly region: string;
   readonly direction: TrafficDirection;
   /**
@@ -63,6 +68,7 @@ export interface LinkTraffic extends Readonly<Record<Verdict, TrafficVolume>> {
 }
 
 export interface TrafficRow extends TrafficVolume {
+  readonly from?: string;
   readonly region: string;
   readonly direction: TrafficDirection;
   /** "" in a remainder row that covers all accounts. A remainder row sums the patterns that are too small for

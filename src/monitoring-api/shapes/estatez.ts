@@ -1,0 +1,75 @@
+// /estatez: all regions and servers of a super-cluster, as a tunnel has just asked them. A figure that is not
+// known is absent, never 0.
+
+import type { Delivery, DeliveryState, Hop } from "./delivery.ts";
+import type { Statusz } from "./statusz.ts";
+
+export interface Estatez extends Pick<Statusz, "problems" | "notices" | "losses" | "denied"> {
+  readonly now: string;
+  /** The tunnel that has asked, and its region. */
+  readonly server_name: string;
+  readonly region: string;
+  readonly version: string;
+  /** The month that all bytes and costs cover, in UTC: such as "2026-12". */
+  readonly month: string;
+  /** Our own region first, then the others by name. */
+  readonly regions: readonly EstateRegion[];
+  /** One for each direction between two regions. */
+  readonly links: readonly EstateLink[];
+  readonly totals: EstateTotals;
+}
+
+export interface EstateRegion {
+  readonly name: string;
+  /** By name. Empty if this region has no gateway to it. */
+  readonly servers: readonly EstateServer[];
+  /** What it has sent to other regions. */
+  readonly totals: EstateTotals;
+}
+
+/** A nats-server with or without its tunnel, or a tunnel on a host of its own. */
+export interface EstateServer {
+  /** Its address, if the name is not known. */
+  readonly name: string;
+  /** host:port; absent if only the name is known. */
+  readonly address?: string;
+  readonly state: "tunnel" | "no tunnel" | "missing";
+  /** Why it is missing: a sentence without a full stop. */
+  readonly why?: string;
+  /** The versions of the nats-server, and of Isthmus. */
+  readonly server_version?: string;
+  readonly version?: string;
+  /** Only for a tunnel that has answered: one for each connection to another region, or for its lack. */
+  readonly deliveries?: readonly Delivery[];
+  /** What its tunnel has sent. For a missing server, the last known figures. */
+  readonly totals: EstateTotals;
+}
+
+export interface EstateLink {
+  readonly from: string;
+  readonly to: string;
+  /** The worst of the deliveries on this link, with its figures. unknown: no tunnel of `from` has answered. */
+  readonly state: DeliveryState | "unknown";
+  readonly hop?: Hop;
+  readonly delay_ms?: number;
+  readonly rtt_ms?: number;
+  readonly last_arrival_ms?: number;
+  readonly totals: EstateTotals;
+  /** The servers of `from` whose traffic is missing in `totals`, wholly or lately: they do not answer, or their
+   *  connection passes no tunnel. */
+  readonly uncounted: readonly string[];
+}
+
+/** The bytes are absent if no tunnel has counted any part of them. */
+export interface EstateTotals {
+  /** After compression and before TLS; and what compression has saved. */
+  readonly wire_bytes?: number;
+  readonly saved_bytes?: number;
+  /** Both at the price that the asking tunnel has for each link; absent without one. */
+  readonly cost?: number;
+  readonly saved_cost?: number;
+  /** On the wire, in the last seconds. */
+  readonly bytes_per_second?: number;
+  /** Since the tunnels were first started. It never goes down. */
+  readonly lost_messages?: number;
+}
