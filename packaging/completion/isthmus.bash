@@ -21,7 +21,6 @@ _isthmus() {
     plan) words="-c --config --from --json --admin -h --help" ;;
     explain) words="--reply --from --leaf --size --json --admin --url -h --help" ;;
     healthcheck) words="--ready --any-rules --live --timeout --json --admin --url -h --help" ;;
-    top) words="--once --interval --rows --json --admin --url -h --help" ;;
     traffic) words="--period --region --direction --account --verdict --sort --limit --all --json --admin --url -h --help" ;;
     tap) words="--account --subject --limit --rate --seconds --payload --json --admin -h --help" ;;
     bench) words="--from --to --size --rate --subjects --requests --duration --subject --inbox-prefix --timeout --json --user --to-user --password --to-password --token --to-token --creds --to-creds --nkey --to-nkey --jwt --to-jwt --seed --to-seed --tlscert --to-tlscert --tlskey --to-tlskey --tlsca --to-tlsca --tlsfirst -h --help" ;;
@@ -31,9 +30,8 @@ _isthmus() {
     kick) words="--json --admin -h --help" ;;
     log-level) words="--json --admin -h --help" ;;
     yield) words="--json --admin -h --help" ;;
-    rollout) words="--restart --timeout -h --help" ;;
     *) words="-c --config -t -a --net --addr -p --port -n --name --server_name -P --pid -m --http_port -ms --https_port --admin -sl --signal --ports_file_dir -l --log --log_size_limit -T --logtime -D --debug -V --trace -VV -DV -DVV -v --version -h --help"
-      if [ "$COMP_CWORD" = 1 ]; then words="demo tunnel status check import plan explain healthcheck top traffic tap bench diag reload drain kick log-level yield rollout $words"; fi ;;
+      if [ "$COMP_CWORD" = 1 ]; then words="demo tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield $words"; fi ;;
   esac
   COMPREPLY=($(compgen -W "$words" -- "$current"))
   if [ ${#COMPREPLY[@]} = 0 ]; then _isthmus_files; fi

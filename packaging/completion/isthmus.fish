@@ -8,7 +8,6 @@ complete -c isthmus -n __fish_use_subcommand -a import
 complete -c isthmus -n __fish_use_subcommand -a plan
 complete -c isthmus -n __fish_use_subcommand -a explain
 complete -c isthmus -n __fish_use_subcommand -a healthcheck
-complete -c isthmus -n __fish_use_subcommand -a top
 complete -c isthmus -n __fish_use_subcommand -a traffic
 complete -c isthmus -n __fish_use_subcommand -a tap
 complete -c isthmus -n __fish_use_subcommand -a bench
@@ -18,31 +17,30 @@ complete -c isthmus -n __fish_use_subcommand -a drain
 complete -c isthmus -n __fish_use_subcommand -a kick
 complete -c isthmus -n __fish_use_subcommand -a log-level
 complete -c isthmus -n __fish_use_subcommand -a yield
-complete -c isthmus -n __fish_use_subcommand -a rollout
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -f -a run
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -f -a enable
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -f -a disable
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck top traffic tap bench diag reload drain kick log-level yield rollout' -s c -l config -r -F -d 'Configuration file'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck top traffic tap bench diag reload drain kick log-level yield rollout' -s t -d 'Test configuration and exit'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck top traffic tap bench diag reload drain kick log-level yield rollout' -s a -l net -l addr -x -d 'Bind to host address'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck top traffic tap bench diag reload drain kick log-level yield rollout' -s p -l port -x -d 'Port for clients'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck top traffic tap bench diag reload drain kick log-level yield rollout' -s n -l name -l server_name -x -d 'Server name'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck top traffic tap bench diag reload drain kick log-level yield rollout' -s P -l pid -r -F -d 'File to store PID'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck top traffic tap bench diag reload drain kick log-level yield rollout' -s m -l http_port -x -d 'Port for HTTP monitoring'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck top traffic tap bench diag reload drain kick log-level yield rollout' -o ms -l https_port -x -d 'Port for HTTPS monitoring'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck top traffic tap bench diag reload drain kick log-level yield rollout' -l admin -r -F -d 'Path of the admin socket'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck top traffic tap bench diag reload drain kick log-level yield rollout' -o sl -l signal -x -d 'Signal a running server'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck top traffic tap bench diag reload drain kick log-level yield rollout' -l ports_file_dir -x -d 'Write the listen addresses to isthmus_<pid>.ports here'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck top traffic tap bench diag reload drain kick log-level yield rollout' -s l -l log -r -F -d 'File for the log'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck top traffic tap bench diag reload drain kick log-level yield rollout' -l log_size_limit -x -d 'Size at which the log file is rotated'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck top traffic tap bench diag reload drain kick log-level yield rollout' -s T -l logtime -d 'Timestamp log entries'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck top traffic tap bench diag reload drain kick log-level yield rollout' -s D -l debug -d 'Enable debugging output'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck top traffic tap bench diag reload drain kick log-level yield rollout' -s V -l trace -d 'Trace the raw protocol'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck top traffic tap bench diag reload drain kick log-level yield rollout' -o VV -d 'Verbose trace'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck top traffic tap bench diag reload drain kick log-level yield rollout' -o DV -d 'Debug and trace'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck top traffic tap bench diag reload drain kick log-level yield rollout' -o DVV -d 'Debug and verbose trace'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck top traffic tap bench diag reload drain kick log-level yield rollout' -s v -l version -d 'Show version'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck top traffic tap bench diag reload drain kick log-level yield rollout' -s h -l help -d 'Show this message'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s c -l config -r -F -d 'Configuration file'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s t -d 'Test configuration and exit'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s a -l net -l addr -x -d 'Bind to host address'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s p -l port -x -d 'Port for clients'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s n -l name -l server_name -x -d 'Server name'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s P -l pid -r -F -d 'File to store PID'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s m -l http_port -x -d 'Port for HTTP monitoring'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -o ms -l https_port -x -d 'Port for HTTPS monitoring'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -l admin -r -F -d 'Path of the admin socket'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -o sl -l signal -x -d 'Signal a running server'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -l ports_file_dir -x -d 'Write the listen addresses to isthmus_<pid>.ports here'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s l -l log -r -F -d 'File for the log'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -l log_size_limit -x -d 'Size at which the log file is rotated'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s T -l logtime -d 'Timestamp log entries'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s D -l debug -d 'Enable debugging output'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s V -l trace -d 'Trace the raw protocol'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -o VV -d 'Verbose trace'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -o DV -d 'Debug and trace'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -o DVV -d 'Debug and verbose trace'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s v -l version -d 'Show version'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s h -l help -d 'Show this message'
 complete -c isthmus -n '__fish_seen_subcommand_from demo' -s h -l help -d 'Show this message'
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -l nats-conf -r -F -d 'Configuration of the nats-server, which is never edited'
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -l write -r -F -d 'File to write, with which the nats-server must start'
@@ -94,13 +92,6 @@ complete -c isthmus -n '__fish_seen_subcommand_from healthcheck' -l json -d 'Pri
 complete -c isthmus -n '__fish_seen_subcommand_from healthcheck' -l admin -r -F -d 'Admin socket of the server'
 complete -c isthmus -n '__fish_seen_subcommand_from healthcheck' -l url -x -d 'Its monitoring port'
 complete -c isthmus -n '__fish_seen_subcommand_from healthcheck' -s h -l help -d 'Show this message'
-complete -c isthmus -n '__fish_seen_subcommand_from top' -l once -d 'Print one sample and exit'
-complete -c isthmus -n '__fish_seen_subcommand_from top' -l interval -x -d 'Time between two samples'
-complete -c isthmus -n '__fish_seen_subcommand_from top' -l rows -x -d 'Maximum number of rows in a table'
-complete -c isthmus -n '__fish_seen_subcommand_from top' -l json -d 'Print JSON'
-complete -c isthmus -n '__fish_seen_subcommand_from top' -l admin -r -F -d 'Admin socket of the server'
-complete -c isthmus -n '__fish_seen_subcommand_from top' -l url -x -d 'Its monitoring port'
-complete -c isthmus -n '__fish_seen_subcommand_from top' -s h -l help -d 'Show this message'
 complete -c isthmus -n '__fish_seen_subcommand_from traffic' -l period -x -d 'Time to show'
 complete -c isthmus -n '__fish_seen_subcommand_from traffic' -l region -x -d 'Only the traffic with this region'
 complete -c isthmus -n '__fish_seen_subcommand_from traffic' -l direction -x -d 'Only this direction'
@@ -175,6 +166,3 @@ complete -c isthmus -n '__fish_seen_subcommand_from log-level' -s h -l help -d '
 complete -c isthmus -n '__fish_seen_subcommand_from yield' -l json -d 'Print JSON'
 complete -c isthmus -n '__fish_seen_subcommand_from yield' -l admin -r -F -d 'Admin socket of the server'
 complete -c isthmus -n '__fish_seen_subcommand_from yield' -s h -l help -d 'Show this message'
-complete -c isthmus -n '__fish_seen_subcommand_from rollout' -l restart -d 'Wait for a restart of each server instead'
-complete -c isthmus -n '__fish_seen_subcommand_from rollout' -l timeout -x -d 'Time limit for each wait'
-complete -c isthmus -n '__fish_seen_subcommand_from rollout' -s h -l help -d 'Show this message'

@@ -8,7 +8,7 @@ import type { ServerClient } from "./server-client.ts";
 
 /** Time limit for a response. It is long, because a switchover can wait for minutes until congested links
  *  have drained. Unit: milliseconds. */
-export const RESPONSE_MILLIS = 300_000;
+const RESPONSE_MILLIS = 300_000;
 
 interface Reloaded extends Partial<AppliedPlan> {
   readonly diagnostics?: readonly { file: string; line: number; path: string; message: string }[];

@@ -12,12 +12,10 @@ import { healthcheck } from "./healthcheck.ts";
 import { importFile } from "./import.ts";
 import type { Out } from "./output.ts";
 import { plan } from "./plan.ts";
-import { rollout } from "./rollout.ts";
 import { SERVER_FLAGS, serve } from "./serve.ts";
 import { ServerClient } from "./server-client.ts";
 import { status } from "./status.ts";
 import { tap } from "./tap.ts";
-import { top } from "./top.ts";
 import { traffic } from "./traffic.ts";
 import { TUNNEL_RUN_FLAGS, tunnelRun } from "./tunnel-run.ts";
 import { TUNNEL_DISABLE, TUNNEL_ENABLE } from "./tunnel-switch.ts";
@@ -124,17 +122,6 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     ],
     run: asking(healthcheck),
   },
-  top: {
-    says: "Show problems, and rates of links, accounts and clients; q quits",
-    words: [],
-    flags: [
-      { names: ["--once"], says: "Print one sample and exit" },
-      { names: ["--interval"], ...SECONDS, says: "Time between two samples" },
-      { names: ["--rows"], ...COUNT, says: "Maximum number of rows in a table" },
-      ...BY_SOCKET_OR_PORT,
-    ],
-    run: asking(top),
-  },
   traffic: {
     says: "Show which subjects cross, what they cost, and which are denied or dropped",
     words: [],
@@ -211,19 +198,6 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     extraWordAdvice: "a server yields all accounts together; write isthmus yield",
     flags: BY_SOCKET,
     run: asking(yieldToStandby),
-  },
-  rollout: {
-    says: "Reload the servers of a region one by one, by their admin sockets",
-    words: ["<socket>..."],
-    flags: [
-      { names: ["--restart"], says: "Wait for a restart of each server instead" },
-      {
-        names: ["--timeout"],
-        ...SECONDS,
-        says: "Time limit for each wait (default: 30, with --restart 600)",
-      },
-    ],
-    run: rollout,
   },
 };
 

@@ -1,4 +1,4 @@
-// Fits the output of `status` and `top` to one screen.
+// Fits the output of `status` and `traffic` to one screen.
 
 import { printable } from "../lib/printable.ts";
 import { table } from "./output.ts";

@@ -52,7 +52,7 @@ export function pidsOf(target: string, processes: () => readonly LocalProcess[])
 
 /**
  * Returns the processes that are servers: a binary named isthmus, or Bun with the same script as this
- * process. Excludes commands such as `isthmus top`.
+ * process. Excludes commands such as `isthmus tap`.
  */
 export function serversAmong(
   processes: readonly LocalProcess[],

@@ -1,5 +1,5 @@
 // Combines the gateway links of a region's servers into one link, and puts our own region into words. For
-// `isthmus top` and the dashboard.
+// the dashboard.
 
 import type { LinkCounts, LinkHealth, LinkSummary } from "./links.ts";
 import type { OwnRegion } from "./shapes/gatewayz.ts";

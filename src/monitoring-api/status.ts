@@ -1,4 +1,4 @@
-// Puts /statusz into words, for `isthmus status`, `top` and the dashboard.
+// Puts /statusz into words, for `isthmus status` and the dashboard.
 
 import { duration, many, timeOf } from "./format.ts";
 import type { RegionProblem, RegionStatus, Statusz } from "./shapes/statusz.ts";

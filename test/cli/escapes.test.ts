@@ -32,7 +32,7 @@ test("healthcheck prints the reason as one line", async () => {
   expect((await commandLine(["healthcheck", "--url", `${server.url}`])).stdout).toContain(printable(EVIL));
 });
 
-test.each(["explain ACC subject", "top --once", "traffic"])("%s", async (line) => {
+test.each(["explain ACC subject", "traffic"])("%s", async (line) => {
   const command = [process.execPath, join(import.meta.dir, "../../src/main.ts"), ...line.split(" ")];
   const run = Bun.spawn([...command, "--url", `http://127.0.0.1:${isthmus.port}`], {
     stdout: "pipe",

@@ -49,8 +49,8 @@ test.each<[string, string, string[], Record<string, string>]>([
   ["import", "-o=b a.conf", ["a.conf"], { output: "b" }],
   ["explain", "A b --reply r --from=leaf --size 5", ["A", "b"], { reply: "r", from: "leaf", size: "5" }],
   ["explain", "A -- -b", ["A", "-b"], {}],
-  ["top", "--once=0 --url http://h:1/base", [], { once: "false", url: "http://h:1/base" }],
-  ["top", "--url http://a --url http://b", [], { url: "http://b" }],
+  ["status", "--all=0 --url http://h:1/base", [], { all: "false", url: "http://h:1/base" }],
+  ["status", "--url http://a --url http://b", [], { url: "http://b" }],
   ["traffic", "--url http://a --all --url http://b", [], { all: "true", url: "http://a http://b" }],
   ["log-level", "", [], {}],
   ["log-level", "debug --admin=/a.sock", ["debug"], { admin: "/a.sock" }],
@@ -77,7 +77,7 @@ describe("mistakes", () => {
     ["-c=", "-c requires a value; write -c <file>"],
     ["serve", 'unknown command "serve"; see --help'],
     ["relaod", 'unknown command "relaod"; did you mean reload?'],
-    ["-D top", 'unexpected argument "top"; see --help'],
+    ["-D tap", 'unexpected argument "tap"; see --help'],
     ["-", "invalid flag -; see --help"],
     ["---p 1", "invalid flag ---p; see --help"],
   ])("%p", async (line, message) => {
@@ -95,11 +95,11 @@ describe("mistakes", () => {
     ["explain a", "missing <subject>; see --help"],
     ["explain a b c", 'unexpected argument "c"; see --help'],
     ["explain a b --from moon", 'invalid value "moon"; write --from <client|leaf|gateway>'],
-    ["top --url h:1", 'invalid value "h:1"; write --url <http://host:port>'],
-    ["top --url http://h --admin s", "--admin and --url cannot be combined"],
+    ["status --url h:1", 'invalid value "h:1"; write --url <http://host:port>'],
+    ["status --url http://h --admin s", "--admin and --url cannot be combined"],
     ["traffic --period week", 'invalid value "week"; write --period <minute|hour|day>'],
     ["traffic --all --limit 3", "--all and --limit cannot be combined"],
-    ["top --__proto__ x", "unknown flag --__proto__; see --help"],
+    ["status --__proto__ x", "unknown flag --__proto__; see --help"],
   ])("%p", async (line, message) => {
     const stderr = `isthmus ${split(line)[0]}: ${message}\n`;
     expect(await commandLine(split(line))).toEqual({ exitCode: 1, stdout: "", stderr });

@@ -21,7 +21,7 @@ describe("the search for Isthmus servers on this machine", () => {
     const processes: LocalProcess[] = [
       isthmus(10),
       { pid: 11, argv: ["isthmus"] },
-      { pid: 12, argv: ["isthmus", "top"] },
+      { pid: 12, argv: ["isthmus", "tap"] },
       { pid: 13, argv: ["/opt/bun", MAIN, "-c", "isthmus.yaml"] },
       { pid: 14, argv: ["bun", MAIN, "check", "-c", "isthmus.yaml"] },
       { pid: 15, argv: ["bun", "/elsewhere/src/main.ts"] },

@@ -28,7 +28,7 @@ describe("Isthmus", () => {
     const url = `http://127.0.0.1:${freePort()}`;
     for (const [words, code] of [
       [["explain", "$G", "a"], 2],
-      [["top", "--once"], 2],
+      [["traffic"], 2],
       [["healthcheck"], 1],
     ] as const) {
       const told = await isthmus(...words, "--url", url);
@@ -39,7 +39,7 @@ describe("Isthmus", () => {
       });
     }
     const socket = join(dir, "no.sock");
-    const told = await isthmus("top", "--once", "--admin", socket);
+    const told = await isthmus("traffic", "--admin", socket);
     expect(told).toMatchObject({
       code: 2,
       err: expect.stringContaining(`${socket} cannot be reached: no such file or directory\n`),
@@ -55,13 +55,11 @@ describe("Isthmus", () => {
       ["--admin", server.socket],
       ["--url", server.ports.monitoring[0]!],
     ]) {
-      const [explained, top, health] = await Promise.all([
+      const [explained, health] = await Promise.all([
         isthmus("explain", "$G", "a.b", ...where),
-        isthmus("top", "--once", ...where),
         isthmus("healthcheck", ...where),
       ]);
       expect(explained.out).toContain("mine");
-      expect(top.out).toMatch(/^mine +cid:\d+/m);
       expect(health.out).toBe("ok\n");
     }
     await client.close();
@@ -84,7 +82,6 @@ describe("Isthmus", () => {
       status: "error",
       error: why,
     });
-    expect((await isthmus("top", "--once", ...where)).out).toContain("LAME DUCK");
     await client.close();
   });
 

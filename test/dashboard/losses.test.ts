@@ -147,7 +147,7 @@ describeWith("lost messages", ["isthmus", "2.15"], () => {
     await settled();
   });
 
-  test("status and top show it, and the exit code is 0", async () => {
+  test("status shows it, and the exit code is 0", async () => {
     const url = world.member(await standby()).monitorUrl;
     const { code, out } = await isthmus("status", "--all", "--url", url);
     expect([code, out]).toEqual([
@@ -157,8 +157,6 @@ describeWith("lost messages", ["isthmus", "2.15"], () => {
     expect(out.replaceAll("\n", " ")).toMatch(
       /between east and west: .*\d+ messages of APP.* without a link/,
     );
-    const top = await isthmus("top", "--once", "--interval", "0.1", "--url", url);
-    expect(top.out).toMatch(/messages lost in the last hour.*\nlost .* ago /);
   });
 
   testUnless(

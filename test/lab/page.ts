@@ -60,7 +60,7 @@ const COMMAND_MILLIS = 60_000;
 
 /** Commands that find the admin socket of this machine. */
 const ASKING =
-  /(?<=^|^ssh \S+ )isthmus (?:status|explain|top|diag|healthcheck|reload|log-level|yield)\b(?!.* --(?:url|admin))/;
+  /(?<=^|^ssh \S+ )isthmus (?:status|explain|diag|healthcheck|reload|log-level|yield)\b(?!.* --(?:url|admin))/;
 
 /** What systemd starts. */
 const SERVICE = /^ExecStart=\S+\/(.*)$/m.exec(readPage("packaging/isthmus.service"))![1]!;

@@ -1,4 +1,4 @@
-// /statusz: every region and every problem, as one server knows them. `isthmus status`, `top`, the dashboard
+// /statusz: every region and every problem, as one server knows them. `isthmus status`, the dashboard
 // and the metrics show this one list.
 
 import type { Delivery } from "./delivery.ts";

@@ -64,10 +64,7 @@ export function livez(): Health {
 export const READYZ_OPTIONS = declared({
   /** Also fail on a server that is not active: for a load balancer in front of clients and leaf nodes. */
   active: flag("active"),
-  /**
-   * Also fail if the server was ready once, but does not meet the conditions now. Used by `rollout` and
-   * `healthcheck`.
-   */
+  /** Also fail if the server was ready once, but does not meet the conditions now. Used by `healthcheck`. */
   now: flag("now"),
   /**
    * Do not fail because a standby's rules differ from the active server's. In a rolling update, the standby

@@ -38,7 +38,7 @@ export const REMEDIES = {
     "replace the wrong login (nsc list accounts shows the keys); only if the region has another operator, " +
     "write other_operator: true in its entry",
   "rules differ":
-    "give the region's servers the same rules in gateway.gateways, and reload; a rollout shows this until it ends",
+    "give the region's servers the same rules in gateway.gateways, and reload; this shows until both have reloaded",
   "credentials unusable":
     "replace the file with readable, valid credentials of this account alone, or remove it",
   "credentials expire": "replace the file with new credentials of this account; no reload is needed",

@@ -148,12 +148,6 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
     const missing = { kind: "server down", about: "west/2" };
     expect(await problemsOf("east/1")).toMatchObject([missing]);
     expect(await problemsOf("west/1")).toMatchObject([{ kind: "no standby", about: "west" }, missing]);
-    const top = await run("top", "--once", "--interval", "0.1");
-    expect(top).toContain("\nregion east: east/1 active; east/2 standby\n");
-    expect(top).toMatch(/^west +1 of 2 up /m);
-    expect(top).toMatch(
-      /^notice: server down for .*: west\/2\n {2}west\/1 says: not connected to west\/2: /m,
-    );
   });
 
   test("a region without a server cannot be reached", async () => {

@@ -1,5 +1,5 @@
-// The exit codes of `isthmus reload` and `isthmus rollout` when the switchover before a reload goes wrong.
-// The changes are applied in each case.
+// The exit codes of `isthmus reload` when the switchover before a reload goes wrong. The changes are applied
+// in each case.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { isthmus } from "../../lab/admin.ts";
@@ -16,7 +16,6 @@ guardProcesses();
 describeWith("a reload that needs a switchover", ["2.15"], () => {
   const pair = usePair();
   const reload = () => isthmus("reload", "--admin", socketOf(pair().active.name));
-  const rollout = () => isthmus("rollout", ...pair().servers.map(({ name }) => socketOf(name)));
 
   /** Changes the hubs in the file of the active server. */
   async function changeHubs(): Promise<void> {
@@ -26,14 +25,11 @@ describeWith("a reload that needs a switchover", ["2.15"], () => {
     );
   }
 
-  test.each([
-    ["reload", reload],
-    ["rollout", rollout],
-  ])("%s exits with 1 if the switchover may have lost messages", async (_, command) => {
+  test("reload exits with 1 if the switchover may have lost messages", async () => {
     await changeHubs();
     const { active, world } = pair();
     const thaw = freeze(world.member("WEST"));
-    const result = command();
+    const result = reload();
     const isReported = active.process.logged(/The switchover .*may have lost/, 60_000, active.log.length);
     await during(thaw, Promise.race([isReported, result]));
     const { code, out, err } = await result;

@@ -1,15 +1,15 @@
 // Planned changes to a region of two servers, under numbered traffic to and from a region of nats-servers:
-// reloads, a third region that comes and goes, and `isthmus rollout`.
+// reloads, a third region that comes and goes, and the rolling changes of docs/operate/changes.md.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
 import type { NatsConnection } from "@nats-io/transport-node";
-import { readState } from "../../../src/cli/rollout-state.ts";
 import { ServerClient } from "../../../src/cli/server-client.ts";
+import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
 import { isthmus } from "../../lab/admin.ts";
-import { ISTHMUS_COMMAND, type JsonObject, type Kind, type Member } from "../../lab/member.ts";
+import type { JsonObject, Kind, Member } from "../../lab/member.ts";
 import { freePort } from "../../lab/ports.ts";
-import { guardProcesses, ServerProcess } from "../../lab/process.ts";
+import { guardProcesses } from "../../lab/process.ts";
 import { describeWith, useWorld } from "../../lab/topology/sides.ts";
 import { underTraffic } from "../../lab/traffic/flow.ts";
 import { collect, reaches } from "../../lab/traffic/messages.ts";
@@ -34,7 +34,15 @@ const gatewayOf = (name: string, ...gateways: JsonObject[]) => ({
 });
 const pathOf = (name: string, ending: string): string => join(dir, name.replace("/", "-") + ending);
 const socketOf = (name: string): string => pathOf(name, ".sock");
-const stateOf = (name: string) => readState(new ServerClient({ admin: socketOf(name) }));
+
+/** `gateways`: those that are connected in both directions. */
+async function stateOf(name: string) {
+  const gatewayz = (await new ServerClient({ admin: socketOf(name) }).get("/gatewayz")) as Gatewayz;
+  const gateways = Object.entries(gatewayz.outbound_gateways ?? {})
+    .filter(([gateway, { state }]) => state === "connected" && gateway in gatewayz.inbound_gateways)
+    .map(([gateway]) => gateway);
+  return { id: gatewayz.server_id, region: gatewayz.region!, gateways };
+}
 
 function start(name: string, kind: Kind, settings: JsonObject): Promise<Member> {
   const account = (user: string) => ({ users: [{ user, password: user }] });
@@ -68,9 +76,9 @@ async function reload(name: string): Promise<number> {
 function roles(): Promise<{ active: string; standby: string }> {
   return until("east has an active server and a standby", async () => {
     const states = await Promise.all(NAMES.map(stateOf));
-    const isWell = states.every(({ gateways, accountsDown, region }) => {
+    const isWell = states.every(({ gateways, region }) => {
       const seen = region.servers.flatMap(({ role, missing }) => [role, ...missing]);
-      return gateways.includes("west") && [...seen, ...accountsDown].sort().join() === "active,standby";
+      return gateways.includes("west") && seen.sort().join() === "active,standby";
     });
     const { active } = states[0]!.region;
     return isWell && { active, standby: NAMES.find((name) => name !== active)! };
@@ -78,7 +86,23 @@ function roles(): Promise<{ active: string; standby: string }> {
 }
 
 const roleChanges = (): number => world.member("east/1").log.split("is active, no longer").length - 1;
-const rollout = (...flags: string[]) => isthmus("rollout", ...NAMES.map(socketOf), ...flags);
+
+const readiness = (name: string, ...flags: string[]) =>
+  isthmus("healthcheck", "--ready", ...flags, "--admin", socketOf(name));
+
+async function reloadByCommand(name: string): Promise<void> {
+  expect(await isthmus("reload", "--admin", socketOf(name))).toMatchObject({ code: 0, err: "" });
+}
+
+/** Changes the standby and then the active server, and expects each to become ready. */
+async function roll(change = reloadByCommand): Promise<void> {
+  const { active } = (await stateOf(NAMES[0]!)).region;
+  const standby = NAMES.find((name) => name !== active)!;
+  await change(standby);
+  expect(await readiness(standby, "--any-rules", "--timeout", "30")).toMatchObject({ code: 0 });
+  await change(active);
+  expect(await readiness(active, "--timeout", "30")).toMatchObject({ code: 0 });
+}
 
 describeWith("a region of two servers", ["isthmus", "2.15"], () => {
   let east: NatsConnection;
@@ -147,13 +171,13 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
     await losesNothing(async () => expect([await reload(standby), await reload(active)]).toEqual([200, 200]));
   });
 
-  test("does not switch over to a standby without the new rules, and rollout names it", async () => {
+  test("does not switch over to a standby without the new rules, which is then not ready", async () => {
     const { active, standby } = await roles();
     for (const change of [forWest({ deny: "i" }), forHub("i")]) await edit(active, change);
-    const { code, out, err } = await rollout("--timeout", "3");
-    expect([code, (await roles()).active]).toEqual([1, active]);
+    const { code, out } = await isthmus("reload", "--admin", socketOf(active));
+    expect([code, (await roles()).active]).toEqual([0, active]);
     expect(out).toMatch(/the reload interrupts messages: the standby .* has other rules/);
-    expect(err).toContain(`${standby} is not ready: its rules for regions differ`);
+    expect((await readiness(standby, "--timeout", "1")).out).toContain("its rules for regions differ");
   });
 
   test("does not switch over for a reload that fails", async () => {
@@ -165,26 +189,11 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
     for (const change of [forWest({ tls: undefined }), forHub("i")]) await edit(active, change);
   });
 
-  test("rollout reloads the standby, and then the active server", async () => {
-    const { active, standby } = await roles();
+  test("keeps its roles in a rolling reload of new rules", async () => {
+    const before = await roles();
     for (const name of NAMES) await edit(name, forWest({ deny: "e" }));
-    await losesNothing(async () => {
-      const { code, out, err } = await rollout();
-      expect([code, err]).toEqual([0, ""]);
-      expect(out.match(/.*healthy.*/g)).toEqual([
-        `${standby}: healthy; ${active} is active`,
-        `${active}: healthy; ${active} is active`,
-      ]);
-    });
-  });
-
-  test("rollout warns if only one file has changed", async () => {
-    const { active, standby } = await roles();
-    const warningOf = async (name: string) => {
-      await edit(name, (config) => Object.assign(config, { ping_max: 3 }));
-      return (await rollout()).out.match(/^warning: the file of (\S+) has no changes/)?.[1];
-    };
-    expect([await warningOf(standby), await warningOf(active)]).toEqual([active, standby]);
+    await losesNothing(() => roll());
+    expect(await roles()).toEqual(before);
   });
 
   test("keeps its roles when a region with one entry for both is added and removed", async () => {
@@ -209,12 +218,12 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
       for (const name of NAMES) await edit(name, ({ gateway }) => gateway.gateways.pop());
       await reload(active);
       await Bun.sleep(1_500);
-      expect(await rollout()).toMatchObject({ code: 0, err: "" });
+      await roll();
     });
     expect([roleChanges(), (await stateOf(standby)).gateways.toSorted()]).toEqual([before, [active, "west"]]);
   });
 
-  test("rollout removes a region that is down for all servers", async () => {
+  test("a rolling reload removes a region that is down for all servers", async () => {
     await world
       .members()
       .find(({ name }) => name === "north")
@@ -228,45 +237,35 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
     await until("both are missing it", async () =>
       (await servers()).every(({ missing }) => missing.join() === "north"),
     );
-    expect(await rollout()).toMatchObject({ code: 0, err: "" });
+    await roll();
   });
 
-  test("rollout refuses a missing server or a bad file, and stops at a broken standby", async () => {
+  test("a rolling reload stops at a standby that its new file breaks", async () => {
     const { active, standby } = await roles();
-    expect((await isthmus("rollout", socketOf(active))).err).toContain(`${standby} is in this region too`);
-    for (const name of NAMES) await edit(name, forWest({ authorization: { user: "u", password: "wrong" } }));
-    await edit(active, forWest({ denny: "g" }));
-    expect((await rollout()).err).toMatch(/nothing was changed: east.*unknown key/);
-    await edit(active, forWest({ denny: undefined }));
-    const { code, err } = await rollout("--timeout", "0.5");
-    expect(code).toBe(1);
-    expect(err).toContain(`${standby} is not ready: missing what "${active}" has: region west`);
-    expect(err).toContain(`Not changed: ${active}.`);
+    await edit(standby, forWest({ authorization: { user: "u", password: "wrong" } }));
+    await reloadByCommand(standby);
+    expect(await readiness(standby, "--any-rules", "--timeout", "1")).toMatchObject({
+      code: 1,
+      out: expect.stringContaining(`missing what "${active}" has: region west`),
+    });
     await reaches(west, east);
-    for (const name of NAMES) await edit(name, forWest({ authorization: undefined }));
+    await edit(standby, forWest({ authorization: undefined }));
     await reload(standby);
   });
 
   test.each([
     ["", false],
     [", also with new rules", true],
-  ])("rollout --restart asks for one restart after the other%s", async (_, hasNewRules) => {
-    const { active, standby } = await roles();
+  ])("a rolling restart loses nothing%s", async (_, hasNewRules) => {
+    await roles();
     if (hasNewRules) for (const name of NAMES) await edit(name, forWest({ deny: "j" }));
-    const command = [...ISTHMUS_COMMAND, "rollout", "--restart", ...NAMES.map(socketOf)];
-    await losesNothing(async () => {
-      const tool = await ServerProcess.start({ name: "rollout", command, cwd: dir, ready: /restart it now/ });
-      for (const name of [standby, active]) {
-        await tool.logged(new RegExp(`${name}: restart it now\n$`), 40_000);
-        // A stop switches over by itself, which only new rules need.
-        await world.member(name)[hasNewRules ? "stop" : "kill"]();
+    await losesNothing(() =>
+      roll(async (name) => {
+        await world.member(name).stop();
         // start() would write the file of the first start again.
         const edited = (await Bun.file(pathOf(name, ".yaml")).json()) as JsonObject;
         await world.member(name).reconfigured(() => edited);
-      }
-      expect(tool.log.includes("the standby has other rules")).toBe(hasNewRules);
-      await until("the rollout ends", () => !tool.running);
-      expect(tool.exitCode).toBe(0);
-    });
+      }),
+    );
   });
 });

@@ -68,9 +68,6 @@ test("each account has the bytes that it sent to a nats-server, and their cost",
   // A message of 1,000 bytes costs 1, and a little more for its protocol line.
   expect(costs[0]!).toBeWithin(300, 320);
   expect(costs[1]!).toBeWithin(100, 110);
-  const top = await isthmus("top", "--once", "--url", url);
-  expect(top.out).toMatch(/^PEER .* 4\d\d kB = 4\d\d\.\d\d +4\d\d kB = 4\d\d\.\d\d$/m);
-  expect(top.out).toMatch(/^SHOP .* 3\d\d kB = 3\d\d\.\d\d +3\d\d kB = 3\d\d\.\d\d$/m);
   const explained = await isthmus("explain", "SHOP", "orders", "--size", "1000", "--url", url);
   expect(explained.out).toMatch(/^ +PEER .* 1030000 for a million messages$/m);
 });

@@ -1,8 +1,7 @@
-// `isthmus status` and `top` at a sidecar with 1,000 accounts, whose other region has nats-servers.
+// `isthmus status` at a sidecar with 1,000 accounts, whose other region has nats-servers.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { isthmus } from "../../lab/admin.ts";
-import { ISTHMUS_COMMAND } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { descriptionOf, SMALLEST, socketOf } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
@@ -16,11 +15,11 @@ const ACCOUNTS = Array.from({ length: 1_000 }, (_, at) => `TENANT_${at}`);
 const ADMIN = ["--admin", socketOf("east")];
 
 /** Waits for a screen that matches, and checks that it fits a terminal of 80 by 24. */
-async function screenWith(pattern: RegExp, ...words: string[]): Promise<{ code: number; out: string }> {
+async function screenWith(pattern: RegExp): Promise<{ code: number; out: string }> {
   const shown = await until(
-    `isthmus ${words[0]} shows ${pattern}`,
+    `isthmus status shows ${pattern}`,
     async () => {
-      const told = await isthmus(...words, ...ADMIN);
+      const told = await isthmus("status", ...ADMIN);
       expect(told.out).toMatch(pattern);
       return told;
     },
@@ -40,32 +39,18 @@ describeWith("a sidecar with 1,000 accounts", ["isthmus", "2.15"], () => {
   afterAll(() => world?.close());
 
   test("without a problem, status exits with 0, and says what it cannot know", async () => {
-    const { code, out } = await screenWith(/^no problems,[\s\S]* 1000 of 1000 +0\n/, "status");
+    const { code, out } = await screenWith(/^no problems,[\s\S]* 1000 of 1000 +0\n/);
     expect(code).toBe(0);
     expect(out).toMatch(/^WEST +up .* \? +\? +\? +\?\n\? WEST: \w/m);
-    await screenWith(/^no problems$[\s\S]*^hub EAST +connected /m, "top", "--once");
   });
 
-  test("q quits top", async () => {
-    const shown: Buffer[] = [];
-    const child = Bun.spawn([...ISTHMUS_COMMAND, "top", ...ADMIN], {
-      terminal: { data: (_, bytes) => void shown.push(Buffer.from(bytes)) },
-      timeout: 60_000,
-    });
-    await until("top has drawn its screen", () => Buffer.concat(shown).includes("PENDING"), 30_000);
-    child.terminal!.write("q");
-    expect(await child.exited).toBe(0);
-    child.terminal!.close();
-  });
-
-  test("without its cluster, both show the problem, and status its remedy", async () => {
+  test("without its cluster, status shows the problem and its remedy", async () => {
     await world.member("EAST").kill();
     const problem =
       /^account down in east for .*: 1000 accounts: TENANT_0, .*\n {2}at east: not connected to /m;
-    const { code, out } = await screenWith(problem, "status");
+    const { code, out } = await screenWith(problem);
     expect(code).toBe(1);
     expect(out).toContain("\n  remedy: ");
-    await screenWith(problem, "top", "--once");
   });
 
   test("a server that does not respond is a problem too", async () => {

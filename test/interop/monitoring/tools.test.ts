@@ -116,28 +116,6 @@ describeUnless(whyNoIsthmus(), "Isthmus between two nats-servers", () => {
     received.unsubscribe();
   });
 
-  test("top shows links, rates, accounts and clients, and --once prints them once", async () => {
-    const load = setInterval(() => {
-      for (let i = 0; i < 20; i++) here.publish("orders.load", new Uint8Array(100));
-    }, 10);
-    try {
-      const { code, out } = await isthmus("top", "--once", "--url", url);
-      expect(code).toBe(0);
-      expect(out).toMatch(/^isthmus \d+\.\d+\.\d+ +ISTHMUS1 +up /);
-      expect(out).toMatch(/^EAST +connected .*^EAST +\d+ Interest-Only /ms);
-      expect(out).toMatch(/^EU +[1-9]/m);
-      const picture = JSON.parse((await isthmus("top", "--once", "--json", "--url", url)).out);
-      const link = picture.links.find(({ name }: { name: string }) => name === "EAST");
-      expect(link.rate.outMsgs).toBeGreaterThan(500);
-      expect(link.rate.outBytes).toBeGreaterThan(50_000);
-      expect(picture.accounts[0]).toMatchObject({ name: "EU", kind: "account" });
-      expect(picture.clients[0]).toMatchObject({ name: "watcher" });
-      expect(picture.clients[0].rate.inMsgs).toBeGreaterThan(500);
-    } finally {
-      clearInterval(load);
-    }
-  });
-
   test("tap shows both directions of a gateway, and payloads only with --payload", async () => {
     const tapped = isthmus(
       "tap",

@@ -220,15 +220,17 @@ describeWith("sidecars with a folder of credentials", ["2.15"], () => {
     expect(await losesNothing(() => push("EAST", old).then(() => Bun.sleep(500)))).not.toMatch(INTERRUPTION);
   });
 
-  test("a revoked account does not block a rollout, and is named", async () => {
+  test("a revoked account does not block a rolling reload", async () => {
     await push("EAST", await operator.renew(added, { revocations: { "*": Math.ceil(Date.now() / 1_000) } }));
     for (const name of PAIR) await hasState(name, "ADDED", "waiting");
     await roles();
     await losesNothing(async () => {
-      const { code, out, err } = await isthmus("rollout", ...PAIR.map((name) => pathOf(name, ".sock")));
-      expect([code, err]).toEqual([0, ""]);
       for (const name of PAIR)
-        expect(out).toContain(`warning: ${name} is not connected to the cluster in account ADDED`);
+        for (const words of [["reload"], ["healthcheck", "--ready", "--timeout", "30"]])
+          expect(await isthmus(...words, "--admin", pathOf(name, ".sock"))).toMatchObject({
+            code: 0,
+            err: "",
+          });
     });
   });
 });

@@ -3,7 +3,6 @@
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { NatsConnection } from "@nats-io/transport-node";
 import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
-import { isthmus } from "../../lab/admin.ts";
 import { type JsonObject, type Member, whyAbsent, whyNoIsthmus } from "../../lab/member.ts";
 import { commandAt, untilNoProblem, untilProblem, untilStatus } from "../../lab/monitoring/commands.ts";
 import { countedAt, metricsAt, monitor } from "../../lab/monitoring/endpoints.ts";
@@ -73,15 +72,6 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
     expect(east.log).toMatch(/Tunnel for the nats-servers at \S+, \S+, with system account "SYS"/);
   });
 
-  test("top shows the link, its interest modes, the connections and the accounts", async () => {
-    const { out } = await commandAt(east, "top", "--once", "--interval", "0.1", "--rows", "9");
-    expect(out).toMatch(/^west +connected /m);
-    expect(out).toMatch(/^west +\d Interest-Only .* \d\d %$/m);
-    for (const ends of ["east-1 to west-\\d", "east-2 to west-\\d", "west-1 to east-\\d"])
-      expect(out).toMatch(new RegExp(`^${ends} +connected `, "m"));
-    expect(out).toMatch(/^APP .* kB$/m);
-  });
-
   test("the metrics add up the connections to a region, and both ends agree", async () => {
     const of = (direction: string) =>
       new RegExp(`^isthmus_gateway_account_messages_total.*"APP".*"${direction}"`);
@@ -144,11 +134,9 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
     expect(await countedAt([east, west], /^isthmus_gateway_closed_total/)).toBe(0);
   });
 
-  test("yield and rollout say that tunnels have no switchover", async () => {
+  test("yield says that tunnels have no switchover", async () => {
     const { code, out, err } = await commandAt(east, "yield");
     expect([code, out + err]).toEqual([1, expect.stringContaining("all tunnels are active")]);
-    const rollout = await isthmus("rollout", east.config["admin"] as string);
-    expect(rollout.out + rollout.err).toContain("tunnels need no switchover");
   });
 
   test("an account that fills the link is named, and its drops are shown in both regions", async () => {
@@ -172,8 +160,6 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
         1,
         expect.stringMatching(/^notice: account fills link in east for .*: APP$/m),
       ]);
-      const top = () => commandAt(east, "top", "--once", "--interval", "0.1", "--rows", "9");
-      await until("top shows the lane", async () => /^bulk +west +\d+ /m.test((await top()).out), 40_000);
     } finally {
       clearInterval(timer);
       bulk.unsubscribe();
