@@ -100,6 +100,7 @@ complete -c isthmus -n '__fish_seen_subcommand_from traffic' -l verdict -x -d 'O
 complete -c isthmus -n '__fish_seen_subcommand_from traffic' -l sort -x -d 'By bytes, messages, cost, region, account, pattern'
 complete -c isthmus -n '__fish_seen_subcommand_from traffic' -l limit -x -d 'Number of rows'
 complete -c isthmus -n '__fish_seen_subcommand_from traffic' -l all -d 'Show all rows'
+complete -c isthmus -n '__fish_seen_subcommand_from traffic' -l watch -d 'Refresh every 5 s; q quits'
 complete -c isthmus -n '__fish_seen_subcommand_from traffic' -l json -d 'Print JSON'
 complete -c isthmus -n '__fish_seen_subcommand_from traffic' -l admin -r -F -d 'Admin socket of the server'
 complete -c isthmus -n '__fish_seen_subcommand_from traffic' -l url -x -d 'Its monitoring port; repeat it to add up servers'

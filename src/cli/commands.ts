@@ -19,6 +19,7 @@ import { tap } from "./tap.ts";
 import { traffic } from "./traffic.ts";
 import { TUNNEL_RUN_FLAGS, tunnelRun } from "./tunnel-run.ts";
 import { TUNNEL_DISABLE, TUNNEL_ENABLE } from "./tunnel-switch.ts";
+import { WATCH, watchable } from "./watch.ts";
 
 const COUNT = { takes: "count", pattern: /^\d{1,9}$/ };
 const SECONDS = { takes: "seconds", pattern: /^\d{1,6}(?:\.\d+)?$/ };
@@ -134,6 +135,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
       { names: ["--sort"], ...oneOf(TRAFFIC_SORTS), takes: "column", says: `By ${TRAFFIC_SORTS.join(", ")}` },
       { names: ["--limit"], ...COUNT, says: "Number of rows (default: one screen)" },
       { names: ["--all"], says: "Show all rows" },
+      WATCH,
       ...BY_SOCKET,
       {
         names: ["--url"],
@@ -142,7 +144,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
         says: "Its monitoring port; repeat it to add up servers",
       },
     ],
-    run: traffic,
+    run: watchable(traffic),
   },
   tap: {
     says: "Show the messages of a region, server, client, or cid:N, gid:N, lid:N",
