@@ -13,6 +13,7 @@ export function callsOf(driver: Driver) {
     setAccepting: tunnelPorts.setAccepting.bind(tunnelPorts),
     setEntrance: tunnelPorts.setEntrance.bind(tunnelPorts),
     wakeIn: driver.wakeIn.bind(driver),
+    busyMillis: (): Millis => driver.ticker.busyMillis,
     readUntil: (): Millis => driver.readUntil,
   };
 }

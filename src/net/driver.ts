@@ -73,7 +73,7 @@ export class Driver implements TickerHost {
   readonly tunnelPorts = new TunnelPorts(this);
   readonly descriptors = new Descriptors();
   readonly #serverLinks: ServerLinks;
-  readonly #ticker: Ticker;
+  readonly ticker: Ticker;
   readonly #moves = movesOf(this, this.#links);
   #turnPlanned = false;
 
@@ -89,7 +89,7 @@ export class Driver implements TickerHost {
     this.outputBudget = new OutputBudget(clock);
     this.resumableLinks = new ResumableLinks(this);
     this.#serverLinks = new ServerLinks(sockets, clock);
-    this.#ticker = new Ticker(clock, this);
+    this.ticker = new Ticker(clock, this);
   }
 
   /** The core, for connections that only a router has. */
@@ -222,18 +222,18 @@ export class Driver implements TickerHost {
   /** Starts the core and its timer. `everyTick` is called after each regular tick of that timer. */
   start(everyTick: (now: Millis) => void = () => {}): void {
     this.core.start(this.clock.now());
-    this.#ticker.start(everyTick);
+    this.ticker.start(everyTick);
     this.turn();
   }
 
   /** See Ticker.wakeIn(). */
   wakeIn(millis: Millis): void {
-    this.#ticker.wakeIn(millis);
+    this.ticker.wakeIn(millis);
   }
 
   /** See Ticker.readUntil. */
   get readUntil(): Millis {
-    return this.#ticker.readUntil;
+    return this.ticker.readUntil;
   }
 
   tick(now: Millis): void {
@@ -249,7 +249,7 @@ export class Driver implements TickerHost {
 
   /** See Ticker.tickIfLate(). */
   wake(): void {
-    if (!this.#ticker.tickIfLate()) return;
+    if (!this.ticker.tickIfLate()) return;
     // Flush the tick's heartbeats now. Under a CPU limit, the reads that come before the next regular flush
     // can take seconds.
     const links = this.core.dirties.list.map((egress) => this.#links.get(egress));
@@ -270,7 +270,7 @@ export class Driver implements TickerHost {
     this.turn();
     const until = this.clock.now() + graceMillis;
     while (this.#links.size > 0 && this.clock.now() < until) await Bun.sleep(5);
-    this.#ticker.stop();
+    this.ticker.stop();
     for (const link of this.#links.values()) link.close("Server Shutdown");
   }
 
@@ -303,7 +303,7 @@ export class Driver implements TickerHost {
     const isCleaning = this.core.cleanup?.step() ?? false;
     const hasMore = isCleaning || list.length > 0 || !this.#deferred.isIdle || !this.outputBudget.isIdle;
     if (hasMore) this.planTurn();
-    this.#ticker.review();
+    this.ticker.review();
     return hasMore;
   }
 
@@ -364,7 +364,7 @@ export class Driver implements TickerHost {
     for (const request of this.#leafDials.splice(0, LEAF_DIALS_MAX)) this.#dialLeaf(request);
     if (this.#leafDials.length > 0) this.planTurn();
     this.turn();
-    this.#ticker.endTurn();
+    this.ticker.endTurn();
   };
 
   /** Connects a link with its session, whose output is flushed from now on. */

@@ -69,7 +69,7 @@ export class ServerLinks {
       if (link.isClosed || link.session === null) continue;
       this.#dueTimes.set(link, now + CHECK_MILLIS);
       if (link.session.egress.queue?.rateMax) this.#limited.add(link);
-      if (link.session.disconnectedAt === NEVER) check(link, link.session, now);
+      check(link, link.session, now);
     }
   }
 }
@@ -83,6 +83,7 @@ function tcpOf(link: Link): TcpConnection | null {
 function check(link: Link, session: Session, now: Millis): void {
   const resumable = link.transport instanceof ResumableTransport ? link.transport : null;
   const isStuck = tcpOf(link)?.check(session, now) ?? false;
+  if (session.disconnectedAt !== NEVER) return;
   // Ask the resumable link too. If it reconnects again and again, TCP sees each new handshake as progress,
   // even though no data of the link is acknowledged.
   session.progress.check(isStuck || (resumable?.isStuck ?? false), session.keepalive.pongs > 0, now);

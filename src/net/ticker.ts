@@ -32,6 +32,8 @@ export class Ticker {
    *  fires. A peer is known to be silent only up to this time, because later bytes may still wait in its
    *  socket. */
   readUntil: Millis;
+  /** The total time from the first read of each turn to its end, also while the process waited for a core. */
+  busyMillis: Millis = 0;
   #cancel = (): void => {};
   /** null while the ticker is stopped. */
   #everyTick: ((now: Millis) => void) | null = null;
@@ -110,6 +112,7 @@ export class Ticker {
 
   /** Call it at the end of each turn that has read a socket. */
   endTurn(): void {
+    this.busyMillis += Math.max(0, this.clock.now() - this.#readsSince);
     this.#readsSince = NEVER;
   }
 

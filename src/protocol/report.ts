@@ -44,6 +44,8 @@ export interface Report {
 export interface ProblemGroup {
   readonly kind: string;
   readonly code: string;
+  /** Absent unless it is a problem of a tunnel with delivery. */
+  readonly hop?: string;
   /** `about`, `reason` and `since` describe the problem of the first account. */
   readonly about: string;
   readonly reason: string;
@@ -86,12 +88,13 @@ export function readReport(value: unknown, gateway: string, before: Report | nul
 /** Reads a problem group, and shortens and escapes its texts. Also used for our own problems, whose texts may
  *  quote peers. */
 export function readGroup(value: unknown): ProblemGroup {
-  const { kind, code, about, reason, since, accounts, count } = Object(value);
+  const { kind, code, hop, about, reason, since, accounts, count } = Object(value);
   const names = namesOf(accounts);
   const seconds = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d/.exec(textOf(since, WORD_LENGTH_MAX))?.[0];
   return {
     kind: textOf(kind, WORD_LENGTH_MAX),
     code: textOf(code, WORD_LENGTH_MAX),
+    ...(hop === undefined ? {} : { hop: textOf(hop, WORD_LENGTH_MAX) }),
     about: textOf(about, NAME_LENGTH_MAX),
     reason: textOf(reason, REASON_LENGTH_MAX),
     since: Number.isNaN(Date.parse(`${seconds}Z`)) || seconds === undefined ? "" : `${seconds}Z`,

@@ -67,6 +67,7 @@ export interface Environment extends PeerWorld, PasswordWorld, OperatorWorld {
   setAccepting?(port: number | "listen", isAccepting: boolean): void;
   setEntrance?: TunnelHost["world"]["setEntrance"];
   serverRestarted?(): void;
+  busyMillis?(): number;
   /** Absent: the process cannot be controlled by messages. */
   readonly control?: ServerCommands;
 }

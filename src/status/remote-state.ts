@@ -31,3 +31,14 @@ export function outageOfRemote(remote: AnyRemote): RemoteOutage | null {
   const { reason, lastError: why, outage } = remote;
   return remoteState(remote) === "connected" ? null : { reason, why, since: outage.since };
 }
+
+/**
+ * Matches the errors of a possible MTU problem. The TLS handshake has the first large packets of a
+ * connection. If they are dropped, the handshake ends without an alert when either side times out.
+ */
+const SILENT_HANDSHAKE = /TLS handshake error: .*(?:timeout|disconnected|closed)/;
+
+export function outageText(peer: string, { reason, why }: Pick<RemoteOutage, "reason" | "why">): string {
+  const hint = SILENT_HANDSHAKE.test(why) ? " (if the certificates are right, lower the MTU)" : "";
+  return `not connected to ${peer}: ${why || reason}${hint}`;
+}

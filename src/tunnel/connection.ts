@@ -21,8 +21,10 @@ import { FarEnd } from "./far-end.ts";
 import { greetingField } from "./greeting.ts";
 import { lineOf } from "./known-fields.ts";
 import type { Pings } from "./pings.ts";
+import { QueueWatch } from "./queue-watch.ts";
 import { Relay } from "./relay.ts";
 import type { TunnelSession } from "./session.ts";
+import { suspectOf } from "./suspect.ts";
 import type { Tunnel } from "./tunnel.ts";
 
 /** Delay before the other side is dialed. It gives a tunnel that resumes a link time to send its CONNECT, and
@@ -43,6 +45,7 @@ export class TunnelConnection {
   relay: Relay | null = null;
   /** Set for an inbound connection from another tunnel, once our nats-server has accepted it. */
   farEnd: FarEnd | null = null;
+  readonly queueWatch = new QueueWatch();
   /** The dialer's first INFO; null before. */
   #dialerInfo: Fields | null = null;
   /** The other region; for an inbound connection "" until its login. */
@@ -90,7 +93,27 @@ export class TunnelConnection {
     return this.#ownPings.earlyAt(this.wan!.disconnectedAt !== NEVER || accepted.isOverdue);
   }
 
+  /** The open outbound connections of the same nats-server, with this one, the oldest first. */
+  get siblings(): TunnelConnection[] {
+    return [...this.tunnel.connections].filter(
+      ({ ready, direction, closedBy, accepted }) =>
+        ready &&
+        direction === "outbound" &&
+        closedBy === null &&
+        accepted.serverId === this.accepted.serverId,
+    );
+  }
+
+  /** Call it with each heartbeat to the far server. One connection asks for all of its nats-server, unless
+   *  the queue of another one may hold that server up. */
+  askOwnServer(now: Millis): void {
+    const first = this.siblings.find(({ dialed }) => dialed!.confirmed && dialed!.disconnectedAt === NEVER);
+    if (first === this || this.dialed!.egress.queue!.bytes > 0) this.relay!.toDialer.ask(() => {}, now);
+  }
+
   tick(now: Millis): void {
+    if (this.ready && this.direction === "outbound") this.queueWatch.tick(this.dialed!.egress.queue!, now);
+    this.farEnd?.explainDelay(now);
     if (now < this.deadline) return;
     if (this.#closedAt !== NEVER) return this.abort("Slow Consumer (Write Deadline)");
     if (now >= this.#dialsAt) this.#dial(now);
@@ -221,6 +244,11 @@ export class TunnelConnection {
     this.#stopDialing();
     this.farEnd?.cancelProbe();
     if (relay === null) return this.#closeBeforeLogin(first);
+    if (dialed!.failover !== null) {
+      const { destination } = this;
+      destination.lastArrivalAt = relay.toAcceptor.roundTrips.answeredAt ?? destination.lastArrivalAt;
+      destination.suspect = dialed!.disconnectedAt === NEVER ? null : suspectOf(dialed!);
+    }
     // Before the resumable link has begun, only an -ERR from the peer means that the login was refused.
     const isRefused = dialed!.isOpen ? lastError !== "" : peerError !== null;
     if (first === dialed && !dialed.confirmed && isRefused) this.destination.refused(dialed, now);

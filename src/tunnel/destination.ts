@@ -13,6 +13,7 @@ import { parseGatewayUrl, urlKey } from "../sessions/gateway/options.ts";
 import type { Side } from "./addresses.ts";
 import { Dial, type DialEvents } from "./dial.ts";
 import type { DialedSession } from "./dialed-session.ts";
+import type { Suspect } from "./suspect.ts";
 import type { Tunnel } from "./tunnel.ts";
 
 /** A URL that has failed is tried last for this long. */
@@ -41,6 +42,12 @@ export class Destination extends ResumableRemote<never> {
   refusal: (DialFailure & { readonly since: Millis; readonly lastAt: Millis }) | null = null;
   /** Since when the nats-server of this host runs without a connection to the region; otherwise NEVER. */
   unusedSince: Millis = NEVER;
+  /** Of the last connection that has closed: when its server was last known to read, and the cause of its
+   *  silence, if it was silent. */
+  lastArrivalAt: Millis | null = null;
+  suspect: Suspect | null = null;
+  /** Whether a tunnel has answered the last dial that was answered. */
+  hasTunnel = false;
   /** The host names in the URLs, sorted. */
   hostNames: readonly string[] = [];
   #configured: readonly ServerUrl[] = [];
@@ -218,8 +225,9 @@ export class Destination extends ResumableRemote<never> {
     this.#cancelProbe = null;
   }
 
-  #reached({ dial, greeting, serverId }: DialedSession, now: Millis): void {
+  #reached({ dial, greeting, serverId, peerTunnel }: DialedSession, now: Millis): void {
     const { directory, visits } = this.tunnel;
+    this.hasTunnel = peerTunnel !== null;
     this.#failedAt.delete(urlKey(dial.url));
     if (this.state !== "connected") this.#endOutage(now);
     if (this.side === "wan") directory.heard(greeting!, this, now);

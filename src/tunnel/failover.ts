@@ -4,7 +4,7 @@
 
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { flag, number } from "../protocol/documents.ts";
-import type { CloseReason } from "../sessions/common/close.ts";
+import type { CloseReason, DialFailure } from "../sessions/common/close.ts";
 import { DOUBT_MILLIS } from "../wan/resumable/timeouts.ts";
 import type { DialedSession } from "./dialed-session.ts";
 import { type Notice, noticeLine } from "./greeting.ts";
@@ -42,7 +42,7 @@ export type FailoverState =
  * Moved: the session has that peer's socket. Confirmed: the login is accepted. Late: the state's time is up.
  */
 export type FailoverEvent =
-  | Exclude<Notice, "release" | "delivered">
+  | Exclude<Notice, "release" | "delivered" | `slow ${string}`>
   | ("Silent" | "Heard" | "Cut" | "Ended" | "Unreachable" | "Found" | "Moved" | "Confirmed" | "Late");
 
 const WORKING = { Silent: "Doubted", Cut: "Broken", Ended: "Gone", stopped: "Draining" } as const;
@@ -104,6 +104,12 @@ export class TunnelFailover {
   state: FailoverState = "Connected";
   /** Since when messages wait for a peer; NEVER while they flow. */
   heldSince: Millis = NEVER;
+  /** While they wait: when the fault began, which is before it was noticed. */
+  troubledSince: Millis = NEVER;
+  /** When the peer was last heard again after a silence or a cut. */
+  resumedAt: Millis = Number.NEGATIVE_INFINITY;
+  /** When the far tunnel last said that it, or its server, is slow. */
+  readonly slowAt = { tunnel: Number.NEGATIVE_INFINITY, server: Number.NEGATIVE_INFINITY };
   readonly sent: SentMessages;
   /** What the far tunnel has last said of its server; null if all is well. */
   #notice: "stalled" | "stopped" | null = null;
@@ -136,6 +142,7 @@ export class TunnelFailover {
     const obstacle = ["Leaving", "Draining", "Gone"].includes(next) ? this.#obstacle(now) : null;
     if (next === "Leaving" && obstacle !== null) return;
     if (cause !== "" && this.state !== "Draining") this.#cause = cause;
+    if (event === "Heard") this.resumedAt = now;
     if (next === "Closed") this.#close(this.#lateText);
     else if (obstacle !== null) this.#close(`${CANNOT_CONTINUE}: ${obstacle}`);
     else this.#enter(next, now);
@@ -176,6 +183,8 @@ export class TunnelFailover {
     const { destination } = session.dial;
     if (!isHeld) destination.continued(session, before === "Settling" ? this.#cause : null, now);
     this.heldSince = isHeld ? now : NEVER;
+    const noticedMillis = this.state === "Doubted" ? DOUBT_MILLIS : 0;
+    this.troubledSince = isHeld ? Math.min(now - noticedMillis, this.relay.toAcceptor.owedSince) : NEVER;
     session.egress.holdMessages(isHeld);
     this.relay.interest.setAway(isHeld);
     if (isHeld) destination.interrupted(session, this.#cause, this.state === "Draining", now);
@@ -219,7 +228,21 @@ export class TunnelFailover {
     return this.#notice === "stopped" || this.state === "Draining" || this.state === "Gone";
   }
 
+  /** Whether the far tunnel has said that its server is stalled or has stopped. */
+  get isServerAtFault(): boolean {
+    return this.#notice !== null;
+  }
+
+  /** See Search.failure. */
+  get dialFailure(): DialFailure | null {
+    return this.#search?.failure ?? null;
+  }
+
   noticed(notice: Notice, now: Millis): void {
+    if (notice === "slow server" || notice === "slow tunnel") {
+      this.slowAt[notice === "slow server" ? "server" : "tunnel"] = now;
+      return;
+    }
     if (this.#noticedAt.push(now) > NOTICES_MAX && now - this.#noticedAt.shift()! < FLAP_MILLIS)
       return this.session.transportFault(`more than ${NOTICES_MAX} notices in ${FLAP_MILLIS / 1_000} s`);
     if (notice === "delivered") this.sent.isDelivered = true;
@@ -248,6 +271,7 @@ export class TunnelFailover {
   moved(now: Millis): void {
     this.#notice = null;
     this.#isPeerLeaving = false;
+    this.slowAt.server = this.slowAt.tunnel = Number.NEGATIVE_INFINITY;
     if (this.#movedAt.push(now) > MOVES_MAX) this.#movedAt.shift();
     this.relay.interest.restart();
     this.on("Moved", now);
@@ -311,6 +335,7 @@ export class TunnelFailover {
     else if (now >= this.#nextHeartbeatAt) {
       this.#heartbeatAt = now;
       this.relay.toAcceptor.ask(this.sent.mark(), now);
+      this.session.connection!.askOwnServer(now);
       this.#heartbeatMessages = this.session.sentMessages;
     }
     this.#search?.tick(now);

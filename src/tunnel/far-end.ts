@@ -19,6 +19,10 @@ const PROBE_MILLIS: Millis = 1_500;
 /** The near tunnel has this long to release a connection whose server has stopped. */
 const RELEASE_MILLIS: Millis = 10_000;
 
+/** A server that owes a PONG for this long is slow. The near tunnel is told so at this interval. */
+const SLOW_MILLIS: Millis = 500;
+const EXPLAINED_MILLIS: Millis = 2_000;
+
 export class FarEnd {
   #state: "passing" | "stalled" | "returning" = "passing";
   /** When the state or the probe began. */
@@ -26,6 +30,7 @@ export class FarEnd {
   #probe: Dial | null = null;
   #isReleased = false;
   #isDelivered = false;
+  #explainedAt: Millis = Number.NEGATIVE_INFINITY;
 
   constructor(
     private readonly accepted: AcceptedSession,
@@ -45,6 +50,15 @@ export class FarEnd {
 
   tell(notice: Notice): void {
     if (this.accepted.closing === null) this.accepted.egress.text(noticeLine(notice));
+  }
+
+  /** Tells the near tunnel if this end delays its messages, which it would blame on the WAN. */
+  explainDelay(now: Millis): void {
+    if (!this.isPassing || now - this.#explainedAt < EXPLAINED_MILLIS) return;
+    const isOverloaded = this.accepted.connection.tunnel.load.overloadedAt > now - EXPLAINED_MILLIS;
+    if (!isOverloaded && this.pings.roundTrips.pendingMillis(now) < SLOW_MILLIS) return;
+    this.#explainedAt = now;
+    this.tell(isOverloaded ? "slow tunnel" : "slow server");
   }
 
   /** The server or this tunnel is stopping. */

@@ -22,9 +22,19 @@ export interface TunnelGreeting {
   readonly isLeaving: boolean;
 }
 
-/** The field of an INFO by which two tunnels prepare a failover. Only `release` comes from the dialer. */
+/** The field of an INFO by which two tunnels prepare a failover, or explain a delay. Only `release` comes from
+ *  the dialer. */
 export const NOTICE_FIELD = "isthmus_notice";
-const NOTICES = ["leaving", "stalled", "recovered", "stopped", "delivered", "release"] as const;
+const NOTICES = [
+  "leaving",
+  "stalled",
+  "recovered",
+  "stopped",
+  "delivered",
+  "release",
+  "slow server",
+  "slow tunnel",
+] as const;
 export type Notice = (typeof NOTICES)[number];
 
 export function noticeLine(notice: Notice): string {

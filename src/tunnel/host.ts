@@ -29,6 +29,8 @@ export interface TunnelHost extends SessionBase {
     dial(request: DialRequest): void;
     /** Makes one more call of tick() after this time. */
     wakeIn?(millis: Millis): void;
+    /** See Ticker.busyMillis. */
+    busyMillis?(): Millis;
     /** Opens or closes the listener on a `tunnel_port`, or that of `gateway.listen`. Open connections
      *  stay. */
     setAccepting?(port: number | "listen", isAccepting: boolean): void;

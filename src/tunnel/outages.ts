@@ -43,17 +43,23 @@ export function recentRefusal({ refusal, tunnel }: Destination): RemoteOutage | 
   return refusal !== null && tunnel.host.now() - refusal.lastAt < REFUSAL_MILLIS ? refusal : null;
 }
 
+export const UNUSED = {
+  reason: "Not Connected Yet",
+  why: "the tunnel reaches it, but the nats-server keeps no connection; see that server's log",
+} as const;
+
 function disuse({ unusedSince: since, tunnel }: Destination): RemoteOutage | null {
-  const why = "the tunnel reaches it, but the nats-server keeps no connection; see that server's log";
-  return tunnel.host.now() - since < REFUSAL_MILLIS ? null : { reason: "Not Connected Yet", why, since };
+  return tunnel.host.now() - since < REFUSAL_MILLIS ? null : { ...UNUSED, since };
 }
 
-/** The open sockets on which the destination has accepted a login. */
-export function socketsTo(destination: Destination): DialedSession[] {
+/** The open sockets on which the destination has accepted a login. `withMoving`: also those that log in at
+ *  their next peer. */
+export function socketsTo(destination: Destination, withMoving = false): DialedSession[] {
   return [...destination.tunnel.connections]
     .filter((connection) => connection.ready && connection.destination === destination)
     .map(({ dialed }) => dialed!)
-    .filter(({ confirmed, closing }) => confirmed && closing === null);
+    .filter(({ confirmed, failover }) => confirmed || (withMoving && failover?.state === "Joining"))
+    .filter(({ closing }) => closing === null);
 }
 
 function isWorking({ disconnectedAt, progress }: DialedSession): boolean {

@@ -2,6 +2,7 @@
 // other socket, or this tunnel.
 
 import { type Millis, NEVER } from "../lib/clock.ts";
+import { RoundTrips } from "./round-trips.ts";
 import type { TunnelSession } from "./session.ts";
 
 /** A nats-server closes a connection whose PINGs stay unanswered, even if its link is about to be resumed. So
@@ -18,6 +19,9 @@ const OWN_PINGS_MAX = 64;
 export class Pings {
   /** Since when a PONG is owed, and none has come; NEVER if none is owed. */
   owedSince: Millis = NEVER;
+  roundTrips = new RoundTrips();
+  /** When we last sent a PING of our own. */
+  ownAskedAt: Millis = Number.NEGATIVE_INFINITY;
   #sent = 0;
   #received = 0;
   /** Our own unanswered PINGs, each with its value of `#sent`. */
@@ -49,6 +53,7 @@ export class Pings {
 
   /** Sends a PING of our own. `answered` is called at its PONG, unless restart() comes first. */
   ask(answered: () => void, now: Millis): void {
+    this.ownAskedAt = now;
     if (this.#own.length < OWN_PINGS_MAX && this.#send(now)) this.#own.push({ number: this.#sent, answered });
   }
 
@@ -57,7 +62,7 @@ export class Pings {
     if (!answerer.takesLines) return false;
     answerer.ping();
     answerer.keepalive.sent();
-    this.#sent++;
+    this.roundTrips.sent(++this.#sent, now);
     this.owedSince = Math.min(this.owedSince, now);
     return true;
   }
@@ -65,7 +70,7 @@ export class Pings {
   /** Handles a PONG of the answerer. */
   passPong(now: Millis): void {
     this.answerer.keepalive.pong(now);
-    if (this.#received < this.#sent) this.#received++;
+    if (this.#received < this.#sent) this.roundTrips.answered(++this.#received, now);
     this.owedSince = this.#received < this.#sent ? now : NEVER;
     if (this.#own[0]?.number === this.#received) return this.#own.shift()!.answered();
     if (this.#early > 0) this.#early--;
@@ -85,6 +90,7 @@ export class Pings {
     keepalive.pongs = keepalive.pings;
     this.#sent = this.#received = this.#early = 0;
     this.#own = [];
+    this.roundTrips = new RoundTrips();
     this.owedSince = NEVER;
     this.#lateSince = this.#expectedSince;
     for (let i = 0; i < this.#expected; i++) this.#send(now);

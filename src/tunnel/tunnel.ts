@@ -24,6 +24,7 @@ import type { TunnelHost } from "./host.ts";
 import { TunnelInterestCache } from "./interest-cache.ts";
 import { hopAddress } from "./loopback.ts";
 import type { TunnelOptions } from "./options.ts";
+import { OwnLoad } from "./own-load.ts";
 import { RateShares } from "./rate-shares.ts";
 import { endEarlierConnections } from "./redial.ts";
 import { Sightings } from "./sightings.ts";
@@ -48,6 +49,7 @@ export class Tunnel {
   readonly budgets: RegionBudgets;
   readonly interestCache: TunnelInterestCache;
   readonly departures = new Departures(this);
+  readonly load = new OwnLoad();
   /** Called for each connection that was ready and has ended, while it still has its counts. */
   onEnded: (connection: TunnelConnection, now: Millis) => void = () => {};
   readonly #rateShares = new RateShares();
@@ -156,6 +158,7 @@ export class Tunnel {
   /** Call it at `deadline`, and several times a second; at rest, once a second. */
   tick(now: Millis): void {
     if (!this.#isStarted) return;
+    this.load.tick(now, this.host.world.busyMillis?.() ?? 0);
     this.cluster.tick(now);
     this.directory.tick(now);
     this.visits?.tick(now);

@@ -8,7 +8,7 @@
 //
 // Source: gateway.md §5.2. Specification: docs/develop/protocol/tunnel.md §5.
 
-import { latin1TextOf } from "../lib/bytes.ts";
+import { latin1TextOf, textOf } from "../lib/bytes.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { number, text } from "../protocol/documents.ts";
 import type { Frame } from "../protocol/frame.ts";
@@ -19,6 +19,7 @@ import { Dial } from "./dial.ts";
 import type { DialedSession } from "./dialed-session.ts";
 import { lineOf } from "./known-fields.ts";
 import { hopUrls, type LoopbackHop } from "./loopback.ts";
+import { type RouteStatistics, routesIn } from "./statsz.ts";
 import type { Tunnel } from "./tunnel.ts";
 
 /** The gateway name of a visit that only asks. Its INFO has no URL, so the server does not dial back. */
@@ -38,6 +39,8 @@ const VISIT_MILLIS: Millis = 5_000;
 
 const GOSSIP_COMMAND = 1;
 const STATSZ = /^\$SYS\.SERVER\.\w+\.STATSZ$/;
+/** Longer statistics are not kept. Those of a server with 100 routes have 15 kB. */
+const STATSZ_BYTES_MAX = 256 * 1024;
 const LAST_OF_STATSZ = "Z".charCodeAt(0);
 
 export class Visits {
@@ -47,6 +50,8 @@ export class Visits {
   /** The number of servers in the last statistics, and their time. */
   #servers = 0;
   #countedAt: Millis = Number.NEGATIVE_INFINITY;
+  /** The last statistics of the running server; "" before the first. They are parsed only on demand. */
+  #statsz = "";
   /** How many regions are down, and when one last was. A new server can hide behind one that has left. */
   #regionsDown = 0;
   #downAt: Millis = Number.NEGATIVE_INFINITY;
@@ -69,8 +74,19 @@ export class Visits {
     this.#serverId = serverId;
     this.#introduced = new WeakMap();
     this.#servers = 0;
+    this.#statsz = "";
     this.#askSoon(now);
     this.tick(now);
+  }
+
+  /** The routes of the nats-server, by its last statistics. */
+  get routes(): RouteStatistics[] {
+    return routesIn(this.#statsz);
+  }
+
+  /** The names of the servers to which those lead, sorted. */
+  get clusterPeers(): readonly string[] {
+    return [...new Set(this.routes.map(({ peer }) => peer))].sort();
   }
 
   /** @hot Call it for each message of the system account that the server sends. */
@@ -80,8 +96,12 @@ export class Visits {
 
   /** A server publishes its statistics as soon as it hears of a new server. */
   #readStatsz({ buf, subjectFrom, subjectTo, payloadFrom, size }: Frame, now: Millis): void {
-    if (!STATSZ.test(latin1TextOf(buf, subjectFrom, subjectTo))) return;
-    const found = /"active_servers": ?(\d+)/.exec(latin1TextOf(buf, payloadFrom, payloadFrom + size));
+    const subject = latin1TextOf(buf, subjectFrom, subjectTo);
+    if (!STATSZ.test(subject)) return;
+    const statsz = textOf(buf, payloadFrom, payloadFrom + Math.min(size, STATSZ_BYTES_MAX));
+    // Those of a leaf node in the system account pass too.
+    if (subject === `$SYS.SERVER.${this.#serverId}.STATSZ`) this.#statsz = statsz;
+    const found = /"active_servers": ?(\d+)/.exec(statsz);
     const servers = Number(found?.[1] ?? 0);
     if (servers > this.#servers) this.#askSoon(now);
     this.#servers = servers;

@@ -27,7 +27,20 @@ export interface Bottleneck {
   readonly retransmitted: number;
 }
 
+/** What the kernel says of a TCP connection. Rates and shares are averages of the last few seconds. */
+export interface TcpSample {
+  /** Segments have been in flight for a second, and none was acknowledged. */
+  readonly isStuck: boolean;
+  readonly rttMillis: Millis;
+  readonly shortestRttMillis: Millis;
+  readonly bytesPerSecond: number;
+  /** Retransmitted bytes as a part of all that were sent, 0 to 1. */
+  readonly retransmitted: number;
+}
+
 export class LinkProgress {
+  /** The last sample, which outlasts its connection; null before the first, or if the system gives none. */
+  tcp: TcpSample | null = null;
   /** TCP's congestion control algorithm, such as "bbr"; "" if it is not known. */
   congestionControl = "";
   /** null if there is no backlog, or if it has none of the causes in Bottleneck. */

@@ -17,7 +17,13 @@ const COUNTS = ["acknowledgedBytes", "sentBytes", "retransmittedBytes", "bufferL
 /** Two gateway connections on a kernel that keeps this algorithm. */
 function linksWith(algorithm: string, isLongDistance = true) {
   const counts = { acknowledgedBytes: 0, sentBytes: 0, retransmittedBytes: 0, bufferLimitedMillis: 0 };
-  const state = { unacknowledgedSegments: 1, rttMillis: 100, windowLimitedMillis: 0, bufferBytes: 4e6 };
+  const state = {
+    unacknowledgedSegments: 1,
+    rttMillis: 100,
+    smoothedRttMillis: 100,
+    windowLimitedMillis: 0,
+    bufferBytes: 4e6,
+  };
   const rates: number[] = [];
   const options = {
     limitUnsent() {},

@@ -10,6 +10,7 @@ import type { RegionReport, RegionStatus, Statusz } from "../../monitoring-api/s
 import type { ServerReport } from "../../server/region-view.ts";
 import type { TunnelCore } from "../../server/tunnel-core.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
+import { deliveriesOf } from "../../status/delivery.ts";
 import { problemsOfRegions, reportsByRegion } from "../../status/problems/all-regions.ts";
 import { type ProblemSource, problemsOfServer } from "../../status/problems/problems.ts";
 import { lossesOfRegions } from "../../status/problems/region-losses.ts";
@@ -31,8 +32,12 @@ export function statusz(source: ProblemSource & Pick<MonitorSource, "incidents">
   const losses = lossesOfRegions(core, source.incidents.recent);
   const status = { ...statusOf(source, problemsOfServer(source)), ...omitEmpty({ losses }) };
   if (!core.isTunnel) return status;
+  const deliveries = Map.groupBy(deliveriesOf(core), ({ to }) => to);
   return {
     ...status,
+    regions: status.regions.map((region) =>
+      region.link === "own" ? region : { ...region, deliveries: deliveries.get(region.name) ?? [] },
+    ),
     tunnel: { dialers: dialersOf(core.tunnel) },
     ...omitEmpty({ denied: deniedMessagesOf(core) }),
   };

@@ -3,12 +3,16 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import type { Session } from "../../sessions/common/session.ts";
+import type { TcpSample } from "../../wan/link-progress.ts";
 import type { SocketOptions, TcpInfo } from "../linux/socket-options.ts";
 import { BottleneckFinder } from "./bottleneck-finder.ts";
 
 /** Unlike CUBIC, BBR does not treat a lost packet as congestion, and does not fill the buffers on the
  *  path. */
 export const BBR = "bbr";
+
+/** The weight of the last second in the averages of a TcpSample. */
+const WEIGHT = 0.3;
 
 export type TcpOptions = Pick<SocketOptions, keyof SocketOptions>;
 
@@ -20,6 +24,7 @@ export class TcpConnection {
   /** The session's `sentBytes` at the last check(). */
   #sentBytes = -1;
   #rateMax = 0;
+  readonly #perSecond = { acknowledgedBytes: 0, sentBytes: 0, retransmittedBytes: 0 };
 
   constructor(
     private readonly options: TcpOptions,
@@ -48,7 +53,22 @@ export class TcpConnection {
     this.#last = info;
     this.#sentBytes = sentBytes;
     session.progress.bottleneck = this.#finder.sample(info, (session.egress.queue?.bytes ?? 0) > 0, now);
-    return before.unacknowledgedSegments > 0 && info.acknowledgedBytes === before.acknowledgedBytes;
+    const isStuck = before.unacknowledgedSegments > 0 && info.acknowledgedBytes === before.acknowledgedBytes;
+    if (session.isLongDistance) session.progress.tcp = this.#sample(before, info, isStuck);
+    return isStuck;
+  }
+
+  #sample(before: TcpInfo, info: TcpInfo, isStuck: boolean): TcpSample {
+    const rates = this.#perSecond;
+    for (const count of ["acknowledgedBytes", "sentBytes", "retransmittedBytes"] as const)
+      rates[count] += WEIGHT * (info[count] - before[count] - rates[count]);
+    return {
+      isStuck,
+      rttMillis: info.smoothedRttMillis,
+      shortestRttMillis: info.rttMillis,
+      bytesPerSecond: rates.acknowledgedBytes,
+      retransmitted: rates.retransmittedBytes / Math.max(1, rates.sentBytes),
+    };
   }
 
   /** Applies the rate limit of the session's queue, except between a sidecar and its cluster, where the

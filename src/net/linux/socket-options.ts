@@ -33,6 +33,7 @@ export interface TcpInfo {
   readonly retransmittedBytes: number;
   /** The shortest round trip of the last minutes. */
   readonly rttMillis: Millis;
+  readonly smoothedRttMillis: Millis;
   /** Time in which the peer's window, or the send buffer, kept the connection from sending. */
   readonly windowLimitedMillis: Millis;
   readonly bufferLimitedMillis: Millis;
@@ -93,6 +94,7 @@ export class SocketOptions {
       sentBytes: u64(200),
       retransmittedBytes: u64(208),
       rttMillis: u32(148) / 1_000,
+      smoothedRttMillis: u32(68) / 1_000,
       windowLimitedMillis: u64(176) / 1_000,
       bufferLimitedMillis: u64(184) / 1_000,
       bufferBytes,

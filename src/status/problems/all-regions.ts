@@ -6,6 +6,7 @@ import type { Lasting } from "../../lib/lasting.ts";
 import { printable } from "../../lib/printable.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import { NEVER_TRIED } from "../../monitoring-api/links.ts";
+import { HOPS } from "../../monitoring-api/shapes/delivery.ts";
 import type { Problem } from "../../monitoring-api/shapes/servers.ts";
 import type { RegionProblem, Statusz } from "../../monitoring-api/shapes/statusz.ts";
 import { type ProblemGroup, REPORT_PROBLEMS_MAX } from "../../protocol/report.ts";
@@ -154,10 +155,12 @@ function merged(
     const { group } = all[0]!;
     const { kind, code, about, since } = group;
     const accounts = [...new Set(all.flatMap(({ group }) => group.accounts))].sort();
+    const hop = HOPS.find((each) => each === group.hop);
     const entry = {
       region: printable(region),
       kind,
       ...(about === "" ? {} : { about }),
+      ...(hop === undefined ? {} : { hop }),
       reason: group.reason || bareReason(group),
       remedy: isKnownKind(kind) ? remedyOf(kind, code, group.reason) : GENERAL_REMEDY,
       ...(code === "" ? {} : { code }),

@@ -20,6 +20,17 @@ export const REMEDIES = {
     "give it a gateway block; to connect a cluster without gateways, remove the routes to it and use sidecars",
   "cluster down":
     "check that the nats-server runs with the tunnel's file, or that those in gateway.tunnel.urls respond",
+  "server not responding":
+    "check if that nats-server is frozen or its host is out of memory or disk, and restart it if it does not recover",
+  "server overloaded": "give that nats-server more processor time or less work; its log may name the cause",
+  "tunnel not responding":
+    "check if that tunnel, or a proxy before it, is frozen, and restart it if it does not recover",
+  "tunnel overloaded": "give that tunnel more processor time: check its CPU limit and the load of its host",
+  "tunnel was frozen":
+    "check if its host was paused, swapped or out of processor time; this entry ends after a minute",
+  "recent failover": "check that server, its tunnel and their host; this entry ends after a minute",
+  "heavy packet loss": "find where the network between the regions drops packets, for example with mtr",
+  "backlog full": "let that account send less, give the link more bandwidth, or raise max_backlog",
   "region without entry":
     "add it to gateway.gateways: in nats.conf, or with its tunnel_port at tunnels on hosts of their own",
   "system account unknown":
@@ -117,6 +128,7 @@ const CONNECTION_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
  *  match counts. */
 export const CAUSE_REMEDIES: readonly (readonly [RegExp, string])[] = [
   [/^Cluster Partitioned/, REMEDIES["cluster partitioned"]],
+  [/^Port Closed/, "let the firewalls on the way pass the gateway port of that region"],
   [/^Account Mismatch/, "give the remote a login of its own account, or correct the name of the account"],
   [/^(Wrong Gateway|Incorrect Port)/, "the URL leads to another server or another kind of port: correct it"],
   [

@@ -3,15 +3,13 @@
 import { dateOf, type Millis } from "../../lib/clock.ts";
 import { timeText } from "../../lib/go-time.ts";
 import { regionOf } from "../../lib/region-name.ts";
-import type { AnyCore } from "../../server/any-core.ts";
 import { credentialsProblems } from "../../server/auth/credentials-problems.ts";
 import type { Core } from "../../server/core.ts";
 import { regionStates } from "../../server/gateways/region-states.ts";
 import type { Remote } from "../../sessions/dialing/remotes.ts";
 import type { LeafRemote } from "../../sessions/leaf/remotes.ts";
 import type { PairStatus } from "../../sidecar/failover/status.ts";
-import type { RemoteOutage } from "../../tunnel/outages.ts";
-import { remoteState } from "../remote-state.ts";
+import { outageText, remoteState } from "../remote-state.ts";
 import type { Found } from "./kinds.ts";
 import { noProgress } from "./throughput.ts";
 
@@ -186,22 +184,10 @@ function* serversWithoutGateways({ gateways, routes }: Core): Iterable<Found> {
   }
 }
 
-/**
- * Matches the errors of a possible MTU problem. The TLS handshake has the first large packets of a
- * connection. If they are dropped, the handshake ends without an alert when either side times out.
- */
-const SILENT_HANDSHAKE = /TLS handshake error: .*(?:timeout|disconnected|closed)/;
-
-export function outageOf(core: Core, remote: Remote<unknown, string>): Omit<Found, "kind"> {
-  const { name, reason, lastError: why, outage } = remote;
-  return { about: name, ...outageFields(core, name, { reason, why, since: outage.since }) };
-}
-
-export function outageFields({ world }: AnyCore, peer: string, outage: RemoteOutage): Omit<Found, "kind"> {
-  const { reason: code, why } = outage;
+export function outageOf({ world }: Core, remote: Remote<unknown, string>): Omit<Found, "kind"> {
+  const { name: about, reason: code, lastError: why, outage } = remote;
   const since = outage.since === null ? {} : { since: timeText(world.clock, outage.since) };
-  const hint = SILENT_HANDSHAKE.test(why) ? " (if the certificates are right, lower the MTU)" : "";
-  return { reason: `not connected to ${peer}: ${why || code}${hint}`, code, ...since };
+  return { about, reason: outageText(about, { reason: code, why }), code, ...since };
 }
 
 function credentials({ options, world }: Core): Iterable<Found> {

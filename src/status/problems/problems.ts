@@ -20,7 +20,7 @@ import { processProblems, selfCheckProblems } from "./process.ts";
 import { QUEUE_GROUP_CHECKS } from "./queue-groups.ts";
 import { slowRoundTrips } from "./round-trips.ts";
 import { isNoticeKind } from "./severity.ts";
-import { THROUGHPUT_CHECKS } from "./throughput.ts";
+import { CAPACITY_CHECKS, THROUGHPUT_CHECKS } from "./throughput.ts";
 import { TUNNEL_CHECKS } from "./tunnel.ts";
 
 export interface ProblemSource {
@@ -37,12 +37,14 @@ export interface ProblemSource {
 type Check<Of> = (core: Of) => Iterable<Found>;
 
 /** For the links of both a router and a tunnel. */
-const SHARED: readonly Check<AnyCore>[] = [...THROUGHPUT_CHECKS, slowRoundTrips, ...LIMIT_CHECKS];
+const SHARED: readonly Check<AnyCore>[] = [...CAPACITY_CHECKS, ...LIMIT_CHECKS];
 const OF_TUNNEL: readonly Check<TunnelCore>[] = [...TUNNEL_CHECKS, ...SHARED];
 const OF_ROUTER: readonly Check<Core>[] = [
   ...LINK_CHECKS,
   ...HUB_CHECKS,
   ...MISMATCH_CHECKS,
+  ...THROUGHPUT_CHECKS,
+  slowRoundTrips,
   ...SHARED,
   ...CLUSTER_CHECKS,
   ...QUEUE_GROUP_CHECKS,

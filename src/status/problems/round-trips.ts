@@ -4,19 +4,16 @@ import type { Millis } from "../../lib/clock.ts";
 import { arePeers } from "../../lib/region-name.ts";
 import type { AnyCore } from "../../server/any-core.ts";
 import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
+import { LATE_MILLIS } from "../../wan/flows/overdue.ts";
 import { isStandby, receivedReports } from "./all-regions.ts";
 import type { Found } from "./kinds.ts";
 import { type SendingLink, senders } from "./throughput.ts";
-
-/** Many clients give up a request after this time. Even over a satellite, a round trip takes only a third of
- *  it. */
-const SLOW_ROUND_TRIP_MILLIS: Millis = 2_000;
 
 /** Finds links with slow round trips. Links to a standby are skipped because they carry no messages, and
  *  accepted leaf nodes are skipped because they may be behind any kind of network. */
 export function* slowRoundTrips(core: AnyCore): Iterable<Found> {
   const delayOf = ([{ keepalive }]: SendingLink): Millis => keepalive.steadyDelayMillis(core.now());
-  const slow = senders(core).filter((link) => delayOf(link) >= SLOW_ROUND_TRIP_MILLIS);
+  const slow = senders(core).filter((link) => delayOf(link) >= LATE_MILLIS);
   if (slow.length === 0) return;
   const standbys = new Set(receivedReports(core).flatMap((each) => (isStandby(each) ? each.gateway : [])));
   const own = core.regions.options?.identity.gateway ?? "";

@@ -18,6 +18,8 @@ const STOPPING_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
   "account differs",
   "hubs not joined",
   "no progress",
+  "server not responding",
+  "tunnel not responding",
 ]);
 
 /** Kinds that are always notices, because a healthy system can have them permanently. */

@@ -7,13 +7,15 @@ import type { Direction } from "../../server/statistics/region-connection.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
-import { fillerOf } from "../../wan/flows/filler.ts";
+import { fillerText } from "../../wan/flows/filler.ts";
 import type { FlowQueue } from "../../wan/flows/flow-queue.ts";
 import { largestOf } from "../../wan/flows/lane.ts";
 import { type Bottleneck, RECONNECT_MILLIS } from "../../wan/link-progress.ts";
 import type { Found } from "./kinds.ts";
 
-export const THROUGHPUT_CHECKS = [noProgress, stalledLeafNodes, bottlenecks, tooSlow, highBacklog];
+/** A tunnel judges stalls and waits by its deliveries instead. */
+export const THROUGHPUT_CHECKS = [noProgress, stalledLeafNodes, tooSlow];
+export const CAPACITY_CHECKS = [bottlenecks, highBacklog];
 
 /** Requests that wait for this long have usually timed out. */
 const LONG_WAIT_MILLIS: Millis = 10_000;
@@ -66,7 +68,13 @@ function* bottlenecks(core: AnyCore): Iterable<Found> {
     const { cause: kind, bytesPerSecond, rttMillis, since } = bottleneck;
     const figures = `${(bytesPerSecond / 1e6).toFixed(1)} MB/s at ${Math.round(rttMillis)} ms`;
     const reason = `the link to ${whose.about} ${symptomOf(bottleneck, congestionControl)}: ${figures}`;
-    yield { kind, ...whose, reason, since: timeText(core.world.clock, since) };
+    yield {
+      kind,
+      ...whose,
+      ...(core.isTunnel ? { hop: "WAN" } : {}),
+      reason,
+      since: timeText(core.world.clock, since),
+    };
   }
 }
 
@@ -112,21 +120,13 @@ function* highBacklog(core: AnyCore): Iterable<Found> {
   const used = `waiting messages take ${Math.round((100 * usedBytes) / bytesMax)} % of max_backlog`;
   const effect = queues.some(({ isOverBound }) => isOverBound) ? ", which is full" : "";
   const reason = `${used}, most of them for the link to ${whose.about}${effect}${fillerText(queues)}`;
-  yield { kind: "backlog high", ...whose, reason };
+  yield { kind: "backlog high", ...whose, ...(core.isTunnel ? { hop: "WAN" } : {}), reason };
 }
 
 /** A tunnel has several connections to one region. */
 function queuesByLink(core: AnyCore): [Whose, FlowQueue[]][] {
   const links = Map.groupBy(senders(core), ([, { account, about }]) => `${account} ${about}`);
   return Array.from(links.values(), (all) => [all[0]![1], all.flatMap(([{ egress }]) => egress.queue ?? [])]);
-}
-
-function fillerText(queues: readonly FlowQueue[]): string {
-  const filler = fillerOf(queues);
-  if (filler === null) return "";
-  const { account, flow, bytes, linkBytes } = filler;
-  const share = `${Math.round((100 * bytes) / linkBytes)} % of the ${(linkBytes / 1e6).toFixed(1)} MB`;
-  return `; account ${account} has ${share} that wait, mostly ${flow}`;
 }
 
 /** The links on which this server sends messages. */

@@ -3,37 +3,53 @@
 import type { Millis } from "../../lib/clock.ts";
 import { timeText } from "../../lib/go-time.ts";
 import type { TunnelCore } from "../../server/tunnel-core.ts";
-import { outageAt, type RemoteOutage, recentRefusal } from "../../tunnel/outages.ts";
+import { outageAt, recentRefusal, socketsTo } from "../../tunnel/outages.ts";
+import { judgementsOf } from "../delivery.ts";
+import { freezeFault } from "../delivery-faults.ts";
+import { faultOfCluster } from "../outage-faults.ts";
+import { outageText } from "../remote-state.ts";
 import type { Found } from "./kinds.ts";
-import { outageFields } from "./links.ts";
-import { noProgress } from "./throughput.ts";
 
-export const TUNNEL_CHECKS = [destinationsDown, unlisted, systemAccount, fullLinks, deniedJobs];
+export const TUNNEL_CHECKS = [deliveryFaults, serversDown, unlisted, systemAccount, fullLinks, deniedJobs];
 
 /** A connection of this age must have seen the name of the system account, either in an interest line or in
  *  one of the nats-servers' periodic messages in that account. */
 const SYSTEM_ACCOUNT_MILLIS: Millis = 35_000;
 
-/** How long a problem is shown after a rule has denied a message for a queue group. */
+/** How long a problem is shown after an event, such as a freeze or a denied job. */
 const RECENT_MILLIS: Millis = 60_000;
 
-/**
- * Finds regions, or our own cluster, that cannot be reached. If a login is refused while other connections to
- * the same destination work, the problem is only "server down".
- */
-function* destinationsDown(core: TunnelCore): Iterable<Found> {
-  const { tunnel } = core;
-  const stalled = new Set(Array.from(noProgress(core), ({ about }) => about));
-  for (const destination of [tunnel.cluster, ...tunnel.regions.values()]) {
-    const { name, side } = destination;
-    const [outage, refusal] = [outageAt(destination), recentRefusal(destination)];
-    const found = (kind: Found["kind"], peer: string, cause: RemoteOutage): Found => {
-      return { kind, ...outageFields(core, peer, cause), about: name };
-    };
-    if (outage === null) {
-      if (refusal !== null) yield found("server down", `a server of ${name}`, refusal);
-    } else if (side === "cluster") yield found("cluster down", `the nats-servers of ${name}`, outage);
-    else if (!stalled.has(name)) yield found("region down", name, outage);
+/** Several connections may have one fault, which is listed once. */
+function deliveryFaults(core: TunnelCore): Iterable<Found> {
+  const { tunnel, world } = core;
+  const { freeze } = tunnel.load;
+  const faults = [
+    faultOfCluster(tunnel),
+    ...judgementsOf(core).map(({ fault }) => fault),
+    freeze !== null && core.now() - freeze.endedAt < RECENT_MILLIS ? freezeFault(freeze) : null,
+  ];
+  const found = new Map<string, Found>();
+  for (const { state: _, since, ...fault } of faults.filter((each) => each !== null)) {
+    const begin = since === undefined ? {} : { since: timeText(world.clock, since) };
+    found.getOrInsert(`${fault.kind} ${fault.about}`, { ...fault, ...begin });
+  }
+  return found.values();
+}
+
+/** Finds dials that fail while other connections show that the region, or our own cluster, works. */
+function* serversDown({ tunnel, world }: TunnelCore): Iterable<Found> {
+  const { cluster } = tunnel;
+  if (faultOfCluster(tunnel) !== null) return;
+  for (const destination of [cluster, ...tunnel.regions.values()]) {
+    const isCluster = destination === cluster;
+    if (!isCluster && socketsTo(destination).length === 0) continue;
+    const outage = isCluster && cluster.outage.attempts > 1 ? outageAt(cluster) : recentRefusal(destination);
+    if (outage === null) continue;
+    const { name: about } = destination;
+    const since = timeText(world.clock, outage.since!);
+    const reason = outageText(`a server of ${about}`, outage);
+    const hop = isCluster ? "local server" : "far server";
+    yield { kind: "server down", about, hop, reason, code: outage.reason, since };
   }
 }
 
@@ -64,7 +80,14 @@ function* systemAccount(core: TunnelCore): Iterable<Found> {
 function* fullLinks({ regions, world }: TunnelCore): Iterable<Found> {
   for (const { gateway: about, account, flow, since } of regions.fullLinks.all.values()) {
     const reason = `it sends more than the link to ${about} takes, mostly ${flow}`;
-    yield { kind: "account fills link", account, about, reason, since: timeText(world.clock, since) };
+    yield {
+      kind: "account fills link",
+      hop: "WAN",
+      account,
+      about,
+      reason,
+      since: timeText(world.clock, since),
+    };
   }
 }
 

@@ -39,3 +39,12 @@ export function fillerOf(queues: readonly FlowQueue[]): Filler | null {
     ),
   };
 }
+
+/** The end of a reason that names the filler; "" if no message waits. */
+export function fillerText(queues: readonly FlowQueue[]): string {
+  const filler = fillerOf(queues);
+  if (filler === null) return "";
+  const { account, flow, bytes, linkBytes } = filler;
+  const share = `${Math.round((100 * bytes) / linkBytes)} % of the ${(linkBytes / 1e6).toFixed(1)} MB`;
+  return `; account ${account} has ${share} that wait, mostly ${flow}`;
+}

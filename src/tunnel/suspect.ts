@@ -1,0 +1,28 @@
+// Tells whether the network or the far end is the cause when the peer of an outbound connection is silent.
+
+import { realUrlsIn } from "./addresses.ts";
+import type { DialedSession } from "./dialed-session.ts";
+
+/** mtu: new connections are greeted, and then fall silent too. */
+export type Suspect = "network" | "mtu" | "far tunnel" | "far server";
+
+/** A heartbeat that always took this much longer than TCP's round trip has gone on behind a proxy. */
+const PROXY_MILLIS = 10;
+
+/** The kernel of a frozen process still acknowledges what it is sent. */
+export function suspectOf(session: DialedSession): Suspect {
+  const { failover, progress, greeting, peerTunnel } = session;
+  if (failover!.isServerAtFault) return "far server";
+  if (failover!.resumedAt > session.connection!.relay!.toAcceptor.owedSince && progress.tcp?.isStuck)
+    return "mtu";
+  // If only this process were frozen, the connection would have moved to another one.
+  const hasOthers = realUrlsIn(greeting!).length > 1;
+  if (progress.tcp?.isStuck !== false || hasOthers || isBehindProxy(session)) return "network";
+  return peerTunnel === null ? "far server" : "far tunnel";
+}
+
+/** Whether TCP's statistics describe only a part of the way. */
+export function isBehindProxy({ progress, connection }: DialedSession): boolean {
+  const { shortestMillis } = connection!.relay!.toAcceptor.roundTrips;
+  return progress.tcp === null || shortestMillis > 2 * progress.tcp.shortestRttMillis + PROXY_MILLIS;
+}
