@@ -1,6 +1,6 @@
 // Finds the hop at fault when a tunnel has no connection to a region, or cannot dial its own cluster.
 
-import type { Millis } from "../lib/clock.ts";
+import { type Millis, NEVER } from "../lib/clock.ts";
 import { NEVER_TRIED } from "../monitoring-api/links.ts";
 import type { Hop } from "../monitoring-api/shapes/delivery.ts";
 import type { Problem } from "../monitoring-api/shapes/servers.ts";

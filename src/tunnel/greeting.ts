@@ -22,8 +22,8 @@ export interface TunnelGreeting {
   readonly isLeaving: boolean;
 }
 
-/** The field of an INFO by which two tunnels prepare a failover, or explain a delay. Only `release` comes from
- *  the dialer. */
+/** The field of an INFO by which two tunnels prepare a failover, or explain a delay. Only `release` comes
+ *  from the dialer. */
 export const NOTICE_FIELD = "isthmus_notice";
 const NOTICES = [
   "leaving",
