@@ -15,13 +15,13 @@ _isthmus() {
   case ${COMP_WORDS[1]} in
     demo) words="-h --help" ;;
     tunnel) words="run enable disable --nats-conf --write -c --config --loopback-port -t --json -P --pid -m --http_port --admin -l --log -D --debug -h --help --unit --timeout --dry-run -y --yes" ;;
-    status) words="--all --json --admin --url -h --help" ;;
+    status) words="--all --server --price --json --admin --url -h --help" ;;
     check) words="-c --config --json -h --help" ;;
     import) words="--sidecar --region --servers -o --output -h --help" ;;
     plan) words="-c --config --from --json --admin -h --help" ;;
     explain) words="--reply --from --leaf --size --json --admin --url -h --help" ;;
     healthcheck) words="--ready --any-rules --live --timeout --json --admin --url -h --help" ;;
-    traffic) words="--period --region --direction --account --verdict --sort --limit --all --watch --json --admin --url -h --help" ;;
+    traffic) words="--period --region --direction --account --verdict --sort --limit --all --server --price --watch --json --admin --url -h --help" ;;
     tap) words="--account --subject --limit --rate --seconds --payload --json --admin -h --help" ;;
     bench) words="--from --to --size --rate --subjects --requests --duration --subject --inbox-prefix --timeout --json --user --to-user --password --to-password --token --to-token --creds --to-creds --nkey --to-nkey --jwt --to-jwt --seed --to-seed --tlscert --to-tlscert --tlskey --to-tlskey --tlsca --to-tlsca --tlsfirst -h --help" ;;
     diag) words="-o --output --json --admin --url -h --help" ;;

@@ -26,6 +26,7 @@ import type { Core } from "../server/core.ts";
 import { digestOfRules } from "../server/gateways/rules-digest.ts";
 import { TunnelCore } from "../server/tunnel-core.ts";
 import type { PlannedCause } from "../sidecar/failover/status.ts";
+import { Incidents } from "../status/incidents/incidents.ts";
 import { accountSource } from "./account-source.ts";
 import { AdminSocket, adminServer, removeStaleSocket, socketPathOf } from "./admin.ts";
 import { isInSwitchover, RETRY_MILLIS, switchOverBeforeReload } from "./before-reload.ts";
@@ -152,11 +153,12 @@ export class IsthmusServer {
     this.#driver.core = core;
     if (!core.isTunnel) router!.logMachineWarnings(log, core);
     const history = new History(core);
-    this.control.history = history;
-    const losses = new LossWatch(core, configuration);
-    const source = this.#monitorSource(core, history, losses);
-    const monitor = new MonitorServer(source);
+    const incidents = new Incidents(core);
+    const source = this.#monitorSource(core, history, incidents);
     const planTurn = () => this.#driver.planTurn();
+    const losses = new LossWatch(source, incidents, planTurn);
+    Object.assign(this.control, { history, estate: losses.estate });
+    const monitor = new MonitorServer({ ...source, estate: losses.estate });
     const system = isOfRouter(source)
       ? router!.startSystemAccount(source, () => monitor.listener, planTurn)
       : null;
@@ -373,7 +375,7 @@ export class IsthmusServer {
     }
   }
 
-  #monitorSource(core: AnyCore, history: History, { incidents }: LossWatch): MonitorSource {
+  #monitorSource(core: AnyCore, history: History, incidents: Incidents): MonitorSource {
     const meter = new ProcessMeter();
     return {
       core,

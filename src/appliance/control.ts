@@ -5,12 +5,14 @@ import type { LoadRequest } from "../config/load-worker.ts";
 import { type AppliedPlan, type Change, planLine, switchoverLine } from "../config/plan.ts";
 import type { Loaded } from "../config/read/read.ts";
 import { ConfigurationError, type Diagnostic, formatDiagnostic } from "../config/schema/diagnostic.ts";
+import type { Estate } from "../estate/estate.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { Log } from "../lib/log.ts";
 import { TimeBudget } from "../monitoring/common/time-budget.ts";
 import type { History } from "../monitoring/history/history.ts";
 import type { AnyCore } from "../server/any-core.ts";
-import { ruleTrialOf } from "../status/traffic/rule-trial.ts";
+import { trafficOf } from "../status/traffic/report.ts";
+import { changesRules, ruleTrialOf } from "../status/traffic/rule-trial.ts";
 import { SecretWatch } from "./secrets/secret-watch.ts";
 
 /**
@@ -55,6 +57,8 @@ const RETRY_MILLIS: readonly Millis[] = [2_000, 10_000, 60_000, 600_000];
 export class Control {
   /** Gets the result of each reload; null before the start. */
   history: History | null = null;
+  /** Only a tunnel has one. */
+  estate: Estate | null = null;
   /**
    * `file`: the last reload of the configuration file failed. `secrets`: the last attempt since then to apply
    * changed secrets failed.
@@ -162,8 +166,11 @@ export class Control {
     return attempt(async () => {
       const next = await this.#loadInTurn({ text });
       const changes = this.server.planOf(next);
-      const [core, subjects] = [this.server.core!, this.history!.subjects];
-      const traffic = await this.#trials.run(() => ruleTrialOf(core, subjects, next.configuration.gateway));
+      const [core, { gateway }] = [this.server.core!, next.configuration];
+      if (!changesRules(core, gateway)) return { changes };
+      const hour = await (this.estate?.trafficOfRegion() ??
+        this.#trials.run(() => trafficOf(core, this.history!.subjects, { period: "hour" })));
+      const traffic = hour && (await this.#trials.run(() => ruleTrialOf(core, hour, gateway)));
       if (traffic === null) throw new Error("too many requests");
       return { changes, traffic };
     });

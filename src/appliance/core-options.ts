@@ -88,7 +88,7 @@ function tunnelOptions(
   gateway: NonNullable<CoreOptions["gateway"]>,
 ): TunnelOptions | null {
   if (tunnel === null) return null;
-  if (tunnel.hop !== null) return { ...gateway, ...tunnel, ownUrls: [] };
+  if (tunnel.hop !== null) return { ...gateway, ...tunnel };
   const { host, port, url } = gateway.identity;
   const isListed =
     tunnel.ownUrls.length > 0 && (advertise === null || tunnel.ownUrls.map(urlKey).includes(url));

@@ -1,9 +1,10 @@
-// Looks for lost messages once a second, and keeps the state file up to date.
+// Looks for lost messages once a second, and keeps the ledgers and the state file up to date.
 
-import type { Configuration } from "../config/blocks/config.ts";
+import { Estate } from "../estate/estate.ts";
 import type { Millis } from "../lib/clock.ts";
-import type { AnyCore } from "../server/any-core.ts";
-import { Incidents } from "../status/incidents/incidents.ts";
+import type { MonitorSource } from "../monitoring/common/source.ts";
+import { TimeBudget } from "../monitoring/common/time-budget.ts";
+import type { Incidents } from "../status/incidents/incidents.ts";
 import { type StateFile, stateFileOf } from "./state-file.ts";
 
 const CHECK_MILLIS: Millis = 1_000;
@@ -11,19 +12,29 @@ const CHECK_MILLIS: Millis = 1_000;
 const QUIET_TICKS = 5;
 
 export class LossWatch {
-  readonly incidents: Incidents;
+  /** Only a tunnel has one. */
+  readonly estate: Estate | null;
   readonly #file: StateFile | null;
   readonly #timer: Timer;
 
-  /** Reads the state file, and begins to check. */
-  constructor(core: AnyCore, configuration: Configuration) {
-    this.incidents = new Incidents(core);
-    this.#file = stateFileOf(configuration, core, this.incidents);
+  /** Reads the state file, and begins to check. `flush` must send what was written to sockets. */
+  constructor(
+    source: MonitorSource,
+    private readonly incidents: Incidents,
+    flush: () => void,
+  ) {
+    const { core } = source;
+    const { configuration } = source.running();
+    const share = new TimeBudget();
+    const estate = core.isTunnel ? new Estate({ ...source, core }, (work) => share.run(work), flush) : null;
+    this.estate = estate;
+    this.#file = stateFileOf(configuration, core, incidents, estate);
     this.#file?.restore();
     let ticks = 0;
     this.#timer = setInterval(() => {
       if (++ticks % QUIET_TICKS !== 0 && core.isQuiet) return;
       this.incidents.check();
+      estate?.check();
       void this.#file?.check();
     }, CHECK_MILLIS).unref();
   }
@@ -33,6 +44,7 @@ export class LossWatch {
     clearInterval(this.#timer);
     this.incidents.check();
     const { duty } = this.incidents;
+    this.estate?.stop();
     await closeConnections();
     await this.#file?.close(duty);
   }

@@ -5,6 +5,7 @@ import { closeSync, constants, fstatSync, openSync, readFileSync } from "node:fs
 import { open, rename, rm, utimes } from "node:fs/promises";
 import { join } from "node:path";
 import type { Configuration } from "../config/blocks/config.ts";
+import type { Estate } from "../estate/estate.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { AnyCore } from "../server/any-core.ts";
 import type { Duty, Incidents } from "../status/incidents/incidents.ts";
@@ -12,10 +13,8 @@ import { readState, STATE_BYTES_MAX, stateText } from "../status/incidents/saved
 
 const FILE_NAME = "isthmus-state.json";
 
-/**
- * SAVE_MILLIS is the longest time between two writes. While the incidents change, the file is written every
- * INCIDENT_SAVE_MILLIS.
- */
+/** SAVE_MILLIS is the longest time between two writes. While the incidents or the ledgers change much, the
+ *  file is written every INCIDENT_SAVE_MILLIS. */
 const SAVE_MILLIS: Millis = 60_000;
 const INCIDENT_SAVE_MILLIS: Millis = 5_000;
 
@@ -27,13 +26,14 @@ export function stateFileOf(
   { stateDir, serverName }: Pick<Configuration, "stateDir" | "serverName">,
   core: AnyCore,
   incidents: Incidents,
+  estate: Estate | null = null,
 ): StateFile | null {
   const owner = `${core.regions.options?.identity.gateway ?? ""} ${serverName ?? ""}`;
-  return stateDir === null ? null : new StateFile(join(stateDir, FILE_NAME), owner, core, incidents);
+  return stateDir === null ? null : new StateFile(join(stateDir, FILE_NAME), owner, core, incidents, estate);
 }
 
 export class StateFile {
-  /** The start time of the last write, and the log version and duty that it saved. */
+  /** The start time of the last write, and the version and duty that it saved. */
   #saved = { at: Number.NEGATIVE_INFINITY, version: 0, duty: "none" as Duty };
   /** The write that is under way. */
   #writing: Promise<void> | null = null;
@@ -44,6 +44,7 @@ export class StateFile {
     private readonly owner: string,
     private readonly core: AnyCore,
     private readonly incidents: Incidents,
+    private readonly estate: Estate | null,
   ) {}
 
   /** Call it once, before the server forwards. */
@@ -55,6 +56,7 @@ export class StateFile {
       incidents.log.learn(state.incidents);
       incidents.restarted({ ...state, aliveAt: modifiedAt });
       if (core.regions.options !== null) core.regions.usage.restore(state.usage);
+      this.estate?.ledgers.restore(state.ledgers, this.estate.month);
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException;
       if (code === "ENOENT" || code === "ENOTDIR") return;
@@ -68,13 +70,18 @@ export class StateFile {
    */
   check(): Promise<void> {
     if (this.#writing !== null) return this.#writing;
-    const { duty, log } = this.incidents;
+    const { duty } = this.incidents;
     const saved = this.#saved;
-    const pause = log.version === saved.version ? SAVE_MILLIS : INCIDENT_SAVE_MILLIS;
+    const pause = this.#version === saved.version ? SAVE_MILLIS : INCIDENT_SAVE_MILLIS;
     if (duty !== saved.duty || this.core.now() - saved.at >= pause) return this.#save(duty, false);
     const date = new Date();
     // Ignore errors: if the file is missing or read-only, the next write recreates it or reports the error.
     return this.#begin(utimes(this.path, date, date).catch(() => {}));
+  }
+
+  /** Changes with what a crash should not lose. */
+  get #version(): number {
+    return this.incidents.log.version + (this.estate?.ledgers.version ?? 0);
   }
 
   /** Writes the file for the last time. `duty` says how much the region depended on this server before the
@@ -89,10 +96,18 @@ export class StateFile {
   #save(duty: Duty, hasStopped: boolean): Promise<void> {
     const { core, owner, path } = this;
     const { log } = this.incidents;
-    this.#saved = { at: core.now(), version: log.version, duty };
     core.regions.updateCounts();
+    this.estate?.count();
+    this.#saved = { at: core.now(), version: this.#version, duty };
     const usage = core.regions.options === null ? [] : core.regions.usage.rows();
-    const text = stateText({ owner, duty, hasStopped, incidents: log.all, usage });
+    const text = stateText({
+      owner,
+      duty,
+      hasStopped,
+      incidents: log.all,
+      usage,
+      ledgers: this.estate?.ledgers.saved,
+    });
     const written = (): void => {
       if (this.#isFailing) core.world.log.info(`The state file ${path} is written again`);
       this.#isFailing = false;

@@ -12,6 +12,8 @@ export enum Crossing {
   /** The message was not written, because the region has no interest in it. */
   Unwanted,
   Received,
+  /** In a tunnel: received from a nats-server without a tunnel, so no other tunnel has counted it. */
+  ReceivedDirect,
   DeniedInbound,
 }
 

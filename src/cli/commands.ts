@@ -44,6 +44,16 @@ const BY_SOCKET_OR_PORT: readonly Flag[] = [
   { names: ["--url"], ...URL, says: "Its monitoring port" },
 ];
 
+const OF_ESTATE: readonly Flag[] = [
+  { names: ["--server"], takes: "name", says: "With tunnels: only this server" },
+  {
+    names: ["--price"],
+    takes: "number",
+    pattern: /^\d{1,6}(?:\.\d{1,9})?$/,
+    says: "With tunnels: the price of one GB",
+  },
+];
+
 /** The commands by name, which is one word or two; "" runs the server. */
 export const COMMANDS: Readonly<Record<string, Command>> = {
   "": { says: "Run the server", words: [], flags: SERVER_FLAGS, run: serve },
@@ -59,7 +69,11 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   status: {
     says: "Show every region and every problem, and exit with 0 or 1",
     words: [],
-    flags: [{ names: ["--all"], says: "Show all problems, even beyond one screen" }, ...BY_SOCKET_OR_PORT],
+    flags: [
+      { names: ["--all"], says: "Show all problems, links and servers, even beyond one screen" },
+      ...OF_ESTATE,
+      ...BY_SOCKET_OR_PORT,
+    ],
     run: asking(status),
   },
   check: {
@@ -135,6 +149,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
       { names: ["--sort"], ...oneOf(TRAFFIC_SORTS), takes: "column", says: `By ${TRAFFIC_SORTS.join(", ")}` },
       { names: ["--limit"], ...COUNT, says: "Number of rows (default: one screen)" },
       { names: ["--all"], says: "Show all rows" },
+      ...OF_ESTATE,
       WATCH,
       ...BY_SOCKET,
       {

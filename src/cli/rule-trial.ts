@@ -33,7 +33,8 @@ const NOT_KNOWN =
 export function trialLines(trial: RuleTrial): string[] {
   const { enabled, server_name: name, messages, stopped, let_through: letThrough } = trial;
   if (!enabled) return ["", `The new rules were not tried: ${COUNTING_IS_OFF}.`];
-  const tried = `${many(messages, "message")} of ${periodText(trial)} at ${name}`;
+  const place = trial.tunnels === undefined ? name : `${many(trial.tunnels, "tunnel")} of this region`;
+  const tried = `${many(messages, "message")} of ${periodText(trial)} at ${place}`;
   const isHarmless = stopped.length + letThrough.length === 0;
   const notes = [
     uncountedText(trial),

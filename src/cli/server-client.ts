@@ -15,6 +15,8 @@ const SOCKET_FLAG = `--admin SOCKET (default: ${DEFAULT_SOCKETS}, if this user m
 
 /** Time limit for a response. Unit: milliseconds. */
 const RESPONSE_MILLIS = 10_000;
+/** A tunnel waits for the other tunnels, and may learn of further ones from their answers. */
+const ESTATE_MILLIS = 20_000;
 
 /** The server could not be reached. */
 const EXIT_UNREACHABLE = 2;
@@ -85,7 +87,16 @@ export class ServerClient {
 
   /** Returns the response at a path. Throws an Error with the server's message if it rejects the request. */
   async get(path: string): Promise<unknown> {
-    const { status, body } = await this.request(path);
+    return this.#bodyOf(await this.request(path));
+  }
+
+  /** Like get(), for a path that only a tunnel has. Any other server is asked for `otherPath`. */
+  async getForEstate(path: string, otherPath: string): Promise<unknown> {
+    const response = await this.request(path, { timeoutMillis: ESTATE_MILLIS });
+    return response.status === 404 ? this.get(otherPath) : this.#bodyOf(response);
+  }
+
+  #bodyOf({ status, body }: ServerResponse): unknown {
     if (status === 200) return body;
     const text = typeof body === "string" ? body.trim() : (body as { error?: string }).error;
     throw new Error(`${this.address}: ${text || `status ${status}`}`);

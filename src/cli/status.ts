@@ -1,8 +1,9 @@
-// `isthmus status`: every region and every problem on one screen, from /statusz.
+// `isthmus status`: every region and every problem on one screen, from /statusz or a tunnel's /estatez.
 
-import { bytes, duration, many, millisOf, savedText, timeOf } from "../monitoring-api/format.ts";
+import { duration, many, millisOf, namesText, timeOf } from "../monitoring-api/format.ts";
 import { lossLine, lossSummary } from "../monitoring-api/losses.ts";
-import type { RegionProblem, RegionStatus, Statusz } from "../monitoring-api/shapes/statusz.ts";
+import type { Estatez } from "../monitoring-api/shapes/estatez.ts";
+import type { RegionLoss, RegionProblem, RegionStatus, Statusz } from "../monitoring-api/shapes/statusz.ts";
 import {
   accountsText,
   ageText,
@@ -11,44 +12,75 @@ import {
   unreportedRegions,
 } from "../monitoring-api/status.ts";
 import { EXIT_REFUSED, type Invocation } from "./command.ts";
+import { estateLines, oneServerLines } from "./estate-status.ts";
 import type { Out } from "./output.ts";
 import { cut, largestFitting, narrowTable, type Screen, screenOf, wrapped } from "./screen.ts";
 import type { ServerClient } from "./server-client.ts";
 
+/** What a tunnel and any other server both list below their tables. */
+type Findings = Pick<Statusz, "now" | "problems" | "notices" | "losses" | "denied"> &
+  Partial<Pick<Statusz, "regions">>;
+
 /** Exits with 1 if a region has a problem, or if the server does not respond. Notices do not count. */
 export async function status(server: ServerClient, { flags }: Invocation, out: Out): Promise<number> {
-  const found = (await server.get("/statusz").catch((error: Error) => {
-    const remedy = "check that the server runs (systemctl status 'isthmus*'), or ask another server";
-    throw new Error(`${error.message}\nremedy: ${remedy}`);
-  })) as Statusz;
-  if (flags["json"] === "true") out.line(JSON.stringify(found, null, 2));
-  else out.lines(statusLines(found, screenOf(process.stdout), flags["all"] === "true"), false);
-  return found.problems.length === 0 ? 0 : EXIT_REFUSED;
+  const { server: name, price, json, all } = flags;
+  const found = await server
+    .getForEstate(`/estatez?price=${price ?? ""}`, "/statusz")
+    .catch((error: Error) => {
+      const remedy = "check that the server runs (systemctl status 'isthmus*'), or ask another server";
+      throw new Error(`${error.message}\nremedy: ${remedy}`);
+    });
+  const shown = found as Statusz | Estatez;
+  if ((name ?? price) !== undefined && !("links" in shown))
+    throw new Error("--server and --price need a tunnel");
+  const [screen, isWhole] = [screenOf(process.stdout), all === "true"];
+  if (json === "true") out.line(JSON.stringify(shown, null, 2));
+  else if (!("links" in shown)) out.lines(statusLines(shown, screen, isWhole), false);
+  else out.lines(estateStatusLines(shown, screen, isWhole, name), false);
+  return shown.problems.length === 0 ? 0 : EXIT_REFUSED;
 }
 
-/**
- * Formats the status. It exceeds the screen only with `isWhole`, or if all regions and one problem do not
- * fit.
- */
-export function statusLines(found: Statusz, { columns, rows }: Screen, isWhole = false): string[] {
+export function statusLines(found: Statusz, screen: Screen, isWhole = false): string[] {
   const { server_name: name, version, regions } = found;
-  const heads = found.tunnel === undefined ? REGION_HEADS : TUNNEL_HEADS;
+  const { columns } = screen;
   const head = [
     ...wrapped(`${summaryOf(found)}, as seen by isthmus ${version} at ${name}`, columns, ""),
     "",
-    ...narrowTable([heads, ...regions.map((region) => regionCells(region, found))], columns),
+    ...narrowTable([REGION_HEADS, ...regions.map((region) => regionCells(region, found))], columns),
     ...unknownLines(regions, columns),
-    ...tunnelLines(found, columns),
-    ...deniedLines(found, columns, isWhole),
   ];
+  return withFindings(head, found, screen, isWhole);
+}
+
+/** With `name`, only that server and what concerns it. */
+export function estateStatusLines(estate: Estatez, screen: Screen, isWhole = false, name?: string): string[] {
+  const { regions: _, ...found } = estate;
+  if (name === undefined)
+    return withFindings(estateLines(estate, screen.columns, isWhole), found, screen, isWhole);
+  const own = <T extends RegionProblem | RegionLoss>(all: readonly T[] = []): T[] =>
+    all.filter(({ servers, about = "" }) => [...servers, ...about.split(", ")].includes(name));
+  const ofServer = { problems: own(found.problems), notices: own(found.notices), losses: own(found.losses) };
+  return withFindings(
+    oneServerLines(estate, name, screen.columns),
+    { now: found.now, ...ofServer },
+    screen,
+    isWhole,
+  );
+}
+
+/** The lines exceed the screen only with `isWhole`, or if the head and one problem do not fit. */
+function withFindings(
+  head: readonly string[],
+  found: Findings,
+  { columns, rows }: Screen,
+  isWhole: boolean,
+): string[] {
   const draw = (limit: number): string[] => [...head, ...problemLines(found, columns, limit)];
-  const lines = isWhole
-    ? draw(Number.POSITIVE_INFINITY)
-    : largestFitting(rows, findingsOf(found).length, draw);
-  // Show past losses only if they fit without displacing current problems. The first line of the status
-  // always shows their sum.
-  const withLosses = [...lines, ...lossLines(found, columns, isWhole)];
-  return isWhole || withLosses.length <= rows ? withLosses : lines;
+  let lines = isWhole ? draw(Number.POSITIVE_INFINITY) : largestFitting(rows, findingsOf(found).length, draw);
+  // The past is shown only if it fits without displacing current problems. The head has the sum of losses.
+  for (const past of [lossLines(found, columns, isWhole), deniedLines(found, columns, isWhole)])
+    if (isWhole || lines.length + past.length <= rows) lines = [...lines, ...past];
+  return lines;
 }
 
 export function summaryOf(found: Statusz): string {
@@ -61,39 +93,20 @@ export function summaryOf(found: Statusz): string {
 const LOSSES_MAX = 2;
 
 const REGION_HEADS = ["REGION", "LINK", "RTT", "ACTIVE", "STANDBYS", "ACCOUNTS UP", "PROBLEMS"];
-const TUNNEL_HEADS = ["REGION", "LINK", "RTT", "CONNECTIONS", "SENT", "SAVED", "PROBLEMS"];
 
-function regionCells(status: RegionStatus, { problems, tunnel }: Statusz): string[] {
+function regionCells(status: RegionStatus, { problems }: Statusz): string[] {
   const { name, link, rtt, report } = status;
   const millis = millisOf(rtt);
   const first = [name || "-", link === "own" ? "this region" : link, millis === null ? "" : duration(millis)];
   const count = problems.filter(({ region }) => region === name).length;
   const known = report === undefined && count === 0 ? "?" : `${count}`;
-  if (tunnel !== undefined) return [...first, ...tunnelCells(status), known];
   if (report === undefined) return [...first, "?", "?", "?", known];
   const { active, standbys, accounts, accounts_up: up } = report;
   return [...first, active || "none", `${standbys}`, accounts === 0 ? "-" : `${up} of ${accounts}`, known];
 }
 
-function tunnelCells({ connections, sent }: RegionStatus): string[] {
-  if (connections === undefined || sent === undefined) return ["", "", ""];
-  return [`${connections.outbound} out, ${connections.inbound} in`, bytes(sent.wire_bytes), savedText(sent)];
-}
-
-/** Says which nats-servers of this cluster use the tunnel. */
-function tunnelLines({ tunnel, server_name: name }: Statusz, columns: number): string[] {
-  if (tunnel === undefined) return [];
-  const { dialers } = tunnel;
-  const byServers = Map.groupBy(Object.keys(dialers), (region) => dialers[region]!.join(", "));
-  const uses = [...byServers].map(([names, regions]) => `${names} to ${regions.join(", ")}`).join("; ");
-  return [
-    "",
-    ...wrapped(`tunnel ${name}: ${uses || "no connection of this cluster passes it"}`, columns, ""),
-  ];
-}
-
-/** Says what the rules of a tunnel have denied since its start. */
-function deniedLines({ denied = [] }: Statusz, columns: number, isWhole: boolean): string[] {
+/** Says what the rules of our region's tunnels have denied since their start. */
+function deniedLines({ denied = [] }: Findings, columns: number, isWhole: boolean): string[] {
   const shown = isWhole ? denied : denied.slice(0, LOSSES_MAX);
   const lines = shown.flatMap(({ about, direction, messages, jobs, accounts }) => {
     const whose = accounts.length === 0 ? "" : ` of ${accounts.join(", ")}`;
@@ -112,7 +125,7 @@ function unknownLines(regions: readonly RegionStatus[], columns: number): string
 }
 
 /** Says what was lost in the last hour. */
-function lossLines({ losses = [], now }: Statusz, columns: number, isWhole: boolean): string[] {
+function lossLines({ losses = [], now }: Findings, columns: number, isWhole: boolean): string[] {
   const shown = isWhole ? losses : losses.slice(0, LOSSES_MAX);
   const lines = shown.flatMap((loss) => wrapped(`lost ${lossLine(loss, now)}`, columns, ""));
   const more = losses.length - shown.length;
@@ -121,7 +134,7 @@ function lossLines({ losses = [], now }: Statusz, columns: number, isWhole: bool
 }
 
 /** Shows `limit` entries, and names the rest. Entries with the same remedy are grouped. */
-function problemLines(found: Statusz, columns: number, limit: number): string[] {
+function problemLines(found: Findings, columns: number, limit: number): string[] {
   const ordered = [found.problems, found.notices ?? []].flatMap(firstOfEachKindFirst);
   const groups = Map.groupBy(ordered.slice(0, limit), (each) => prefixOf(each, found) + each.remedy);
   const shown = [...groups.values()].flatMap((group) => [
@@ -149,26 +162,27 @@ function firstOfEachKindFirst(problems: readonly RegionProblem[]): RegionProblem
   return [...firsts, ...problems.filter((problem) => !firsts.has(problem))];
 }
 
-function prefixOf(entry: RegionProblem, { notices }: Statusz): string {
+function prefixOf(entry: RegionProblem, { notices }: Findings): string {
   return notices?.includes(entry) ? "notice: " : "";
 }
 
 /** Such as "region down for 5 s: west", or "notice: account unmatched in west: 1000 accounts: EU, US, …". */
-export function titleOf(problem: RegionProblem, found: Statusz): string {
-  const { now, regions, tunnel } = found;
+export function titleOf(problem: RegionProblem, found: Findings): string {
+  const { now, regions = [] } = found;
   const { region, about = region } = problem;
   const kind = prefixOf(problem, found) + problem.kind;
   const age = ` ${ageText(problem, timeOf(now)!)}`.trimEnd();
   const whose = accountsText(problem);
-  if (whose === "") return `${kind}${age}${about === "" ? "" : `: ${about}`}`;
+  const hop = problem.hop === undefined ? "" : ` (${problem.hop})`;
+  if (whose === "") return `${kind}${age}${about === "" ? "" : `: ${about}`}${hop}`;
   const active = regions.find(({ name }) => name === region)?.report?.active ?? "";
-  const isAtStandby = tunnel === undefined && active !== "" && !problem.servers.includes(active);
+  const isAtStandby = active !== "" && !problem.servers.includes(active);
   const where = region === "" ? "" : ` ${isAtStandby ? "at the standby of" : "in"} ${region}`;
   return `${kind}${where}${age}: ${whose}`;
 }
 
 export function reasonOf({ servers, reported, reason }: RegionProblem): string {
-  const finders = servers.join(", ");
+  const finders = namesText(servers);
   if (reported) return `${finders} ${servers.length === 1 ? "says" : "say"}: ${reason}`;
   return finders === "" ? reason : `at ${finders}: ${reason}`;
 }

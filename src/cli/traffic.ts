@@ -25,7 +25,7 @@ import type { Out } from "./output.ts";
 import { largestFitting, narrowTable, type Screen, screenOf, wrapped } from "./screen.ts";
 import { ServerClient } from "./server-client.ts";
 
-const FILTERS = ["region", "direction", "account", "verdict"];
+const FILTERS = ["region", "direction", "account", "verdict", "server", "price"];
 
 /**
  * A `limit` above the number of rows that any server has. All rows are needed to compute sums and to choose
@@ -43,7 +43,7 @@ export async function traffic({ flags }: Invocation, out: Out): Promise<number> 
   const { all, limit: asked, sort = "bytes", json } = flags;
   if (all === "true" && asked !== undefined) throw new Error("--all and --limit cannot be combined");
   const limit = all === "true" ? ALL_ROWS : asked === undefined ? undefined : Number(asked);
-  const sum = sumOfTraffic(await askServers(flags));
+  const sum = await askServers(flags);
   const found = { ...sum, rows: sortedRows(sum.rows, sort as TrafficSort) };
   const { columns = PIPE_COLUMNS, rows } = process.stdout;
   if (json === "true")
@@ -52,28 +52,40 @@ export async function traffic({ flags }: Invocation, out: Out): Promise<number> 
   return 0;
 }
 
-/**
- * Returns the servers' responses. A server that two URLs lead to is included only once. Throws if a server
- * has `count_traffic` off.
- */
-async function askServers(flags: Invocation["flags"]): Promise<Trafficz[]> {
+/** Returns the sum of the servers' responses. A server that two URLs lead to is included only once, and a
+ *  tunnel answers for all. Throws if a server has `count_traffic` off. */
+async function askServers(flags: Invocation["flags"]): Promise<Trafficz> {
   const query = new URLSearchParams({ limit: `${ALL_ROWS}` });
   for (const name of ["period", ...FILTERS]) if (flags[name] !== undefined) query.set(name, flags[name]);
   const ask = async (url: string | undefined): Promise<[id: string, Trafficz]> => {
     const server = await ServerClient.find({ admin: flags["admin"], url });
-    const found = (await server.get(`/trafficz?${query}`)) as Trafficz;
+    const found = (await server.getForEstate(`/estatez/traffic?${query}`, `/trafficz?${query}`)) as Trafficz;
     if (!found.enabled) throw new Error(`${server.address}: ${COUNTING_IS_OFF}`);
     return [found.server_id, found];
   };
   const urls = flags["url"]?.split(" ") ?? [undefined];
-  return [...new Map(await Promise.all(urls.map(ask))).values()];
+  const all = [...new Map(await Promise.all(urls.map(ask))).values()];
+  const { active, ...first } = all[0]!;
+  if (first.tunnels !== undefined) return first;
+  if ((flags["server"] ?? flags["price"]) !== undefined)
+    throw new Error("--server and --price need a tunnel");
+  const joined = (name: "server_id" | "server_name"): string => all.map((each) => each[name]).join(", ");
+  const standby = active !== undefined && all.every((each) => each.active !== undefined) ? { active } : {};
+  return {
+    ...first,
+    server_id: joined("server_id"),
+    server_name: joined("server_name"),
+    ...standby,
+    ...sumOfTraffic(all),
+  };
 }
 
 /** Without `limit` the lines fit the screen. With it, all links are shown, and no text is cut. */
 function trafficLines(found: Trafficz, { columns, rows }: Screen, limit?: number): string[] {
   const uncounted = uncountedText(found);
-  const note = uncounted === "" ? [] : [uncounted, "Repeat --url to add up several servers."];
-  const head = [`Traffic of ${periodText(found)} at ${found.server_name}`, ...note].flatMap((text) =>
+  const note = [uncounted, found.active === undefined ? "" : "Repeat --url to add up several servers."];
+  const place = found.tunnels === undefined ? found.server_name : many(found.tunnels, "tunnel");
+  const head = [`Traffic of ${periodText(found)} at ${place}`, ...note.filter(Boolean)].flatMap((text) =>
     wrapped(text, columns, ""),
   );
   const draw = (linksMax: number, rowsMax: number, width: number): string[] => [

@@ -18,6 +18,12 @@ export function many(value: number, thing: string): string {
   return `${count(value)} ${thing}${value === 1 ? "" : "s"}`;
 }
 
+/** Lists the first few names: "a, b, c and 4 more". */
+export function namesText(names: readonly string[], shownMax = 3): string {
+  const more = names.length - shownMax;
+  return names.slice(0, shownMax).join(", ") + (more > 0 ? ` and ${more} more` : "");
+}
+
 /** Formats bytes with three significant digits, in powers of 1000: "1.23 kB". */
 export function bytes(value: number | null): string {
   return scaled(value, BYTES);

@@ -1,6 +1,6 @@
 // What `isthmus traffic`, `isthmus plan` and the dashboard make of /trafficz: sums, order and texts.
 
-import { bytes, count, duration } from "./format.ts";
+import { bytes, count, duration, namesText } from "./format.ts";
 import {
   type CountingServer,
   type LinkTraffic,
@@ -12,8 +12,11 @@ import {
   type Verdict,
 } from "./shapes/trafficz.ts";
 
-type Link = Pick<TrafficRow, "region" | "direction">;
+type Link = Pick<TrafficRow, "from" | "region" | "direction">;
 type Subjects = Pick<TrafficRow, keyof Link | "account" | "pattern" | "stream">;
+
+/** Bytes in a gigabyte, the unit of prices. Providers bill in powers of ten. */
+export const GB = 1e9;
 
 export const COUNTING_IS_OFF = "count_traffic is off, so this server does not count subjects";
 
@@ -26,40 +29,27 @@ export function isRemainder({ pattern }: Subjects): boolean {
 }
 
 /** Returns a key that is the same for rows that differ only in their verdict and their figures. */
-export function subjectKeyOf({ region, direction, account, pattern, stream }: Subjects): string {
-  return JSON.stringify([region, direction, account, pattern, stream]);
+export function subjectKeyOf({ from, region, direction, account, pattern, stream }: Subjects): string {
+  return JSON.stringify([from, region, direction, account, pattern, stream]);
 }
 
-/** Adds up the responses of several servers, each with all its rows. The rows are in no order. */
-export function sumOfTraffic(all: readonly Trafficz[]): Trafficz {
-  if (all.length === 1) return all[0]!;
+/** Adds up the counts of several servers, each with all its rows. The rows are in no order. */
+export function sumOfTraffic(all: readonly Pick<Trafficz, "seconds" | "links" | "rows">[]) {
   const byLink = Map.groupBy(
     all.flatMap((each) => each.links),
     linkText,
   );
   const links = new Map([...byLink].map(([name, group]) => [name, sumOfLinks(group)]));
   const byRow = Map.groupBy(
-    all.flatMap((each) => each.rows),
+    all.flatMap((each) => each.rows.filter((row) => links.has(linkText(row)))),
     (row) => row.verdict + subjectKeyOf(row),
   );
   const rows = [...byRow.values()].map((group): TrafficRow => {
     const sum = { ...group[0]!, ...sumOfVolumes(group), ...sumOfField(group, "cost") };
-    return { ...sum, share: sum.bytes / Math.max(1, bytesOfLink(links.get(linkText(sum))!)) };
+    return { ...sum, share: Math.min(1, sum.bytes / Math.max(1, bytesOfLink(links.get(linkText(sum))!))) };
   });
-  const names = all.map(({ server_name }) => server_name);
-  const { now, period, active } = all[0]!;
-  return {
-    server_id: all.map(({ server_id }) => server_id).join(", "),
-    server_name: names.join(", "),
-    ...(active !== undefined && all.every((each) => each.active !== undefined) ? { active } : {}),
-    now,
-    enabled: all.every(({ enabled }) => enabled),
-    period,
-    seconds: Math.max(...all.map(({ seconds }) => seconds)),
-    links: [...links.values()],
-    totals: totalsOf(rows),
-    rows,
-  };
+  const seconds = Math.max(1, ...all.map((each) => each.seconds));
+  return { seconds, links: [...links.values()], totals: totalsOf(rows), rows };
 }
 
 function sumOfLinks(links: readonly LinkTraffic[]): LinkTraffic {
@@ -112,11 +102,16 @@ export function sortedRows(rows: readonly TrafficRow[], sort: TrafficSort): Traf
   return rows.toSorted((a, b) => compare(a, b) || b.bytes - a.bytes || b.messages - a.messages);
 }
 
-/** Says which of the region's traffic is missing from these counts; "" if nothing is missing. */
-export function uncountedText({ active }: CountingServer): string {
-  return active === undefined
-    ? ""
-    : `This server is a standby: ${active} forwards and counts the messages now.`;
+/** Says which traffic is missing from these counts; "" if nothing is missing. */
+export function uncountedText({ active, missing = [], without_tunnel: plain = [] }: CountingServer): string {
+  if (active !== undefined)
+    return `This server is a standby: ${active} forwards and counts the messages now.`;
+  return [
+    missing.length === 0 ? "" : `Not counted, since they give no answer: ${namesText(missing)}.`,
+    plain.length === 0 ? "" : `Counted only where it reaches a tunnel: the traffic of ${namesText(plain)}.`,
+  ]
+    .join(" ")
+    .trim();
 }
 
 /** Such as "the last 12 min 5 s". */
@@ -124,8 +119,9 @@ export function periodText({ seconds }: { readonly seconds: number }): string {
   return `the last ${duration(1_000 * Math.max(1, Math.round(seconds)))}`;
 }
 
-/** Such as "to west". */
-export function linkText({ region, direction }: Link): string {
+/** Such as "to west", or for the estate "east → west". */
+export function linkText({ from, region, direction }: Link): string {
+  if (from !== undefined) return `${from} → ${region}`;
   return `${direction === "outbound" ? "to" : "from"} ${region}`;
 }
 

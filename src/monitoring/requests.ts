@@ -1,6 +1,7 @@
 // The table of monitoring requests, over HTTP and in the system account. Source: nats-server 2.15, monitor.go
 // and events.go.
 
+import type { Estate } from "../estate/estate.ts";
 import { printable } from "../lib/printable.ts";
 import type { Accstatz } from "../monitoring-api/shapes/clients.ts";
 import { jsonInSlices } from "./common/answer-text.ts";
@@ -13,6 +14,7 @@ import { isOfRouter, type RouterSource } from "./common/source.ts";
 import { ACCOUNTZ_OPTIONS, accountDetail, accountz } from "./endpoints/accountz.ts";
 import { ACCSTATZ_OPTIONS, accstatz } from "./endpoints/accstatz.ts";
 import { CONNZ_OPTIONS, connz } from "./endpoints/connz.ts";
+import { ESTATE_TRAFFIC_OPTIONS, ESTATEZ_OPTIONS, estateTraffic, estatez } from "./endpoints/estatez.ts";
 import { EXPLAINZ_OPTIONS, explainz } from "./endpoints/explainz.ts";
 import { GATEWAYZ_OPTIONS, gatewayz } from "./endpoints/gatewayz.ts";
 import { HEALTHZ_OPTIONS, type Health, healthz, livez, READYZ_OPTIONS, readyz } from "./endpoints/healthz.ts";
@@ -46,6 +48,8 @@ interface RequestNames {
   readonly title?: string;
   /** An orchestrator restarts the server when a probe fails, so probes are never rejected or delayed. */
   readonly isProbe?: boolean;
+  /** Only a tunnel has it. It asks other tunnels, so its answer is a promise. */
+  readonly isOfEstate?: boolean;
   /** The subject suffix after `$SYS.REQ.SERVER.<id>.` and `$SYS.REQ.SERVER.PING.`. */
   readonly server?: string;
   /** The subject suffix after `$SYS.REQ.ACCOUNT.`; `*` stands for an account. */
@@ -90,6 +94,8 @@ const NO_LEAFS = { leafnodes: 0, leafs: [], remotes: [] };
 export const REQUESTS: readonly MonitorRequest[] = [
   row({ path: "/" }, NO_OPTIONS, (_source, _options, { listener }) => indexPage(listener.basePath)),
   row({ path: "/statusz", title: "Regions and problems" }, NO_OPTIONS, statusz),
+  ofEstate("/estatez", ESTATEZ_OPTIONS, estatez),
+  ofEstate("/estatez/traffic", ESTATE_TRAFFIC_OPTIONS, estateTraffic),
   row({ path: "/varz", title: "General", server: "VARZ" }, declared({}, "Varz"), (source, _, { listener }) =>
     varz(source, listener),
   ),
@@ -189,6 +195,14 @@ function row<T>(names: RequestNames, options: Option<T> & BodyShape, show: Show<
 function ofRouter<T>(show: Show<T, RouterSource>, empty: object): Show<T> {
   return (source, options, context) =>
     isOfRouter(source) ? show(source, options, context) : { ...head(source), ...empty };
+}
+
+function ofEstate<T>(
+  path: string,
+  options: Option<T> & BodyShape,
+  ask: (estate: Estate, options: T) => Promise<object>,
+): MonitorRequest {
+  return row({ path, isOfEstate: true }, options, ({ estate }, read) => ask(estate!, read));
 }
 
 function probe<T>(

@@ -1,5 +1,6 @@
 // The monitoring server: HTTP and HTTPS listeners with read-only endpoints.
 
+import { EstateBusyError } from "../estate/estate.ts";
 import { requestUrl } from "../lib/request-url.ts";
 import { jsonInSlices } from "./common/answer-text.ts";
 import { inUrl } from "./common/options.ts";
@@ -38,8 +39,10 @@ export class MonitorServer extends MonitorListeners {
     const path = withoutBase(parsed.pathname, basePath);
     if (path !== null && Dashboard.owns(path)) return this.#answerDashboard(path, request.headers);
     const endpoint = path === null ? undefined : requestAt(path);
-    if (endpoint?.path === undefined) return errorResponse(404, "404 page not found\n");
+    if (endpoint?.path === undefined || (endpoint.isOfEstate && !this.source.estate))
+      return errorResponse(404, "404 page not found\n");
     this.count(endpoint.path);
+    if (endpoint.isOfEstate) return this.#answerForEstate(endpoint, parsed.search, share);
     const work = () => this.#respond(endpoint, parsed.search);
     if (endpoint.isProbe) return runAtOnce(work());
     const isCrowded = share === this.#budget && this.hasTooManyOpen;
@@ -58,6 +61,19 @@ export class MonitorServer extends MonitorListeners {
     }
   }
 
+  /** The wait for other tunnels does not hold up other requests. */
+  async #answerForEstate(endpoint: MonitorRequest, query: string, share: TimeBudget): Promise<Response> {
+    if (share === this.#budget && this.hasTooManyOpen) return this.refuse();
+    try {
+      const context = { listener: this.listener, account: "" };
+      const answer = await runAtOnce(endpoint.answer(this.source, inUrl(query), context));
+      const text = await share.run(() => jsonInSlices(answer, 2));
+      return text === null ? this.refuse() : this.#reply(200, text, JSON_TYPE);
+    } catch (error) {
+      return error instanceof EstateBusyError ? this.refuse() : this.#failed(endpoint, error);
+    }
+  }
+
   *#respond(endpoint: MonitorRequest, query: string): Sliced<Response> {
     try {
       const context = { listener: this.listener, account: "" };
@@ -65,11 +81,15 @@ export class MonitorServer extends MonitorListeners {
       if (answer instanceof HttpAnswer) return this.#reply(answer.status, answer.body, answer.type);
       return this.#reply(200, yield* jsonInSlices(answer, 2), JSON_TYPE);
     } catch (error) {
-      if (error instanceof QueryError) return errorResponse(400, error.message);
-      const why = error instanceof Error ? (error.stack ?? error.message) : String(error);
-      this.log.error(`Monitoring request ${endpoint.path} failed: ${why}`);
-      return errorResponse(500, "internal error");
+      return this.#failed(endpoint, error);
     }
+  }
+
+  #failed({ path }: MonitorRequest, error: unknown): Response {
+    if (error instanceof QueryError) return errorResponse(400, error.message);
+    const why = error instanceof Error ? (error.stack ?? error.message) : String(error);
+    this.log.error(`Monitoring request ${path} failed: ${why}`);
+    return errorResponse(500, "internal error");
   }
 
   #reply(status: number, body: string | Uint8Array<ArrayBuffer>, type: string): Response {

@@ -55,7 +55,7 @@ export class ResumableTransport implements Transport, Carried {
   #acknowledgedAt: Millis = 0;
   /** We dialed the first connection, and have not received anything yet. */
   #isUnanswered: boolean;
-  /** Bytes sent on the wire, including framing and retransmitted chunks. */
+  /** Bytes sent on the wire, including framing, TLS and retransmitted chunks. */
   wireBytes = 0;
   readonly chunkBytes = PLAIN_BYTES_MAX;
 
@@ -345,7 +345,7 @@ export class ResumableTransport implements Transport, Carried {
       const taken = link.write(head, 0, head.length);
       // The socket is closed. Its close event will report that.
       if (taken < 0) return;
-      this.wireBytes += taken;
+      this.wireBytes += taken + link.tlsBytesOf(taken);
       this.#resumable.consumed(taken);
       if (taken < head.length) return;
     }

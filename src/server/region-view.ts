@@ -22,7 +22,7 @@ export interface ServerReport {
   readonly report: Report;
   /** The sender's `reporter`. */
   readonly server: string;
-  /** null for this server, and in a tunnel. */
+  /** null for this server. */
   readonly session: GatewayOutbound | null;
 }
 
@@ -43,6 +43,8 @@ export abstract class RegionView {
   abstract readonly connections: RegionConnection[];
   /** The bytes sent to other regions, as of `updateCounts`. The server must have a `gateway` block. */
   abstract readonly usage: WireUsage;
+  /** In a tunnel, by region: the bytes from nats-servers without a tunnel, as of `updateCounts`. */
+  readonly directBytes = new Map<string, number>();
 
   /** Returns the other regions, sorted by name. */
   abstract states(): Map<string, RegionState>;

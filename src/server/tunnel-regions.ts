@@ -1,10 +1,10 @@
 // The other regions as a tunnel sees them: through the connections of nats-servers that pass it. It keeps the
 // counts that outlast those connections.
 
-import { type Clock, dateOf, type Millis, NEVER } from "../lib/clock.ts";
+import { type Clock, dateOf, type Millis } from "../lib/clock.ts";
 import type { NameTable } from "../lib/intern.ts";
 import type { TunnelConnection } from "../tunnel/connection.ts";
-import { outageAt, socketsTo } from "../tunnel/outages.ts";
+import { outageAt } from "../tunnel/outages.ts";
 import type { Tunnel } from "../tunnel/tunnel.ts";
 import type { RegionState } from "./gateways/region-states.ts";
 import { RegionView, type ServerReport } from "./region-view.ts";
@@ -23,6 +23,7 @@ export class TunnelRegions extends RegionView {
   readonly storesInterest = false;
   readonly usage: WireUsage;
   readonly fullLinks = new FullLinks();
+  readonly #countedBytes = new WeakMap<TunnelConnection, number>();
 
   constructor(
     protected readonly core: Parts,
@@ -64,17 +65,9 @@ export class TunnelRegions extends RegionView {
     );
   }
 
-  /** A tunnel sends its report on each connection that we have dialed to it, so it may appear several
-   *  times. */
+  /** Tunnels report no problems. They ask each other: src/estate. */
   reports(): ServerReport[] {
-    return [...this.remotes].flatMap(([gateway, region]) =>
-      socketsTo(region).flatMap(({ report, peerTunnel, disconnectedAt }): ServerReport[] => {
-        const server = peerTunnel?.name ?? gateway;
-        return report === null || disconnectedAt !== NEVER
-          ? []
-          : [{ gateway, server, report, session: null }];
-      }),
-    );
+    return [];
   }
 
   stillCounted(listed: readonly RegionConnection[]): RegionConnection[] {
@@ -83,7 +76,17 @@ export class TunnelRegions extends RegionView {
 
   /** Also begins a new day when it is time. */
   updateCounts(): void {
-    this.usage.countAll(this.connections, dateOf(this.core.world.clock));
+    const { connections } = this;
+    this.usage.countAll(connections, dateOf(this.core.world.clock));
+    for (const { tunneled } of connections) this.#countDirect(tunneled!);
+  }
+
+  #countDirect(connection: TunnelConnection): void {
+    const { isDirect, region, dialed } = connection;
+    if (!isDirect || !this.tunnel.regions.has(region)) return;
+    const more = dialed!.egress.position - (this.#countedBytes.get(connection) ?? 0);
+    this.#countedBytes.set(connection, dialed!.egress.position);
+    this.directBytes.set(region, (this.directBytes.get(region) ?? 0) + more);
   }
 
   tick(now: Millis): void {
@@ -95,6 +98,7 @@ export class TunnelRegions extends RegionView {
     const connection = tunneledConnection(tunneled);
     const reason = connection.session.closing!;
     this.usage.count(connection);
+    this.#countDirect(tunneled);
     this.core.past.addConnection(connection, reason, connection.accounts.keys());
     if (connection.direction === "inbound") return;
     tunneled.destination.lastClose = reason;

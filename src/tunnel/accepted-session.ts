@@ -132,6 +132,7 @@ export class AcceptedSession extends TunnelSession {
 
   protected onClosing(): void {
     this.arriving?.end();
+    this.connection.tunnel.questions.closed(this);
     this.connection.closing(this);
   }
 
@@ -140,12 +141,18 @@ export class AcceptedSession extends TunnelSession {
   }
 }
 
-type AcceptedStep = "AwaitingGreeting" | "AwaitingConnect" | "Opening" | "AwaitingInfo" | "Done";
+type AcceptedStep =
+  | "AwaitingGreeting"
+  | "AwaitingConnect"
+  | "Opening"
+  | "AwaitingInfo"
+  | "Done"
+  | "Answering";
 
 /** Greeted: the other side's INFO has been passed to the peer. Admitted: the login is valid. Asked: the login
- *  is valid, and comes from a tunnel that resumes a link or announces a redial. Open: the resumable link has
- *  begun, if there is one. */
-type AcceptedResult = "Greeted" | "Admitted" | "Asked" | "Open";
+ *  is valid, and comes from a tunnel that resumes a link or announces a redial. Questioned: or from one that
+ *  has questions. Open: the resumable link has begun, if there is one. */
+type AcceptedResult = "Greeted" | "Admitted" | "Asked" | "Questioned" | "Open";
 
 /** Only a tunnel sends its CONNECT before it is greeted. */
 const STEPS: HandshakeTable<AcceptedStep, AcceptedResult, ActionOf<AcceptedHandshake>> = {
@@ -155,12 +162,14 @@ const STEPS: HandshakeTable<AcceptedStep, AcceptedResult, ActionOf<AcceptedHands
     Greeted: ["AwaitingConnect", "startTimer"],
     Admitted: ["Closed", "unexpected"],
     Asked: ["Opening", "answer"],
+    Questioned: ["Answering", "awaitQuestions"],
   },
   AwaitingConnect: {
     ...BEFORE_LOGIN,
     CONNECT: ["AwaitingConnect", "checkLogin"],
     Admitted: ["Opening", "admit"],
     Asked: ["Opening", "answer"],
+    Questioned: ["Answering", "awaitQuestions"],
   },
   Opening: { Open: ["AwaitingInfo", "passLogin"], Late: ["Closed", "timeOut"] },
   AwaitingInfo: {
@@ -169,6 +178,7 @@ const STEPS: HandshakeTable<AcceptedStep, AcceptedResult, ActionOf<AcceptedHands
     Late: ["Closed", "timeOut"],
   },
   Done: { CONNECT: ["Closed", "unexpected"], INFO: ["Done", "passInfo"] },
+  Answering: { ...BEFORE_LOGIN, CONNECT: ["Closed", "unexpected"], INFO: ["Answering", "takeQuestion"] },
 };
 
 class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, AcceptedResult> {
@@ -193,7 +203,8 @@ class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, Accepte
     if (refusal === "waits") return session.waitFor((later) => this.#authorize(fields, later));
     if (refusal !== null) return connection.refuse(refusal, login.asked.gateway, now);
     session.login = login;
-    this.on(purpose === "resume" || purpose === "redial" ? "Asked" : "Admitted", now);
+    if (purpose === "ask") this.on("Questioned", now);
+    else this.on(purpose === "resume" || purpose === "redial" ? "Asked" : "Admitted", now);
   }
 
   admit(now: Millis): void {
@@ -206,21 +217,40 @@ class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, Accepte
     else this.on("Open", now);
   }
 
-  /** Answers a tunnel that resumes a link or announces a redial. Such a tunnel sends its CONNECT without
-   *  waiting for our INFO, so the INFO may still have to be sent. */
+  /** Answers a tunnel that resumes a link or announces a redial. */
   answer(now: Millis): void {
     const { session } = this;
     const { tunnel } = session.connection;
     const isNotice = session.login!.purpose === "redial";
     if (isNotice && tunnel.visits === null)
       redialAnnounced(tunnel, session.login!.fields, session.login!.asked, now);
-    const { options } = tunnel;
-    const info = lineOf("INFO", new Map([["gateway", options.identity.gateway]]), greetingField(options));
-    session.connection.dropOpposite();
-    if (!this.#isGreeted) session.egress.text(info);
+    this.#greetAlone();
     this.startTimer(now);
     if (isNotice) session.close("Client Closed");
     else this.#requestResumable();
+  }
+
+  /** A tunnel that needs no nats-server may send its CONNECT without waiting for our INFO. */
+  #greetAlone(): void {
+    const { connection, egress } = this.session;
+    const { options } = connection.tunnel;
+    const info = lineOf("INFO", new Map([["gateway", options.identity.gateway]]), greetingField(options));
+    connection.dropOpposite();
+    if (!this.#isGreeted) egress.text(info);
+  }
+
+  awaitQuestions(): void {
+    const { session } = this;
+    this.#greetAlone();
+    this.deadline = NEVER;
+    session.reader.messageFault = "verb-unknown";
+    session.connection.tunnel.questions.opened(session);
+  }
+
+  takeQuestion(): void {
+    const { session } = this;
+    const fields = session.readDocument();
+    if (fields !== null) session.connection.tunnel.questions.heard(session, fields);
   }
 
   #requestResumable(): void {

@@ -52,6 +52,7 @@ export function refusalAt(
   }
   if (login.purpose === "redial" && hop === null)
     return gateway === own ? null : wrong(`only "${own}" may announce a redial`);
+  if (login.purpose === "ask" && gateway === own) return null;
   if (gateway === own) return wrong(`gateway.listen is for other regions; "${own}" must dial a tunnel_port`);
   if (regions.has(gateway) || (hop !== null && !options.rejectUnknown)) return null;
   if (hop !== null) return wrong(`"${gateway}" is not in gateways (reject_unknown_cluster)`);

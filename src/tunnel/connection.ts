@@ -75,6 +75,11 @@ export class TunnelConnection {
     return this.direction === "outbound" ? this.dialed : this.accepted;
   }
 
+  /** Whether a nats-server without a tunnel has dialed it from another region. Call it after the login. */
+  get isDirect(): boolean {
+    return this.direction === "inbound" && this.accepted.login!.purpose === null;
+  }
+
   get deadline(): Millis {
     if (this.#closedAt !== NEVER) return this.#closedAt + DRAIN_MILLIS[this.direction];
     const ofParts = Math.min(this.dialed?.failover?.deadline ?? NEVER, this.farEnd?.deadline ?? NEVER);
@@ -165,7 +170,7 @@ export class TunnelConnection {
     accepted.close("Destination Down", `tunnel "${serverName}" reaches no URL in ${destination.key}`);
   }
 
-  /** Gives up the dialed socket: a tunnel that resumes a link or brings a redial notice needs none. */
+  /** Gives up the dialed socket: a tunnel that resumes a link, brings a redial notice or asks needs none. */
   dropOpposite(): void {
     const { dialed } = this;
     this.#stopDialing();
@@ -213,6 +218,7 @@ export class TunnelConnection {
     const { accepted, direction, region } = this;
     const dialed = this.dialed!;
     this.destination.refusal = null;
+    this.destination.provenLogin = accepted.login!.asked;
     if (dialed.failover?.state === "Joining") return dialed.failover.on("Confirmed", now);
     if (accepted.resumable !== null && accepted.login!.purpose === "connect") {
       this.farEnd = new FarEnd(accepted, dialed, this.relay!.toAcceptor);

@@ -4,6 +4,7 @@
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { REDIAL_MILLIS, REGION_URL_MAX } from "../lib/limits.ts";
 import { shuffled } from "../lib/random.ts";
+import type { Connect } from "../protocol/connect.ts";
 import type { DialFailure } from "../sessions/common/close.ts";
 import { pauseFactor } from "../sessions/dialing/outage.ts";
 import { type LinkWords, ResumableRemote } from "../sessions/dialing/resumable-remotes.ts";
@@ -50,10 +51,13 @@ export class Destination extends ResumableRemote<never> {
   hasTunnel = false;
   /** The host names in the URLs, sorted. */
   hostNames: readonly string[] = [];
+  /** The login of the last connection that the destination has accepted. */
+  provenLogin: Pick<Connect, "user" | "pass"> | null = null;
+  /** The URLs that gossip has named. */
+  announced: readonly ServerUrl[] = [];
   #configured: readonly ServerUrl[] = [];
-  /** The configured URLs, then the learned ones. */
+  /** The configured URLs, then the announced ones. */
   #urls: readonly ServerUrl[] = [];
-  readonly #learned = new WeakSet<ServerUrl>();
   /** When each URL last failed, by `urlKey`. */
   readonly #failedAt = new Map<string, Millis>();
   /** The sockets that are being opened, or belong to a connection, by `urlKey`. */
@@ -82,7 +86,7 @@ export class Destination extends ResumableRemote<never> {
   configure(urls: readonly ServerUrl[]): void {
     if (urls.map(urlKey).join() !== this.#configured.map(urlKey).join()) this.nextAt = 0;
     this.#configured = urls;
-    this.#setUrls(this.#urls.filter((url) => this.#learned.has(url)));
+    this.#setUrls(this.announced);
   }
 
   /** Adds announced URLs, as `host:port`. `isComplete`: the region itself has listed all its servers, so the
@@ -91,15 +95,15 @@ export class Destination extends ResumableRemote<never> {
     const urls = texts.slice(0, REGION_URL_MAX).flatMap((text) => parseGatewayUrl(text) ?? []);
     if (urls.length === 0) return;
     if (this.#urls.length === 0) this.nextAt = 0;
-    for (const url of urls) this.#learned.add(url);
-    this.#setUrls([...(isComplete ? [] : this.#urls.filter((url) => this.#learned.has(url))), ...urls]);
+    this.#setUrls([...(isComplete ? [] : this.announced), ...urls]);
   }
 
   /** A configured URL is preferred to the same learned one, because it may have a login. */
   #setUrls(learned: readonly ServerUrl[]): void {
+    this.announced = [...new Map(learned.map((url) => [urlKey(url), url])).values()].slice(0, REGION_URL_MAX);
     const byKey = new Map<string, ServerUrl>();
-    for (const url of [...this.#configured, ...learned]) byKey.getOrInsert(urlKey(url), url);
-    this.#urls = [...byKey.values()].slice(0, this.#configured.length + REGION_URL_MAX);
+    for (const url of [...this.#configured, ...this.announced]) byKey.getOrInsert(urlKey(url), url);
+    this.#urls = [...byKey.values()];
     const names = this.#urls
       .map(({ host }) => host)
       .filter((host) => !isAddress(host) && HOST_NAME.test(host));
@@ -159,7 +163,7 @@ export class Destination extends ResumableRemote<never> {
       const isAvoided = now - failedAt < AVOIDED_MILLIS;
       if (isAvoided) return AVOIDED_RANK + failedAt;
       // A learned URL has no login, and ours may be a hash.
-      const mayBeRefused = hasLogin && this.#learned.has(url);
+      const mayBeRefused = hasLogin && !this.#configured.includes(url);
       return (mayBeRefused ? AVOIDED_RANK / 2 : 0) + (this.#uses.get(urlKey(url))?.size ?? 0);
     };
     return shuffled(this.tunnel.host.random, [...this.#urls]).sort((a, b) => rank(a) - rank(b));

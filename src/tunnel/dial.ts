@@ -33,7 +33,8 @@ export class Dial implements DialRequest {
     private readonly events: DialEvents,
     readonly firstLine: string | null = null,
   ) {
-    this.remote = destination.name;
+    // The name selects the TLS settings, and that of our region selects those of the loopback hop.
+    this.remote = destination === destination.tunnel.home ? "" : destination.name;
     this.outage = destination.outage;
     this.tlsName = tlsNameOf(url.host, destination.urls);
     destination.tunnel.host.world.dial(this);
@@ -74,7 +75,8 @@ export class Dial implements DialRequest {
   #faultOf({ greeting, peerTunnel }: DialedSession): string | null {
     const gateway = text(greeting!, "gateway");
     if (gateway === "") return "it is no gateway port";
-    if (gateway !== this.remote) return `it leads to "${gateway}", not to "${this.remote}"`;
+    const { name } = this.destination;
+    if (gateway !== name) return `it leads to "${gateway}", not to "${name}"`;
     const isForCluster = this.destination.side === "cluster" && this.firstLine === null;
     return isForCluster && peerTunnel !== null ? `it is the tunnel "${peerTunnel.name}"` : null;
   }

@@ -1,6 +1,7 @@
 // The socket of a tunneled connection that leads to the accepting nats-server: it is sent messages, and
 // receives interest. The peer is a server of our cluster, or a tunnel or nats-server of another region. A
-// probe, a visit, a redial notice and a search use such a socket too, up to the peer's first INFO.
+// probe, a visit, a question, a redial notice and a search use such a socket too, up to the peer's first
+// INFO.
 
 import { loginFor } from "../accounts/passwords.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
@@ -61,7 +62,7 @@ export class DialedSession extends TunnelSession implements Successor {
   greeting: Fields | null = null;
   /** null: the peer is no tunnel. */
   peerTunnel: TunnelGreeting | null = null;
-  /** The last report of the peer; null before the first one. Only monitoring may read it. */
+  /** The peer's last report, of its rules and certificates; null before the first one. */
   report: Report | null = null;
   /** True once the handshake allows the dialing nats-server's lines to be written to this socket. */
   isOpen = false;
@@ -73,6 +74,7 @@ export class DialedSession extends TunnelSession implements Successor {
   resumeLine: string | null = null;
   /** If set, it gets the peer's further lines, and nothing is passed on. */
   listener: ((op: Op, now: Millis) => void) | null = null;
+  onClosed: (() => void) | null = null;
   #handshake: DialedHandshake;
   /** When the peer last took output that had waited for it, or greeted a probe. */
   #aliveAt: Millis = 0;
@@ -231,8 +233,9 @@ export class DialedSession extends TunnelSession implements Successor {
     this.isOpen = this.isLoginQueued = false;
   }
 
-  /** Only a far tunnel sends a message, and only to return it. */
-  protected onMessage(): void {
+  /** Only a far tunnel sends a message, to return it or as an answer. */
+  protected onMessage(now: Millis): void {
+    if (this.listener !== null) return this.listener(Op.Message, now);
     const { takesReturned, sent } = this.failover!;
     if (!takesReturned || !sent.returned(this.core.frame)) this.closeForFault("message-from-acceptor");
   }
@@ -299,6 +302,7 @@ export class DialedSession extends TunnelSession implements Successor {
     this.failover?.stop();
     this.dial.closed(this, this.core.now());
     this.connection?.closing(this);
+    this.onClosed?.();
   }
 
   protected onEnd(reason: CloseReason, now: Millis): void {
@@ -336,6 +340,7 @@ class DialedHandshake extends Handshake<DialedSession, DialedStep, DialedResult>
     session.greeting = fields;
     session.peerTunnel = readGreeting(fields);
     this.deadline = NEVER;
+    this.#tellHome(fields, now);
     session.dial.greeted(session, now);
   }
 
@@ -356,11 +361,17 @@ class DialedHandshake extends Handshake<DialedSession, DialedStep, DialedResult>
     const { session } = this;
     const fields = session.readInfo("later");
     if (fields === null) return;
+    this.#tellHome(fields, now);
     const notice = session.resumable === null ? null : readNotice(fields);
     if (notice !== null) session.failover!.noticed(notice, now);
     else if (fields.has(REPORT_FIELD))
       session.report = readReport(fields.get(REPORT_FIELD), session.dial.remote, session.report);
     else if (!fields.has(NOTICE_FIELD)) session.connection!.relay!.passInfo(fields, session.opposite!, now);
+  }
+
+  #tellHome(info: Fields, now: Millis): void {
+    const { side, dial, peerTunnel } = this.session;
+    if (side === "cluster" && peerTunnel === null) dial.destination.tunnel.home.heard(info, now);
   }
 
   override timeOut(): void {

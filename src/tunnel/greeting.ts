@@ -10,8 +10,10 @@ import type { TunnelOptions } from "./options.ts";
 export const TUNNEL_FIELD = "isthmus_tunnel";
 
 /** The field's value in a CONNECT, which says why the tunnel has dialed. connect: to pass a nats-server's
- *  connection. resume: to continue a resumable link on this socket. redial: to bring a redial notice. */
-export type Purpose = "connect" | "resume" | "redial";
+ *  connection. resume: to continue a resumable link on this socket. redial: to bring a redial notice. ask: to
+ *  ask about the tunnel's state. */
+const PURPOSES = ["connect", "resume", "redial", "ask"] as const;
+export type Purpose = (typeof PURPOSES)[number];
 
 /** What another tunnel says of itself. */
 export interface TunnelGreeting {
@@ -61,8 +63,7 @@ export function readGreeting(info: Fields): TunnelGreeting | null {
 
 /** Returns null if the CONNECT is not from a tunnel. */
 export function readPurpose(connect: Fields): Purpose | null {
-  const value = connect.get(TUNNEL_FIELD);
-  return value === "connect" || value === "resume" || value === "redial" ? value : null;
+  return PURPOSES.find((purpose) => purpose === connect.get(TUNNEL_FIELD)) ?? null;
 }
 
 function textOf(value: unknown): string {

@@ -7,11 +7,11 @@ import type { LoopbackHop } from "./loopback.ts";
 
 export interface TunnelOptions extends GatewayOptions {
   /** The addresses between the tunnel and the nats-server of its host; null for a tunnel on a host of its
-   *  own. Only such a tunnel needs `ownUrls`, `hosts` and `ports`. */
+   *  own. Only such a tunnel needs `hosts` and `ports`. */
   readonly hop: LoopbackHop | null;
   /** The gateway listeners of the nats-servers of our cluster. */
   readonly clusterUrls: readonly ServerUrl[];
-  /** Where other regions reach the tunnels of this region. There is at least one. */
+  /** Where other regions reach the tunnels of this region. On a host of its own there is at least one. */
   readonly ownUrls: readonly ServerUrl[];
   /** The hosts at which our nats-servers reach those tunnels. */
   readonly hosts: readonly string[];

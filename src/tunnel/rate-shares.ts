@@ -1,5 +1,6 @@
-// Divides `link.max_rate` between this tunnel's connections to one region. The kernel paces each socket by
-// itself, so each gets a share, and the shares add up to the limit.
+// Divides `link.max_rate` between all connections of our region to another one. The kernel paces each socket
+// by itself, so each gets a share, and the shares add up to the limit. All tunnels of the region compute the
+// same shares from the same demands, which src/estate exchanges.
 
 import type { Millis } from "../lib/clock.ts";
 import type { Egress } from "../sessions/common/egress.ts";
@@ -12,6 +13,16 @@ const HEADROOM = 1.5;
 /** A connection's recent rate is an average over about this time. */
 const AVERAGE_MILLIS: Millis = 1_000;
 
+/** Older demands of other tunnels only say how many connections there are. */
+const FRESH_MILLIS: Millis = 3_000;
+
+export interface Demand {
+  /** The recent rate on the wire. */
+  readonly bytesPerSecond: number;
+  /** The connection has a backlog. */
+  readonly isWaiting: boolean;
+}
+
 interface Usage {
   wireBytes: number;
   at: Millis;
@@ -20,19 +31,41 @@ interface Usage {
 
 export class RateShares {
   readonly #usage = new WeakMap<Egress, Usage>();
+  /** By receiving region: the connections that pass the other tunnels of our region. */
+  #others: ReadonlyMap<string, readonly Demand[]> = new Map();
+  #heardAt: Millis = 0;
+
+  heard(others: ReadonlyMap<string, readonly Demand[]>, at: Millis): void {
+    this.#others = others;
+    this.#heardAt = at;
+  }
 
   /** Sets `rateMax` in the queue of each output. Call it several times a second. */
-  divide(rateMax: number, outputs: readonly Egress[], now: Millis): void {
-    const equal = rateMax / outputs.length;
-    const needs = outputs.map((output) => {
-      const need = Math.max(equal * RESERVED_PART, this.#rateOf(output, now) * HEADROOM);
-      return output.pendingBytes > 0 ? equal : Math.min(equal, need);
-    });
-    const spare = needs.reduce((left, need) => left - need, rateMax);
-    const waiting = outputs.filter(({ pendingBytes }) => pendingBytes > 0);
-    const takers = waiting.length > 0 ? waiting : outputs;
-    for (const [at, output] of outputs.entries())
-      output.queue!.rateMax = Math.floor(needs[at]! + (takers.includes(output) ? spare / takers.length : 0));
+  divide(region: string, regionRateMax: number, outputs: readonly Egress[], now: Millis): void {
+    const others = this.#others.get(region) ?? [];
+    const equal = regionRateMax / (outputs.length + others.length);
+    const own = outputs.map((output) => this.demandOf(output, now));
+    const demands = now - this.#heardAt < FRESH_MILLIS ? [...own, ...others] : own;
+    const needs = demands.map(({ bytesPerSecond, isWaiting }) =>
+      isWaiting ? equal : Math.min(equal, Math.max(equal * RESERVED_PART, bytesPerSecond * HEADROOM)),
+    );
+    const spare = needs.reduce((left, need) => left - need, equal * demands.length);
+    const waiting = demands.filter(({ isWaiting }) => isWaiting);
+    const takers = waiting.length > 0 ? waiting : demands;
+    for (const [at, output] of outputs.entries()) {
+      const share = needs[at]! + (takers.includes(own[at]!) ? spare / takers.length : 0);
+      output.queue!.rateMax = Math.max(1, Math.floor(share));
+    }
+  }
+
+  demandOf(output: Egress, now: Millis): Demand {
+    return { bytesPerSecond: Math.round(this.#rateOf(output, now)), isWaiting: output.pendingBytes > 0 };
+  }
+
+  isLimited(output: Egress, now: Millis): boolean {
+    const { rateMax } = output.queue!;
+    const { bytesPerSecond, isWaiting } = this.demandOf(output, now);
+    return rateMax > 0 && (isWaiting || bytesPerSecond * HEADROOM > rateMax);
   }
 
   /** Returns the output's recent rate on the wire, in bytes per second. */

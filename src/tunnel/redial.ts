@@ -33,7 +33,7 @@ export function endEarlierConnections(connection: TunnelConnection): void {
 /** Sends the notice to each tunnel of this region, and waits for no answer. It logs in as the new connection
  *  did, because our own password may be a hash, unless only that connection's region has that login. */
 function notifyTunnels({ options, cluster }: Tunnel, redial: object, asked: Connect): void {
-  if (options.ownUrls.length < 2) return;
+  if (options.hop !== null || options.ownUrls.length < 2) return;
   const mine = options.logins.has(asked.gateway) ? options : { user: asked.user, password: asked.pass };
   const events = { greeted: (session: DialedSession) => session.close("Client Closed"), failed() {} };
   for (const url of options.ownUrls) {

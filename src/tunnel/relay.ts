@@ -26,6 +26,7 @@ import { ToldInterest } from "./told-interest.ts";
 const CROSSINGS = {
   outbound: { passed: Crossing.Written, denied: Crossing.DeniedOutbound },
   inbound: { passed: Crossing.Received, denied: Crossing.DeniedInbound },
+  direct: { passed: Crossing.ReceivedDirect, denied: Crossing.DeniedInbound },
 } as const;
 
 export class Relay {
@@ -37,6 +38,7 @@ export class Relay {
   readonly #tables: Charge;
   /** The id of the system account if the messages come from our cluster; otherwise -1. */
   readonly #observed: number;
+  readonly #crossings: (typeof CROSSINGS)[keyof typeof CROSSINGS];
 
   constructor(
     private readonly connection: TunnelConnection,
@@ -48,6 +50,7 @@ export class Relay {
     this.#host = host;
     const isOutbound = connection.direction === "outbound";
     this.#observed = isOutbound ? host.accounts.idOf(options.systemAccount) : -1;
+    this.#crossings = CROSSINGS[connection.isDirect ? "direct" : connection.direction];
     // The messages come from the accepted socket's server, so a warning about them names that server.
     const { queue } = dialed.egress;
     if (queue !== null)
@@ -100,9 +103,8 @@ export class Relay {
     const { rules } = account;
     const own = rules.isOpen ? -1 : rules.denyingRule(buf, subjectFrom, subjectTo);
     const rule = own >= 0 ? own : rules.ruleAgainstNamed(frame);
-    const { region, direction } = this.connection;
-    const crossing = CROSSINGS[direction][rule >= 0 ? "denied" : "passed"];
-    this.#host.meter?.count(crossing, region, account.account, frame, 1);
+    const crossing = rule >= 0 ? this.#crossings.denied : this.#crossings.passed;
+    this.#host.meter?.count(crossing, this.connection.region, account.account, frame, 1);
     if (rule >= 0) return account.countDenied(rule, frame.queuesTo > frame.queuesFrom, now);
     if (account.account === this.#observed) this.#observe(frame, now);
     account.messages++;

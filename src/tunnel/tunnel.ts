@@ -8,6 +8,7 @@ import { isDeepStrictEqual } from "node:util";
 import { configuredRules } from "../border/rules.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { REGION_CONNECTIONS_MAX } from "../lib/limits.ts";
+import type { Egress } from "../sessions/common/egress.ts";
 import type { Address, Session } from "../sessions/common/session.ts";
 import { type CertificateNames, CLEAR } from "../sessions/common/transport.ts";
 import { isRemoved, optionsOf, pendingMaxOf } from "../sessions/gateway/options.ts";
@@ -20,12 +21,14 @@ import type { Dial } from "./dial.ts";
 import { DialedSession } from "./dialed-session.ts";
 import { Directory } from "./directory.ts";
 import { Departures } from "./far-end.ts";
+import { Home } from "./home.ts";
 import type { TunnelHost } from "./host.ts";
 import { TunnelInterestCache } from "./interest-cache.ts";
 import { hopAddress } from "./loopback.ts";
 import type { TunnelOptions } from "./options.ts";
 import { OwnLoad } from "./own-load.ts";
-import { RateShares } from "./rate-shares.ts";
+import { Questions } from "./questions.ts";
+import { type Demand, RateShares } from "./rate-shares.ts";
 import { endEarlierConnections } from "./redial.ts";
 import { Sightings } from "./sightings.ts";
 import { Visits } from "./visits.ts";
@@ -35,6 +38,7 @@ const CONNECTION_BYTES = 64 * 1024;
 
 export class Tunnel {
   readonly cluster: Destination;
+  readonly home: Home;
   readonly directory = new Directory(this);
   /** The other regions, by name. */
   readonly regions: ReadonlyMap<string, Destination> = this.directory.all;
@@ -50,9 +54,10 @@ export class Tunnel {
   readonly interestCache: TunnelInterestCache;
   readonly departures = new Departures(this);
   readonly load = new OwnLoad();
+  readonly questions = new Questions(this);
+  readonly rateShares = new RateShares();
   /** Called for each connection that was ready and has ended, while it still has its counts. */
   onEnded: (connection: TunnelConnection, now: Millis) => void = () => {};
-  readonly #rateShares = new RateShares();
   /** Sockets that we have dialed, and that belong to no connection yet. */
   readonly #dialed = new Set<DialedSession>();
   /** The regions whose listener on the loopback hop could not be opened. */
@@ -65,6 +70,7 @@ export class Tunnel {
     public options: TunnelOptions,
   ) {
     this.cluster = new Destination(this, options.identity.gateway, "cluster");
+    this.home = new Home(this, options.identity.gateway, "wan");
     this.budgets = new RegionBudgets(
       () => this.options,
       () => this.#budgetUsers(),
@@ -111,7 +117,8 @@ export class Tunnel {
   dialed(request: DialRequest, remote: Address, now: Millis, local: Address): Session {
     const dial = request as Dial;
     const { name, side } = dial.destination;
-    const link = side === "wan" ? optionsOf(this.options.links, name) : undefined;
+    const link =
+      side === "wan" && dial.destination !== this.home ? optionsOf(this.options.links, name) : undefined;
     const socket = this.host.connection({ remote, now }, pendingMaxOf(this.options, name), link, true);
     if (socket.egress.queue !== null) socket.egress.queue.drops.gateway = name;
     const session = new DialedSession(socket, dial, local);
@@ -177,9 +184,26 @@ export class Tunnel {
 
   #divideRate(region: string, now: Millis): void {
     const { rateMax } = optionsOf(this.options.links, region);
-    if (rateMax === undefined) return;
-    const outputs = this.connectionsOf(region, "outbound").map(({ dialed }) => dialed!.egress);
-    this.#rateShares.divide(rateMax, outputs, now);
+    if (rateMax !== undefined) this.rateShares.divide(region, rateMax, this.#outputsTo(region), now);
+  }
+
+  #outputsTo(region: string): Egress[] {
+    return this.connectionsOf(region, "outbound").map(({ dialed }) => dialed!.egress);
+  }
+
+  /** What each connection to the region would like to send. */
+  demandsOf(region: string): Demand[] {
+    return this.#outputsTo(region).map((output) => this.rateShares.demandOf(output, this.host.now()));
+  }
+
+  /** Whether a connection is near its share of `max_rate`. */
+  get isRateLimited(): boolean {
+    const outputs = [...this.regions.keys()].flatMap((region) => this.#outputsTo(region));
+    return outputs.some((output) => this.rateShares.isLimited(output, this.host.now()));
+  }
+
+  get hasRules(): boolean {
+    return this.regions.keys().some((region) => configuredRules(this.options.rules, region) !== null);
   }
 
   /** The connections that are ready, including those that are closing and still send their last messages. */
@@ -209,6 +233,7 @@ export class Tunnel {
     this.options = options;
     this.budgets.reconfigure();
     this.#applyOptions();
+    this.questions.closeAll();
     for (const connection of this.connections) this.#review(connection, before);
     for (const region of this.regions.keys()) this.#divideRate(region, this.host.now());
   }
@@ -216,6 +241,7 @@ export class Tunnel {
   #applyOptions(): void {
     const { host, options } = this;
     this.cluster.configure(options.clusterUrls);
+    this.home.configure(options.ownUrls);
     this.directory.configure();
     // Intern the configured accounts now, so that their rules apply even if a peer fills the name table.
     const listed = [options.rules.others, ...options.rules.remotes.values()].map((rules) => rules?.accounts);
@@ -285,14 +311,14 @@ export class Tunnel {
 
   /** Whether we have dialed from this address to this port, which means that the tunnel has dialed itself.
    *  The address alone is not enough, because the system gives it to several sockets with different
-   *  destinations. The dial of a redial notice does not count, because it goes to this tunnel too. */
+   *  destinations. A redial notice or a question does not count, because it may go to this tunnel too. */
   hasDialed(from: Address, toPort: number): boolean {
     const own = this.#dialed
       .values()
       .find(
         ({ local, remote }) => local.port === from.port && local.ip === from.ip && remote.port === toPort,
       );
-    return own?.dial.firstLine === null;
+    return own?.dial.firstLine === null && own.dial.destination !== this.home;
   }
 
   /** Ends the earlier connections of the same nats-server, and enforces the limit on a region's

@@ -49,7 +49,7 @@ export class Visits {
   #introduced = new WeakMap<Destination, number>();
   /** The number of servers in the last statistics, and their time. */
   #servers = 0;
-  #countedAt: Millis = Number.NEGATIVE_INFINITY;
+  countedAt: Millis = Number.NEGATIVE_INFINITY;
   /** The last statistics of the running server; "" before the first. They are parsed only on demand. */
   #statsz = "";
   /** How many regions are down, and when one last was. A new server can hide behind one that has left. */
@@ -105,7 +105,7 @@ export class Visits {
     const servers = Number(found?.[1] ?? 0);
     if (servers > this.#servers) this.#askSoon(now);
     this.#servers = servers;
-    this.#countedAt = now;
+    this.countedAt = now;
   }
 
   /** Keeps the time of the next question, so that steady growth cannot postpone it. */
@@ -139,7 +139,7 @@ export class Visits {
     if (down > this.#regionsDown) this.#askSoon(now);
     if (down > 0) this.#downAt = now;
     this.#regionsDown = down;
-    const isSure = now - this.#countedAt < STATSZ_MILLIS && now - this.#downAt >= STATSZ_MILLIS;
+    const isSure = now - this.countedAt < STATSZ_MILLIS && now - this.#downAt >= STATSZ_MILLIS;
     if (now >= (this.#asksAt[0] ?? NEVER)) this.#asksAt.shift();
     else if (now - this.#askedAt < ASK_MILLIS[isSure ? "sure" : "unsure"]) return;
     this.#askedAt = now;

@@ -10,6 +10,7 @@ export const LAYERS: string[][] = [
   ["dashboard"],
   ["appliance"],
   ["monitoring"],
+  ["estate"],
   ["status"],
   ["monitoring-api"],
   ["config"],

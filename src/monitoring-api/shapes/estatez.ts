@@ -39,6 +39,8 @@ export interface EstateServer {
   /** The versions of the nats-server, and of Isthmus. */
   readonly server_version?: string;
   readonly version?: string;
+  /** Only for a tunnel on a host of its own: the nats-servers that use it. */
+  readonly dialers?: readonly string[];
   /** Only for a tunnel that has answered: one for each connection to another region, or for its lack. */
   readonly deliveries?: readonly Delivery[];
   /** What its tunnel has sent. For a missing server, the last known figures. */
@@ -48,21 +50,22 @@ export interface EstateServer {
 export interface EstateLink {
   readonly from: string;
   readonly to: string;
-  /** The worst of the deliveries on this link, with its figures. unknown: no tunnel of `from` has answered. */
+  /** The worst of the deliveries on this link, with its figures. unknown: no tunnel of `from` has
+   *  answered. */
   readonly state: DeliveryState | "unknown";
   readonly hop?: Hop;
   readonly delay_ms?: number;
   readonly rtt_ms?: number;
   readonly last_arrival_ms?: number;
   readonly totals: EstateTotals;
-  /** The servers of `from` whose traffic is missing in `totals`, wholly or lately: they do not answer, or their
-   *  connection passes no tunnel. */
+  /** The servers of `from` whose traffic is missing in `totals`, wholly or lately: they do not answer, or
+   *  their connection passes no tunnel. */
   readonly uncounted: readonly string[];
 }
 
 /** The bytes are absent if no tunnel has counted any part of them. */
 export interface EstateTotals {
-  /** After compression and before TLS; and what compression has saved. */
+  /** After compression, with TLS and without the headers of TCP; and what compression has saved. */
   readonly wire_bytes?: number;
   readonly saved_bytes?: number;
   /** Both at the price that the asking tunnel has for each link; absent without one. */

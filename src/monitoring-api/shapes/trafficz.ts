@@ -23,6 +23,10 @@ export interface CountingServer {
   readonly server_name: string;
   /** Only for a standby: the gateway name of the server that forwards messages. */
   readonly active?: string;
+  /** Only for a sum of tunnels: their number, the servers that give no answer, and those without a tunnel. */
+  readonly tunnels?: number;
+  readonly missing?: readonly string[];
+  readonly without_tunnel?: readonly string[];
 }
 
 export interface Trafficz extends ResponseHead, CountingServer {
@@ -39,9 +43,6 @@ export interface Trafficz extends ResponseHead, CountingServer {
   /** By verdict: the totals of all rows that the options select, before `limit` is applied. */
   readonly totals: Readonly<Record<Verdict, TrafficVolume & { readonly rows: number }>>;
   readonly rows: readonly TrafficRow[];
-  /** Only for the estate: the number of tunnels whose counts are added up, and the servers that do not answer. */
-  readonly tunnels?: number;
-  readonly missing?: readonly string[];
 }
 
 export interface TrafficVolume {
@@ -51,7 +52,8 @@ export interface TrafficVolume {
 }
 
 export interface LinkTraffic extends Readonly<Record<Verdict, TrafficVolume>> {
-  /** Only for the estate: the sending region. `region` is then the receiving one, and the direction outbound. */
+  /** Only for the estate: the sending region. `region` is then the receiving one, and the direction
+   *  outbound. */
   readonly from?: string;
   readonly region: string;
   readonly direction: TrafficDirection;

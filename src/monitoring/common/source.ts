@@ -2,6 +2,7 @@
 
 import type { Running } from "../../config/running.ts";
 import type { BoundAddress } from "../../config/schema/address.ts";
+import type { Estate } from "../../estate/estate.ts";
 import type { Lasting } from "../../lib/lasting.ts";
 import type { Historyz, ServerEvent } from "../../monitoring-api/shapes/history.ts";
 import type { AnyCore } from "../../server/any-core.ts";
@@ -60,6 +61,8 @@ export interface MonitorSource<Of extends AnyCore = AnyCore> {
    */
   readonly lasting?: Lasting;
   readonly selfChecks?: SelfCheckResults;
+  /** Only a tunnel has one. */
+  readonly estate?: Estate | null;
   running(): Running;
   process(): ProcessFigures;
   /** Why connections are not accepted; null when all listeners accept. */

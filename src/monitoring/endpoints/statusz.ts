@@ -15,7 +15,6 @@ import { problemsOfRegions, reportsByRegion } from "../../status/problems/all-re
 import { type ProblemSource, problemsOfServer } from "../../status/problems/problems.ts";
 import { lossesOfRegions } from "../../status/problems/region-losses.ts";
 import { deniedMessagesOf, dialersOf } from "../../status/tunnel-status.ts";
-import { socketsTo } from "../../tunnel/outages.ts";
 import { omitEmpty } from "../common/response.ts";
 import type { MonitorSource } from "../common/source.ts";
 
@@ -51,8 +50,8 @@ export function statusOf(
   const reports = reportsByRegion(core, problems);
   const [own] = reports.values();
   const others = [...core.regions.states()].map(([name, { state }]): RegionStatus => {
+    if (core.isTunnel) return regionOfTunnel(core, name, state === "up");
     const first = reports.get(name)?.[0];
-    if (core.isTunnel) return regionOfTunnel(core, name, state === "up", first);
     const sessions = core.outbounds.filter(({ gateway }) => regionOf(gateway) === name);
     const rtt = state === "up" ? (sessions[0]?.keepalive.rttMillis ?? 0) : 0;
     return {
@@ -72,12 +71,7 @@ export function statusOf(
   };
 }
 
-function regionOfTunnel(
-  core: TunnelCore,
-  name: string,
-  isUp: boolean,
-  first: ServerReport | undefined,
-): RegionStatus {
+function regionOfTunnel(core: TunnelCore, name: string, isUp: boolean): RegionStatus {
   const open = core.regions.connections.filter(({ gateway }) => gateway === name);
   const outbound = open.filter(({ direction }) => direction === "outbound").length;
   const rtt = isUp ? Math.max(0, ...open.map(({ session }) => session.keepalive.rttMillis)) : 0;
@@ -88,17 +82,7 @@ function regionOfTunnel(
     ...(rtt > 0 ? { rtt: rttText(rtt) } : {}),
     connections: { outbound, inbound: open.length - outbound },
     sent: { wire_bytes: wireBytes, saved_bytes: plainBytes - wireBytes },
-    ...(first === undefined
-      ? { unknown: whyUnknownAtTunnel(core, name, isUp) }
-      : { report: figuresOf(first) }),
   };
-}
-
-function whyUnknownAtTunnel({ tunnel }: TunnelCore, name: string, isUp: boolean): string {
-  const sockets = socketsTo(tunnel.regions.get(name)!);
-  if (!isUp) return UNKNOWN.down;
-  if (sockets.length === 0) return "its report comes with outbound connections, and this tunnel has none";
-  return sockets.some(({ peerTunnel }) => peerTunnel !== null) ? UNKNOWN.early : UNKNOWN.natsServers;
 }
 
 function figuresOf({ report: { active, standbys, accounts, accountsUp } }: ServerReport): RegionReport {

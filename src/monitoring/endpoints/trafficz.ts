@@ -16,7 +16,7 @@ import type { MonitorSource } from "../common/source.ts";
 
 const DEFAULT_ROWS = 1_024;
 
-export const TRAFFICZ_OPTIONS = declared({
+export const TRAFFIC_FILTERS = {
   period: oneOf("period", PERIODS, "minute"),
   region: text("region"),
   direction: oneOf("direction", DIRECTIONS, ""),
@@ -24,7 +24,9 @@ export const TRAFFICZ_OPTIONS = declared({
   verdict: oneOf("verdict", VERDICTS, ""),
   sort: oneOf("sort", TRAFFIC_SORTS, "bytes"),
   limit: parsed(uint("limit"), (limit) => limit || DEFAULT_ROWS),
-});
+};
+
+export const TRAFFICZ_OPTIONS = declared(TRAFFIC_FILTERS);
 
 function oneOf<Value extends string, const Absent extends string>(
   name: string,

@@ -150,7 +150,7 @@ const GATEWAYS = {
     "Approximate age of the oldest byte in the send buffer; 0 if it is empty.",
   ),
   isthmus_gateway_blocked_seconds: gauge(LINK, "Time for which writes have been blocked; 0 if they are not."),
-  isthmus_gateway_sent_wire_bytes_total: counter(LINK, "Bytes written to the connection, before TLS."),
+  isthmus_gateway_sent_wire_bytes_total: counter(LINK, "Bytes written to the connection, with TLS."),
   isthmus_gateway_sent_plain_bytes_total: counter(
     LINK,
     "The same before compression, which saves the difference.",
@@ -198,7 +198,7 @@ const ACCOUNTS = {
   ),
   isthmus_gateway_account_sent_wire_bytes_total: counter(
     "gateway region account",
-    "Bytes sent to the remote cluster for the account, after compression and before TLS.",
+    "Bytes sent to the remote cluster for the account, after compression and with TLS.",
   ),
   isthmus_gateway_account_refused_messages_total: counter(
     `${GATEWAY_ACCOUNT} rule`,
@@ -253,7 +253,7 @@ const LEAFS = {
     `${LEAF} direction`,
     "Payload bytes of these messages, including headers.",
   ),
-  isthmus_leaf_sent_wire_bytes_total: counter(LEAF, "Bytes written to the connection, before TLS."),
+  isthmus_leaf_sent_wire_bytes_total: counter(LEAF, "Bytes written to the connection, with TLS."),
   isthmus_leaf_compression_bytes_total: counter(
     `${LEAF} direction side`,
     "Bytes on compressed links: plain before compression, wire after compression.",

@@ -31,6 +31,9 @@ export interface Carried {
 }
 
 /** The state that belongs to a Bun socket. */
+/** Source: RFC 8446 §5.2, with a tag of 16 bytes. */
+const TLS_RECORD = { bytesMax: 16_384, overheadBytes: 22 } as const;
+
 export class Link extends LinkInput {
   /** Shared by all links of a driver; null: slow output never waits. */
   outputBudget: OutputBudget | null = null;
@@ -59,6 +62,11 @@ export class Link extends LinkInput {
     const taken = this.transport.write(buf, from, length);
     this.unsentLimit?.wrote(taken, length);
     return taken;
+  }
+
+  /** The bytes that TLS has added to a write of this length. */
+  tlsBytesOf(length: number): number {
+    return this.tls === null ? 0 : TLS_RECORD.overheadBytes * Math.ceil(length / TLS_RECORD.bytesMax);
   }
 
   /** The socket has room again after a partial write. */
@@ -152,6 +160,7 @@ export class Link extends LinkInput {
       const taken = this.write(block.buf, block.from, wanted);
       if (taken < 0) return null;
       if (taken > 0) egress.consumed(taken);
+      if (isTls) egress.wireBytes += this.tlsBytesOf(taken);
       if (taken < wanted) return progress || taken > 0;
     }
   }

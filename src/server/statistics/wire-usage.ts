@@ -17,7 +17,7 @@ const DAY_MILLIS: Millis = 86_400_000;
 const MONTH_LENGTH = "2026-12".length;
 
 export interface Usage {
-  /** After compression, before TLS. */
+  /** After compression, with the records of TLS. */
   wireBytes: number;
   plainBytes: number;
 }

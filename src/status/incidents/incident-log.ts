@@ -42,6 +42,8 @@ export interface LossEvent {
 export class IncidentLog {
   /** Grows with each change of the records. */
   version = 0;
+  /** The messages that this process has lost, by `about`. */
+  readonly lostMessages = new Map<string, number>();
   readonly #records = new Map<string, Incident>();
   /** For each record of this server: the date up to which the link's downtime is already counted. */
   readonly #gapEnds = new WeakMap<Incident, Millis>();
@@ -69,6 +71,8 @@ export class IncidentLog {
     ];
     const names = readIncident({ server: this.server, about, accounts });
     const last = this.#latest(names, end);
+    if (messages && (this.lostMessages.has(about) || this.lostMessages.size < INCIDENTS_MAX))
+      this.lostMessages.set(about, (this.lostMessages.get(about) ?? 0) + messages);
     const gapEnd = (last && this.#gapEnds.get(last)) ?? 0;
     const start = Math.min(end, Math.max(since, gapEnd));
     const counts = { messages: messages ?? 0, isUncounted: messages === undefined, gapMillis: end - start };

@@ -22,6 +22,8 @@ export interface SavedState {
   readonly hasStopped: boolean;
   readonly incidents: readonly Incident[];
   readonly usage: Iterable<UsageRow>;
+  /** Only of a tunnel: its ledgers, which src/estate reads. */
+  readonly ledgers?: unknown;
 }
 
 export function stateText({ usage, ...state }: SavedState): string {
@@ -52,6 +54,7 @@ export function readState(text: string, owner: string): SavedState {
     hasStopped: fields.hasStopped === true,
     incidents: readIncidents(fields.incidents, INCIDENTS_MAX),
     usage: listOf(fields.usage).filter(isUsageRow),
+    ledgers: fields.ledgers,
   };
 }
 

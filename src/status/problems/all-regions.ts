@@ -15,7 +15,7 @@ import type { Core } from "../../server/core.ts";
 import type { ServerReport } from "../../server/region-view.ts";
 import { isKnownKind, REMEDIES, remedyOf } from "./kinds.ts";
 import { keyOfGroup, ownName, ownReport } from "./own-report.ts";
-import { type ProblemSeverity, severityOf } from "./severity.ts";
+import { type ProblemSeverity, SEVERITIES, severityOf } from "./severity.ts";
 
 const NAMED_ACCOUNTS_MAX = 5;
 
@@ -81,8 +81,7 @@ export function problemsOfRegions(
     return streak === undefined ? null : core.now() - streak.since;
   };
   const [ours, ...others] = regions;
-  // Tunnels have no single active server: all are active, and the others take over the work of a missing one.
-  const active = new Set(core.isTunnel ? [] : others.map(([, reports]) => reports[0]!.report.active));
+  const active = new Set(others.map(([, reports]) => reports[0]!.report.active));
   const name = core.regions.options === null ? "" : ours![0];
   const own = merged(name, ours![1], false, active, lasted);
   const reported = others
@@ -132,10 +131,8 @@ function withoutRepeats(all: readonly Entry[], own: readonly Entry[]): Entry[] {
   });
 }
 
-const WORST_FIRST: readonly ProblemSeverity[] = ["critical", "warning", "notice"];
-
 function worstFirst(a: Entry, b: Entry): number {
-  return WORST_FIRST.indexOf(a.severity) - WORST_FIRST.indexOf(b.severity);
+  return SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity);
 }
 
 /** Merges the problems that the servers of one region report, so that each has one entry, the worst first.
@@ -152,24 +149,9 @@ function merged(
     keyOfGroup(kind, code, about, count > 0),
   );
   const entries = [...byKey.values()].map((all): Entry => {
-    const { group } = all[0]!;
-    const { kind, code, about, since } = group;
-    const accounts = [...new Set(all.flatMap(({ group }) => group.accounts))].sort();
-    const hop = HOPS.find((each) => each === group.hop);
-    const entry = {
-      region: printable(region),
-      kind,
-      ...(about === "" ? {} : { about }),
-      ...(hop === undefined ? {} : { hop }),
-      reason: group.reason || bareReason(group),
-      remedy: isKnownKind(kind) ? remedyOf(kind, code, group.reason) : GENERAL_REMEDY,
-      ...(code === "" ? {} : { code }),
-      ...(since === "" ? {} : { since }),
-      servers: [...new Set(all.map(({ author }) => printable(author.server)))].sort(),
-      reported,
-      accounts: accounts.slice(0, NAMED_ACCOUNTS_MAX),
-      account_count: Math.max(accounts.length, ...all.map(({ group }) => group.count)),
-    };
+    const { kind, code, about } = all[0]!.group;
+    const finders = all.map(({ author: { server }, group }) => ({ server, group }));
+    const entry = entryOfGroups(region, finders, reported);
     const severity = severityOf(kind, {
       isAtStandby: all.every(({ author }) => isCovered(author, reports, code)),
       isAboutActive: about !== "" && active.has(about),
@@ -179,6 +161,32 @@ function merged(
     return { ...entry, critical: severity === "critical", severity };
   });
   return entries.sort(worstFirst);
+}
+
+/** Makes one entry of a problem that these servers of a region have found. */
+export function entryOfGroups(
+  region: string,
+  all: readonly { server: string; group: ProblemGroup }[],
+  reported: boolean,
+): RegionProblem {
+  const { group } = all[0]!;
+  const { kind, code, about, since } = group;
+  const accounts = [...new Set(all.flatMap(({ group }) => group.accounts))].sort();
+  const hop = HOPS.find((each) => each === group.hop);
+  return {
+    region: printable(region),
+    kind,
+    ...(about === "" ? {} : { about }),
+    ...(hop === undefined ? {} : { hop }),
+    reason: group.reason || bareReason(group),
+    remedy: isKnownKind(kind) ? remedyOf(kind, code, group.reason) : GENERAL_REMEDY,
+    ...(code === "" ? {} : { code }),
+    ...(since === "" ? {} : { since }),
+    servers: [...new Set(all.map(({ server }) => printable(server)))].sort(),
+    reported,
+    accounts: accounts.slice(0, NAMED_ACCOUNTS_MAX),
+    account_count: Math.max(accounts.length, ...all.map(({ group }) => group.count)),
+  };
 }
 
 /** Whether another server forwards the messages of the region of `author`, the server that reports a problem.

@@ -31,6 +31,11 @@ export const REMEDIES = {
   "recent failover": "check that server, its tunnel and their host; this entry ends after a minute",
   "heavy packet loss": "find where the network between the regions drops packets, for example with mtr",
   "backlog full": "let that account send less, give the link more bandwidth, or raise max_backlog",
+  "server missing":
+    "start its nats-server and its tunnel; if it was removed for good, this entry ends within 15 minutes",
+  "server silent":
+    "check if its tunnel or nats-server is frozen, its host is down, or a firewall drops its gateway port",
+  "server not asked": "give it a gateway address of its own in advertise, or run isthmus status on its host",
   "region without entry":
     "add it to gateway.gateways: in nats.conf, or with its tunnel_port at tunnels on hosts of their own",
   "system account unknown":

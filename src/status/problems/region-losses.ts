@@ -61,7 +61,7 @@ export function lossesOfRegions(core: AnyCore, own: readonly Incident[]): Region
   return [...joined(own).map((incident) => lossOf(name, incident, false)), ...reported];
 }
 
-function lossOf(region: string, incident: JoinedIncident, reported: boolean): RegionLoss {
+export function lossOf(region: string, incident: JoinedIncident, reported: boolean): RegionLoss {
   const { about, start, end, causes, accounts, messages, isUncounted, gapMillis, servers } = incident;
   return {
     region: printable(region),

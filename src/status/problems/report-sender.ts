@@ -70,11 +70,10 @@ export class ReportSender {
       (each) => readsReports(each) && this.#canTake(each.session),
     );
     if (readers.length === 0) return;
-    const found = problems();
+    // A tunnel reports only its rules and certificates. It is asked for the rest: src/estate.
+    const found = core.isTunnel ? [] : problems();
     const options = core.regions.options!;
     const audienceOf = ({ gateway }: RegionConnection) => rulesOfReader(options, gateway) && gateway;
-    // A tunnel has several connections from one gateway, and all get the same incidents.
-    const lossesFor = new Map<string, Pick<Report, "incidents">>();
     for (const audience of Map.groupBy(readers, audienceOf).values()) {
       const own = ownReport(core, found, audience[0]!.gateway);
       const report = certificateChanges === 0 ? own : { ...own, certificateChanges };
@@ -82,9 +81,7 @@ export class ReportSender {
         const isPeer = !core.isTunnel && arePeers(options.identity.gateway, gateway);
         const forPeer = isPeer ? { rulesDigest: core.rulesDigest.of(options) } : {};
         const removed = session instanceof GatewayInbound ? this.#removed(session) : [];
-        const losses = lossesFor.getOrInsertComputed(gateway, () =>
-          lossFields(core, this.incidents, gateway),
-        );
+        const losses = core.isTunnel ? {} : lossFields(core, this.incidents, gateway);
         this.#sendTo(session, rulesOfReader(options, gateway), { ...report, ...forPeer, removed, ...losses });
       }
     }

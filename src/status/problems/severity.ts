@@ -5,8 +5,9 @@
 import type { Millis } from "../../lib/clock.ts";
 import type { Found } from "./kinds.ts";
 
-/** critical: a problem that keeps messages from crossing. warning: any other problem. */
-export type ProblemSeverity = "critical" | "warning" | "notice";
+/** The worst first. critical: a problem that keeps messages from crossing. warning: any other problem. */
+export const SEVERITIES = ["critical", "warning", "notice"] as const;
+export type ProblemSeverity = (typeof SEVERITIES)[number];
 
 /** These kinds keep messages from crossing, unless the server that has them is a standby. */
 const STOPPING_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([

@@ -2,6 +2,7 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import { timeText } from "../../lib/go-time.ts";
+import { namesText } from "../../monitoring-api/format.ts";
 import type { TunnelCore } from "../../server/tunnel-core.ts";
 import { outageAt, recentRefusal, socketsTo } from "../../tunnel/outages.ts";
 import { judgementsOf } from "../delivery.ts";
@@ -10,7 +11,15 @@ import { faultOfCluster } from "../outage-faults.ts";
 import { outageText } from "../remote-state.ts";
 import type { Found } from "./kinds.ts";
 
-export const TUNNEL_CHECKS = [deliveryFaults, serversDown, unlisted, systemAccount, fullLinks, deniedJobs];
+export const TUNNEL_CHECKS = [
+  deliveryFaults,
+  serversDown,
+  unlisted,
+  systemAccount,
+  fullLinks,
+  deniedJobs,
+  otherRules,
+];
 
 /** A connection of this age must have seen the name of the system account, either in an interest line or in
  *  one of the nats-servers' periodic messages in that account. */
@@ -59,6 +68,12 @@ function* unlisted({ tunnel, world }: TunnelCore): Iterable<Found> {
     const reason = `region "${about}" has no entry in gateway.gateways, so ${effect}`;
     yield { kind: "region without entry", about, reason, since: timeText(world.clock, since) };
   }
+}
+
+function* otherRules({ tunnel: { home } }: TunnelCore): Iterable<Found> {
+  if (home.withOtherRules.length === 0) return;
+  const reason = `the rules of this tunnel do not hold at ${namesText(home.withOtherRules)}`;
+  yield { kind: "rules differ", about: home.name, reason };
 }
 
 /**

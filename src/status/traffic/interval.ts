@@ -36,8 +36,9 @@ class LinkCounts implements CountedLink {
     readonly region: string,
     readonly direction: TrafficDirection,
     seed: number,
+    readonly isDirect = false,
   ) {
-    this.key = `${direction} ${region}`;
+    this.key = `${isDirect ? "direct" : direction} ${region}`;
     const bytes = bytesOf(this.key);
     this.hash = hashBytes(seed, bytes, 0, bytes.length);
   }
@@ -49,6 +50,7 @@ export class Interval implements TrafficMeter {
   /** The same objects by gateway name. The gateways of one region share one. */
   readonly #outbound = new Map<string, LinkCounts>();
   readonly #inbound = new Map<string, LinkCounts>();
+  readonly #direct = new Map<string, LinkCounts>();
   /** By account: the number of bytes that its samples represent. */
   readonly #sampledBytes = new Map<number, { bytes: number }>();
   /** The `#sampledBytes` of the interval before. */
@@ -75,7 +77,9 @@ export class Interval implements TrafficMeter {
   /** @hot */
   count(crossing: Crossing, gateway: string, account: number, message: MeteredMessage, weight: number): void {
     const isInbound = crossing === Crossing.Received || crossing === Crossing.DeniedInbound;
-    const link = (isInbound ? this.#inbound : this.#outbound).get(gateway) ?? this.#add(gateway, isInbound);
+    const others = crossing === Crossing.ReceivedDirect ? this.#direct : this.#outbound;
+    const links = isInbound ? this.#inbound : others;
+    const link = links.get(gateway) ?? this.#add(gateway, links);
     const bytes = message.size * weight;
     let counts = link.unwanted;
     if (crossing === Crossing.DeniedOutbound || crossing === Crossing.DeniedInbound)
@@ -110,11 +114,12 @@ export class Interval implements TrafficMeter {
     return tree.find(flow, buf, Math.abs(weight));
   }
 
-  #add(gateway: string, isInbound: boolean): LinkCounts {
-    const made = new LinkCounts(regionOf(gateway), isInbound ? "inbound" : "outbound", this.seed);
+  #add(gateway: string, links: Map<string, LinkCounts>): LinkCounts {
+    const direction = links === this.#outbound ? "outbound" : "inbound";
+    const made = new LinkCounts(regionOf(gateway), direction, this.seed, links === this.#direct);
     const link = this.#links.get(made.key) ?? made;
     this.#links.set(link.key, link);
-    (isInbound ? this.#inbound : this.#outbound).set(gateway, link);
+    links.set(gateway, link);
     return link;
   }
 

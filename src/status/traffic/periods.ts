@@ -4,6 +4,7 @@
 import type { Millis } from "../../lib/clock.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import { PERIODS, type TrafficPeriod } from "../../monitoring-api/shapes/trafficz.ts";
+import { GB } from "../../monitoring-api/traffic.ts";
 import type { AnyCore } from "../../server/any-core.ts";
 import { folded, trimmed } from "./folding.ts";
 import { Interval } from "./interval.ts";
@@ -26,8 +27,6 @@ const DENIED_ROWS_MAX = 200;
 const EXAMPLE_BYTES_MAX = 64;
 /** Maximum number of regions in one bucket. The limit is needed because a peer may invent region names. */
 const REGIONS_MAX = 256;
-/** Bytes in a gigabyte, the unit of prices. Providers bill in powers of ten. */
-const GB = 1e9;
 
 /**
  * The bytes sent to a region before (`plainBytes`) and after compression, and the messages not sent for lack
@@ -37,6 +36,8 @@ export interface RegionSums {
   readonly region: string;
   readonly plainBytes: number;
   readonly wireBytes: number;
+  /** In a tunnel: the bytes received from nats-servers without a tunnel. */
+  readonly directBytes: number;
   /** null: the link has no price. */
   readonly cost: number | null;
   readonly unwantedMessages: number;
@@ -54,7 +55,14 @@ interface RawBucket extends Omit<Bucket, "rows"> {
   readonly rows: { values(): IteratorObject<Row> };
 }
 
-const NO_SUMS = { plainBytes: 0, wireBytes: 0, cost: null, unwantedMessages: 0, unwantedBytes: 0 } as const;
+const NO_SUMS = {
+  plainBytes: 0,
+  wireBytes: 0,
+  directBytes: 0,
+  cost: null,
+  unwantedMessages: 0,
+  unwantedBytes: 0,
+} as const;
 
 export class TrafficPeriods {
   #interval: Interval;
@@ -62,6 +70,7 @@ export class TrafficPeriods {
   #previous: RawBucket | null = null;
   /** The bytes of each gateway when the interval began. */
   #usage = new Map<string, { readonly plainBytes: number; readonly wireBytes: number }>();
+  #directBytes = new Map<string, number>();
   /** Oldest first. */
   readonly #finished: Record<TrafficPeriod, readonly Bucket[]> = { minute: [], hour: [], day: [] };
   readonly #current: Record<"hour" | "day", Bucket>;
@@ -91,6 +100,7 @@ export class TrafficPeriods {
     this.#usage = new Map(
       [...core.regions.usage.total.clusters].map(([name, { all }]) => [name, { ...all }]),
     );
+    this.#directBytes = new Map(core.regions.directBytes);
     this.#interval = core.meter = new Interval(core.accounts, core.seed, now, this.#interval);
     const minute = yield* bounded([this.#previous]);
     const hour = yield* bounded([this.#current.hour, minute]);
@@ -134,11 +144,15 @@ export class TrafficPeriods {
       unwantedMessages: messages,
       unwantedBytes: bytes,
     }));
+    const direct = Array.from(core.regions.directBytes, ([region, bytes]) => {
+      return { ...NO_SUMS, region, directBytes: bytes - (this.#directBytes.get(region) ?? 0) };
+    });
     // Leave out our own region: the heartbeats between the servers of a pair are not cross-region traffic.
     const own = core.regions.own;
     const regions = [
       ...sent.filter(({ region, plainBytes }) => region !== own && plainBytes > 0),
       ...unwanted,
+      ...direct.filter(({ directBytes }) => directBytes > 0),
     ];
     return { from: interval.from, rows: { values: () => interval.rows() }, regions };
   }
@@ -181,6 +195,7 @@ function sumOf(one: RegionSums, other: RegionSums): RegionSums {
     region: one.region,
     plainBytes: one.plainBytes + other.plainBytes,
     wireBytes: one.wireBytes + other.wireBytes,
+    directBytes: one.directBytes + other.directBytes,
     cost: one.cost === null ? other.cost : one.cost + (other.cost ?? 0),
     unwantedMessages: one.unwantedMessages + other.unwantedMessages,
     unwantedBytes: one.unwantedBytes + other.unwantedBytes,

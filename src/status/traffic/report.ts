@@ -31,6 +31,8 @@ export interface TrafficQuery {
   readonly sort?: TrafficSort;
   /** The number of rows; default: all. */
   readonly limit?: number;
+  /** In a tunnel: leaves out the received messages that the tunnel of their sender has counted. */
+  readonly isOnce?: boolean;
 }
 
 export type TrafficReport = Omit<Trafficz, keyof ResponseHead>;
@@ -41,15 +43,16 @@ const ROWS_AT_ONCE = 128;
 export function* trafficOf(
   core: AnyCore,
   periods: TrafficPeriods | null,
-  { period, region, direction, account, verdict, sort = "bytes", limit }: TrafficQuery,
+  { period, region, direction, account, verdict, sort = "bytes", limit, isOnce }: TrafficQuery,
 ): Generator<void, TrafficReport> {
   const now = core.now();
-  const bucket = periods === null ? { from: now, rows: [], regions: [] } : yield* periods.read(period);
+  const whole = periods === null ? { from: now, rows: [], regions: [] } : yield* periods.read(period);
+  const bucket = isOnce ? { ...whole, rows: whole.rows.filter(isCountedOnce) } : whole;
   const isSelected = (link: Pick<LinkTraffic, "region" | "direction">): boolean =>
     (!region || link.region === region) && (!direction || link.direction === direction);
   const links: LinkTraffic[] = [];
   const rows: TrafficRow[] = [];
-  for (const { link, counted } of linksOf(bucket, core.regions.storesInterest)) {
+  for (const { link, counted } of linksOf(bucket, core.regions.storesInterest, isOnce)) {
     if (!isSelected(link)) continue;
     links.push(link);
     for (const [index, row] of counted.entries()) {
@@ -69,12 +72,20 @@ export function* trafficOf(
   };
 }
 
+function isCountedOnce({ link, isDenied }: Row): boolean {
+  return link.direction === "outbound" || link.isDirect === true || isDenied;
+}
+
 function byText(one: string, other: string): number {
   return Number(one > other) - Number(one < other);
 }
 
 /** `seesUnwanted`: messages without interest reach this server, so it can count them. */
-function linksOf({ rows, regions }: Bucket, seesUnwanted: boolean): { link: LinkTraffic; counted: Row[] }[] {
+function linksOf(
+  { rows, regions }: Bucket,
+  seesUnwanted: boolean,
+  isOnce = false,
+): { link: LinkTraffic; counted: Row[] }[] {
   const { outbound = [], inbound = [] } = Object.groupBy(rows, ({ link }) => link.direction);
   const to = Map.groupBy(outbound, ({ link }) => link.region);
   const from = Map.groupBy(inbound, ({ link }) => link.region);
@@ -82,8 +93,9 @@ function linksOf({ rows, regions }: Bucket, seesUnwanted: boolean): { link: Link
   const linkOf = (region: string, direction: TrafficDirection, counted: Row[]) => {
     const volumeOf = (verdict: Verdict) => rounded(sumOfVolumes(counted.map((row) => VOLUMES[verdict](row))));
     const volumes = byVerdict(volumeOf);
-    const sent = direction === "outbound" ? sums.get(region) : undefined;
-    const savings = sent === undefined ? {} : savingsOf(sent, seesUnwanted);
+    const sent = sums.get(region);
+    const received = isOnce && sent?.directBytes ? { wire_bytes: sent.directBytes } : {};
+    const savings = sent === undefined || direction === "inbound" ? received : savingsOf(sent, seesUnwanted);
     return { link: { region: printable(region), direction, ...volumes, ...savings }, counted };
   };
   return [

@@ -6,7 +6,9 @@ import type { TrafficDirection } from "../../monitoring-api/shapes/trafficz.ts";
 export interface CountedLink {
   readonly region: string;
   readonly direction: TrafficDirection;
-  /** Direction and region joined into one string, and the hash of that string. */
+  /** In a tunnel: inbound from nats-servers without a tunnel. */
+  readonly isDirect?: boolean;
+  /** These fields joined into one string, and the hash of that string. */
   readonly key: string;
   readonly hash: number;
 }

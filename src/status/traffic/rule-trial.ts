@@ -11,14 +11,18 @@ import {
 } from "../../border/rules.ts";
 import { isOwnRegion, regionOf } from "../../lib/region-name.ts";
 import type { Doubt, RuleTrial, TriedRow } from "../../monitoring-api/shapes/rule-trial.ts";
-import { DIRECTIONS, type TrafficDirection, type TrafficRow } from "../../monitoring-api/shapes/trafficz.ts";
+import {
+  type CountingServer,
+  DIRECTIONS,
+  type TrafficDirection,
+  type TrafficRow,
+  type Trafficz,
+} from "../../monitoring-api/shapes/trafficz.ts";
 import { subjectKeyOf, sumOfVolumes } from "../../monitoring-api/traffic.ts";
 import { INBOX_PREFIXES } from "../../protocol/subject/reserved.ts";
 import type { AnyCore } from "../../server/any-core.ts";
 import { type GatewayOptions, isRemoved } from "../../sessions/gateway/options.ts";
 import { countingServerOf } from "./counting-server.ts";
-import type { TrafficPeriods } from "./periods.ts";
-import { trafficOf } from "./report.ts";
 import {
   anyStricterRule,
   denyLists,
@@ -52,16 +56,21 @@ type Effect = Pick<TriedRow, "rule" | "unsure" | "example">;
 /** The rule for an account that a region's `accounts` does not list: everything is denied. */
 const CLOSED: Permission = { allow: null, deny: [">"] };
 
-/** Tries the rules of a new `gateway` block on the last hour. Returns undefined if no rule changes.
- *  Yields after each short step, so that the caller can forward messages in between. */
-export function* ruleTrialOf(
-  core: AnyCore,
-  periods: TrafficPeriods | null,
-  next: Pick<GatewayOptions, "rules" | "remotes"> | null,
-): Generator<void, RuleTrial | undefined> {
-  const present = core.regions.options;
-  if (present === null || next === null || isDeepStrictEqual(present.rules, next.rules)) return undefined;
-  const { enabled, seconds, totals, rows } = yield* trafficOf(core, periods, { period: "hour" });
+/** The counted traffic of the last hour. */
+type CountedHour = Omit<CountingServer, "server_name"> &
+  Pick<Trafficz, "enabled" | "seconds" | "totals" | "rows">;
+
+type NextRules = Pick<GatewayOptions, "rules" | "remotes">;
+
+export function changesRules({ regions: { options } }: AnyCore, next: NextRules | null): next is NextRules {
+  return options !== null && next !== null && !isDeepStrictEqual(options.rules, next.rules);
+}
+
+/** Tries the rules of a new `gateway` block. Yields after each short step, so that the caller can forward
+ *  messages in between. */
+export function* ruleTrialOf(core: AnyCore, hour: CountedHour, next: NextRules): Generator<void, RuleTrial> {
+  const present = core.regions.options!;
+  const { enabled, seconds, totals, rows, tunnels, missing = [], without_tunnel = [] } = hour;
   // Include regions that have counted traffic, even if the server does not dial them now.
   const dialed = Map.groupBy(core.regions.remotes.keys(), regionOf);
   const regions = [...new Set([...dialed.keys(), ...rows.map(({ region }) => region)])].filter(
@@ -75,7 +84,28 @@ export function* ruleTrialOf(
     filters: core.filters,
   });
   const { messages } = sumOfVolumes(Object.values(totals));
-  return { ...countingServerOf(core), enabled, seconds, messages, ...result };
+  const ofRegion = tunnels === undefined ? {} : { tunnels, missing, without_tunnel };
+  return { ...countingServerOf(core), ...ofRegion, enabled, seconds, messages, ...result };
+}
+
+/** Whether a gateway of `region` could subscribe to all subjects of the row. One that claims to be of our own
+ *  region cannot. */
+export function isVisibleTo(
+  core: AnyCore,
+  region: string,
+  { account, pattern, verdict }: TrafficRow,
+): boolean {
+  const { options, exemptAccount, own } = core.regions;
+  if (verdict === "denied" || region === own) return false;
+  const gateways = new Map([[region, [region]]]);
+  const change = {
+    before: options!.rules,
+    after: options!.rules,
+    gateways,
+    exemptAccount,
+    filters: core.filters,
+  };
+  return passesAll(pattern, rulesFor({ region, direction: "outbound", account }, change)[0]!.before);
 }
 
 /** Tries the change on each row of its regions. */

@@ -1,5 +1,6 @@
 // The commands of the isthmus program, run against a member that has an admin socket.
 
+import type { Estatez } from "../../../src/monitoring-api/shapes/estatez.ts";
 import type { RegionProblem, Statusz } from "../../../src/monitoring-api/shapes/statusz.ts";
 import { findingsOf } from "../../../src/monitoring-api/status.ts";
 import { isthmus } from "../admin.ts";
@@ -40,3 +41,13 @@ export async function untilNoProblem(members: readonly Member[], kind?: string):
 /** The first line of `isthmus status` without problems and notices. The exit code does not tell: it is 0
  *  while a missing standby or different rules are still notices. */
 export const HEALTHY = /^no problems(?!, \d+ notice)/;
+
+/** Waits until a tunnel's /estatez satisfies `isWanted`, and returns it. */
+export function untilEstate(tunnel: Member, what: string, isWanted: (estate: Estatez) => boolean) {
+  const probe = async (): Promise<Estatez> => {
+    const estate = await monitor<Estatez>(tunnel, "estatez");
+    if (!isWanted(estate)) throw new Error(JSON.stringify(estate));
+    return estate;
+  };
+  return until(`${tunnel.name}: ${what}`, probe, WAIT_MILLIS);
+}

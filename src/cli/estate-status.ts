@@ -1,0 +1,198 @@
+// The head of `isthmus status` at a tunnel: the links and servers of the whole estate, or one server.
+
+import {
+  bytes,
+  bytesPerSecond,
+  count,
+  duration,
+  many,
+  namesText,
+  savedText,
+} from "../monitoring-api/format.ts";
+import type { Delivery } from "../monitoring-api/shapes/delivery.ts";
+import type {
+  EstateLink,
+  EstateRegion,
+  EstateServer,
+  EstateTotals,
+  Estatez,
+} from "../monitoring-api/shapes/estatez.ts";
+import { findingsText } from "../monitoring-api/status.ts";
+import { costText } from "../monitoring-api/traffic.ts";
+import { narrowTable, wrapped } from "./screen.ts";
+
+/** With more links than this, the first screen has a row for each region instead. */
+const LINKS_MAX = 6;
+
+/** Shown for a figure that is not known. */
+const UNKNOWN = "?";
+
+const DELIVERY_HEADS = ["DELIVERY", "DELAY"];
+
+export function estateLines(estate: Estatez, columns: number, isWhole: boolean): string[] {
+  const { regions, links, totals, server_name: name, version } = estate;
+  const servers = regions.flatMap((region) => region.servers);
+  const size = `${many(regions.length, "region")} and ${many(servers.length, "server")}`;
+  const byLink = isWhole || links.length <= LINKS_MAX;
+  return [
+    ...wrapped(`${findingsText(estate)} in ${size}, as seen by isthmus ${version} at ${name}`, columns, ""),
+    ...wrapped(totalsText(estate.month, totals), columns, ""),
+    "",
+    ...(byLink ? linkTable(estate, columns) : regionTable(estate, columns)),
+    ...uncountedLines(links, columns),
+    ...(isWhole ? ["", ...serverTable(regions, columns)] : []),
+    ...(byLink && !isWhole ? ["", ...regions.flatMap((region) => serverLines(region, columns))] : []),
+  ];
+}
+
+/** Throws an Error if no server has this name. */
+export function oneServerLines({ regions, month }: Estatez, name: string, columns: number): string[] {
+  const region = regions.find(({ servers }) => servers.some((server) => server.name === name));
+  if (region === undefined) throw new Error(`no server is named "${name}"; isthmus status --all lists them`);
+  const server = region.servers.find((each) => each.name === name)!;
+  const {
+    address,
+    state,
+    why,
+    version,
+    server_version: serverVersion,
+    deliveries = [],
+    dialers,
+    totals,
+  } = server;
+  const facts = [
+    ...(serverVersion === undefined ? [] : [`nats-server ${serverVersion}`]),
+    state === "tunnel" ? `isthmus ${version}` : why === undefined ? state : `missing: ${why}`,
+    ...(dialers === undefined ? [] : [`used by ${dialers.join(", ") || "no nats-server"}`]),
+  ];
+  const rows = deliveries.map((each) => [
+    ...[each.to, each.to_server ?? "", ...deliveryCells(each), millisText(each.rtt_ms)],
+    each.last_arrival_ms === undefined ? "never" : `${duration(each.last_arrival_ms)} ago`,
+  ]);
+  const heads = ["TO", "SERVER", ...DELIVERY_HEADS, "RTT", "LAST ARRIVAL"];
+  return [
+    ...wrapped(
+      `${name} in ${region.name}${address ? ` at ${address}` : ""}: ${facts.join(", ")}`,
+      columns,
+      "",
+    ),
+    ...(totals.wire_bytes === undefined ? [] : wrapped(totalsText(month, totals), columns, "")),
+    ...(rows.length === 0 ? [] : ["", ...narrowTable([heads, ...rows], columns)]),
+  ];
+}
+
+/** Such as "2026-12: 1.2 GB sent, 3.4 GB saved (73 %); cost 0.024, 0.068 saved; no message lost". */
+function totalsText(month: string, totals: EstateTotals): string {
+  const { wire_bytes: wire = 0, saved_bytes: saved = 0, cost, saved_cost, lost_messages: lost = 0 } = totals;
+  const share = savedText({ wire_bytes: wire, saved_bytes: saved });
+  const money = cost === undefined ? "" : `; cost ${costText(cost)}, ${costText(saved_cost)} saved`;
+  const losses = lost === 0 ? "no counted loss" : `${lost.toLocaleString("en-US")} lost in all`;
+  return `${month}: ${bytes(wire)} sent, ${bytes(saved)} saved${share && ` (${share})`}${money}; ${losses}`;
+}
+
+function linkTable({ links, totals }: Estatez, columns: number): string[] {
+  const rows = links.map((link) => [
+    ...[`${link.from} → ${link.to}`, ...deliveryCells(link)],
+    ...totalCells(link.totals, totals, link.uncounted.length > 0),
+  ]);
+  return narrowTable([["LINK", ...DELIVERY_HEADS, ...totalHeads(totals)], ...rows], columns);
+}
+
+function regionTable({ regions, links, totals }: Estatez, columns: number): string[] {
+  const rows = regions.map(({ name, servers, totals: ofRegion }) => {
+    const own = links.filter(({ from }) => from === name);
+    const worst = ["stopped", "late", "in time"].flatMap((state) =>
+      own.filter((link) => link.state === state),
+    );
+    const alike = worst.filter(({ state }) => state === worst[0]!.state);
+    const { state = "unknown" } = worst[0] ?? {};
+    const where =
+      state === "in time" || state === "unknown"
+        ? ""
+        : ` to ${namesText(
+            alike.map(({ to }) => to),
+            1,
+          )}`;
+    const delays = alike.flatMap(({ delay_ms }) => delay_ms ?? []);
+    return [
+      ...[name, serversText(servers), state === "unknown" ? UNKNOWN : state + where],
+      millisText(delays.length === 0 ? undefined : Math.max(...delays)),
+      ...totalCells(
+        ofRegion,
+        totals,
+        own.some(({ uncounted }) => uncounted.length > 0),
+      ),
+    ];
+  });
+  return narrowTable([["FROM", "TUNNELS", ...DELIVERY_HEADS, ...totalHeads(totals)], ...rows], columns);
+}
+
+function serverTable(regions: readonly EstateRegion[], columns: number): string[] {
+  const rows = regions.flatMap(({ name: region, servers }) =>
+    servers.map(({ name, address = "", state, version, server_version = "", totals }) => {
+      return [
+        region,
+        name,
+        address,
+        server_version,
+        version ?? state,
+        ...totalCells(totals, {}, false).slice(1),
+      ];
+    }),
+  );
+  return narrowTable(
+    [["REGION", "SERVER", "ADDRESS", "NATS", "TUNNEL", ...totalHeads({}).slice(1)], ...rows],
+    columns,
+  );
+}
+
+/** Such as "7 of 9". */
+function serversText(servers: readonly EstateServer[]): string {
+  const tunnels = servers.filter(({ state }) => state === "tunnel").length;
+  return servers.length === 0 ? UNKNOWN : `${tunnels} of ${servers.length}`;
+}
+
+/** Such as "east: east-1, east-2; no tunnel: east-3". */
+function serverLines({ name, servers }: EstateRegion, columns: number): string[] {
+  const parts = (["tunnel", "no tunnel", "missing"] as const).flatMap((state) => {
+    const names = servers.filter((server) => server.state === state).map((server) => server.name);
+    return names.length === 0 ? [] : `${state === "tunnel" ? "tunnels" : state}: ${namesText(names, 4)}`;
+  });
+  return wrapped(`${name}: ${parts.join("; ") || "this region has no gateway to it"}`, columns, "");
+}
+
+function uncountedLines(links: readonly EstateLink[], columns: number): string[] {
+  const names = [...new Set(links.flatMap(({ uncounted }) => uncounted))];
+  if (names.length === 0) return [];
+  return wrapped(`+ no tunnel counts some traffic of ${namesText(names)}`, columns, "");
+}
+
+function deliveryCells({ state, hop, delay_ms }: Delivery | EstateLink): string[] {
+  return [
+    state === "unknown" ? UNKNOWN : hop === undefined ? state : `${state}: ${hop}`,
+    millisText(delay_ms),
+  ];
+}
+
+function millisText(millis: number | undefined): string {
+  return millis === undefined ? UNKNOWN : duration(millis);
+}
+
+/** `estate`: the totals of all, which say whether there is a price. */
+function totalHeads(estate: EstateTotals): string[] {
+  return ["NOW", "SENT", "SAVED", ...(estate.cost === undefined ? [] : ["COST"]), "LOST"];
+}
+
+/** `isPart`: more than this has crossed. */
+function totalCells(totals: EstateTotals, estate: EstateTotals, isPart: boolean): string[] {
+  const { bytes_per_second: rate, wire_bytes, saved_bytes = 0, cost, lost_messages: lost } = totals;
+  const known = (value: number | undefined, text: (value: number) => string): string =>
+    value === undefined ? UNKNOWN : text(value);
+  return [
+    known(rate, bytesPerSecond),
+    known(wire_bytes, (wire) => bytes(wire) + (isPart ? "+" : "")),
+    known(wire_bytes, (wire) => savedText({ wire_bytes: wire, saved_bytes }) || "0 %"),
+    ...(estate.cost === undefined ? [] : [known(cost, costText)]),
+    known(lost, count),
+  ];
+}

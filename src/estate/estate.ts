@@ -1,0 +1,285 @@
+// The estate: all regions and servers of a super-cluster. Any tunnel answers for it, by asking the others at
+// their gateway addresses, with the gateway login. Between requests, only the tunnels of one region exchange
+// figures. Decision 63 has the reasons, and docs/develop/protocol/estate.md the lines.
+
+import { dateOf, type Millis } from "../lib/clock.ts";
+import { isSameSecret } from "../lib/digest.ts";
+import { dateText } from "../lib/go-time.ts";
+import { base62 } from "../lib/random.ts";
+import { PRODUCT_VERSION } from "../lib/version.ts";
+import type { Estatez } from "../monitoring-api/shapes/estatez.ts";
+import { PERIODS, type Trafficz, VERDICTS } from "../monitoring-api/shapes/trafficz.ts";
+import { countOf } from "../protocol/report-fields.ts";
+import type { TrafficQuery } from "../status/traffic/report.ts";
+import type { Destination } from "../tunnel/destination.ts";
+import type { Demand } from "../tunnel/rate-shares.ts";
+import {
+  type Figures,
+  type Identity,
+  oneOf,
+  readFigures,
+  readStatus,
+  readTraffic,
+  type Status,
+  TRAFFIC_ROWS_MAX,
+  type Traffic,
+} from "./answers.ts";
+import { findingsOfEstate } from "./findings.ts";
+import { type Ledgers, nameOf } from "./ledgers.ts";
+import { type EstateSource, OwnAnswers, type Reader } from "./own-answers.ts";
+import { encodedAnswer } from "./peer.ts";
+import { type Member, Roster } from "./roster.ts";
+import { type PriceOf, totalsOfEstate } from "./totals.ts";
+import { addedTraffic, type EstateTrafficQuery, flowsOf } from "./traffic.ts";
+
+/** A result is given again for this long, so that requests cannot multiply the traffic on the WAN. */
+const CACHE_MILLIS: Millis = 2_000;
+/** The number of different requests in that time. */
+const CACHED_MAX = 4;
+
+/** The tunnels of a region exchange figures at this interval, and at the shorter one after a change or while
+ *  `max_rate` limits a connection. */
+const EXCHANGE_MILLIS = { routine: 60_000, soon: 900 } as const;
+
+/** The rows of traffic of all tunnels together, and the least for each. */
+const ESTATE_ROWS = 8_000;
+const TUNNEL_ROWS_MIN = 50;
+
+const TOKEN_CHARACTERS = 22;
+const TOKENS_MAX = 256;
+
+/** Runs work in slices. Returns null if too much work waits. */
+export type InSlices = <T>(work: () => Generator<void, T>) => T | Promise<T> | null;
+
+/** Too many requests are under way. */
+export class EstateBusyError extends Error {}
+
+export class Estate {
+  readonly #roster: Roster;
+  readonly #own: OwnAnswers;
+  /** A shared password does not prove a region. So each tunnel gives a token to the tunnels that it dials in
+   *  its own region, and trusts a question that has it. `#tokens`: theirs, by tunnel id. */
+  readonly #token: string;
+  readonly #tokens = new Map<string, string>();
+  readonly #cached = new Map<string, { until: Millis; readonly result: Promise<unknown> }>();
+  #exchange = { at: Number.NEGATIVE_INFINITY, isRunning: false, isDue: false, state: "" };
+
+  /** `flush` must send what was written to sockets. */
+  constructor(
+    private readonly source: EstateSource,
+    private readonly inSlices: InSlices,
+    flush: () => void,
+  ) {
+    const { tunnel, random } = source.core;
+    this.#roster = new Roster(tunnel, flush);
+    this.#own = new OwnAnswers(source, this.#roster);
+    this.#token = base62(random, TOKEN_CHARACTERS);
+    tunnel.questions.flush = flush;
+    tunnel.questions.answerer = (question, region) =>
+      this.#answer(Object(question), region).then(encodedAnswer, (error) => {
+        if (!(error instanceof EstateBusyError)) source.core.world.log.unexpected("estate", error);
+        return encodedAnswer({
+          error: error instanceof EstateBusyError ? "too many requests" : "internal error",
+        });
+      });
+  }
+
+  get ledgers(): Ledgers {
+    return this.#own.ledgers;
+  }
+
+  get month(): string {
+    return this.#own.month;
+  }
+
+  /** Brings our ledger up to date. */
+  count(): void {
+    this.#own.count();
+  }
+
+  /** Call it once a second; at rest, every five. */
+  check(): void {
+    const { core } = this.source;
+    const now = core.now();
+    this.#roster.check(now);
+    const own = this.#own.figures(null);
+    const exchange = this.#exchange;
+    const state = JSON.stringify([this.ledgers.ownLosses, own.rules, own.name, core.tunnel.home.announced]);
+    const isNews = state !== exchange.state;
+    const isSoon = isNews || exchange.isDue || core.tunnel.isRateLimited;
+    if (exchange.isRunning || now - exchange.at < EXCHANGE_MILLIS[isSoon ? "soon" : "routine"]) return;
+    this.#exchange = { at: now, isRunning: true, isDue: false, state };
+    const question = this.#questionOf({ topic: "figures", isNews });
+    this.#roster
+      .ask(core.tunnel.home, { question, read: readFigures, own, isRoutine: true })
+      .then((members) => this.#learn(core.tunnel.home, members, now))
+      .catch((error) => core.world.log.unexpected("estate", error))
+      .finally(() => (this.#exchange.isRunning = false));
+  }
+
+  stop(): void {
+    this.#roster.stop();
+  }
+
+  // ---- asking ----
+
+  /** `price`: per GB, in place of `link.price_per_gb`. Throws EstateBusyError. */
+  async status(price?: number): Promise<Estatez> {
+    const { core } = this.source;
+    const members = await this.#shared("status", async () => {
+      const askedAt = core.now();
+      const own = this.#own.status(null);
+      const regions = await this.#askAll({ topic: "status" }, readStatus, own);
+      for (const [destination, all] of regions) this.#learn(destination, all, askedAt);
+      return new Map([...regions].map(([{ name }, all]): [string, Member<Status>[]] => [name, all]));
+    });
+    const { month } = this.#own;
+    const ledgers = this.ledgers.all;
+    const date = dateOf(core.world.clock);
+    return {
+      now: dateText(date),
+      server_name: this.#own.figures(null).name,
+      region: core.regions.own,
+      version: PRODUCT_VERSION,
+      month,
+      ...totalsOfEstate(members, ledgers, month, this.#priceOf(price)),
+      ...findingsOfEstate(members, date),
+    };
+  }
+
+  /** Each flow once. Throws EstateBusyError, or a RangeError for an unknown server. */
+  async traffic({ price, ...query }: EstateTrafficQuery): Promise<Trafficz> {
+    const { core } = this.source;
+    const { period, account = "", verdict = "" } = query;
+    const members = await this.#shared(JSON.stringify([period, account, verdict]), async () => {
+      const servers = this.#roster.destinations.flatMap((each) => this.#roster.peersOf(each)).length;
+      const limit = Math.max(TUNNEL_ROWS_MIN, Math.min(Math.ceil(ESTATE_ROWS / servers), TRAFFIC_ROWS_MAX));
+      const asked = { period, account, verdict, limit, isOnce: true };
+      const own = await this.#sliced(() => this.#own.traffic(null, asked));
+      return [...(await this.#askAll({ topic: "traffic", ...asked }, readTraffic, own)).values()].flat();
+    });
+    const head = {
+      server_id: core.tunnel.options.identity.serverId,
+      now: dateText(dateOf(core.world.clock)),
+    };
+    const asker = { server_name: this.#own.figures(null).name, region: core.regions.own };
+    return { ...head, ...flowsOf(members, query, asker, this.#priceOf(price)) };
+  }
+
+  /** The last hour of all tunnels of our region, in both directions. Throws EstateBusyError. */
+  async trafficOfRegion(): Promise<ReturnType<typeof addedTraffic>> {
+    const asked = { period: "hour", limit: TRAFFIC_ROWS_MAX } as const;
+    const own = await this.#sliced(() => this.#own.traffic(null, asked));
+    const inquiry = { question: this.#questionOf({ topic: "traffic", ...asked }), read: readTraffic, own };
+    return addedTraffic(await this.#roster.ask<Traffic>(this.source.core.tunnel.home, inquiry));
+  }
+
+  async #askAll<T extends Identity>(topic: object, read: (value: unknown, region: string) => T, own: T) {
+    const inquiry = { question: this.#questionOf(topic), read, own };
+    const asked = this.#roster.destinations.map(async (destination) => {
+      return [destination, await this.#roster.ask(destination, inquiry)] as const;
+    });
+    return new Map(await Promise.all(asked));
+  }
+
+  #questionOf(topic: object): (destination: Destination, tunnelId: string) => object {
+    const { home, options } = this.source.core.tunnel;
+    return (destination, tunnelId) => {
+      if (destination !== home || tunnelId === "") return topic;
+      return {
+        ...topic,
+        from: options.identity.serverId,
+        grant: this.#token,
+        token: this.#tokens.get(tunnelId),
+      };
+    };
+  }
+
+  #shared<T>(key: string, ask: () => Promise<T>): Promise<T> {
+    const { core } = this.source;
+    for (const [known, { until }] of this.#cached) if (core.now() >= until) this.#cached.delete(known);
+    if (!this.#cached.has(key)) {
+      if (this.#cached.size >= CACHED_MAX) throw new EstateBusyError();
+      const result = ask().finally(() => (this.#cached.get(key)!.until = core.now() + CACHE_MILLIS));
+      this.#cached.set(key, { until: Number.POSITIVE_INFINITY, result });
+    }
+    return this.#cached.get(key)!.result as Promise<T>;
+  }
+
+  async #sliced<T>(work: () => Generator<void, T>): Promise<T> {
+    const result = await this.inSlices(work);
+    if (result === null) throw new EstateBusyError();
+    return result;
+  }
+
+  /** The price of a link is that of its far end, seen from here. */
+  #priceOf(price: number | undefined): PriceOf {
+    const { regions } = this.source.core;
+    return (from, to) => price ?? regions.linkOptions(to === regions.own ? from : to).pricePerGb;
+  }
+
+  /** Keeps the ledgers of a region. Of our own region, also the demands and whose rules differ. */
+  #learn(destination: Destination, members: readonly Member<Figures>[], askedAt: Millis): void {
+    const { tunnel } = this.source.core;
+    const answers = members.flatMap((member) => ("answer" in member ? member.answer : []));
+    for (const { ledgers } of answers) this.ledgers.learn(ledgers, this.#own.month);
+    if (destination !== tunnel.home) return;
+    const own = this.#own.figures(null);
+    const others = answers.filter(({ id }) => id !== own.id);
+    // A tunnel that is silent here may still send, so its share stays reserved.
+    const silent = members.filter((member) => "failure" in member && member.isSilent);
+    const demandsTo = (region: string): Demand[] => [
+      ...others.flatMap(({ demands }) => demands.filter(({ to }) => to === region)),
+      ...silent.map(() => ({ bytesPerSecond: 0, isWaiting: true })),
+    ];
+    tunnel.rateShares.heard(new Map([...tunnel.regions.keys()].map((to) => [to, demandsTo(to)])), askedAt);
+    const plain = members.filter((member) => "plain" in member && tunnel.hasRules);
+    const differing = others.filter(({ rules }) => rules !== "" && rules !== own.rules);
+    tunnel.home.withOtherRules = [...differing, ...plain].map(({ name }) => name);
+  }
+
+  // ---- answering ----
+
+  async #answer(question: Readonly<Record<string, unknown>>, region: string): Promise<object> {
+    const { topic, via, period, account, verdict, limit, isOnce } = question;
+    const reader = this.#readerOf(question, region);
+    const asked: TrafficQuery & { limit: number } = {
+      period: oneOf(PERIODS, period) ?? "minute",
+      account: nameOf(account),
+      verdict: oneOf(VERDICTS, verdict) ?? "",
+      limit: Math.min(countOf(limit), TRAFFIC_ROWS_MAX),
+      isOnce: isOnce === true,
+    };
+    if (via !== undefined) return this.#relay(Object(via), { topic: nameOf(topic), ...asked }, region);
+    const own = this.#own;
+    return this.#sliced<object>(function* () {
+      if (topic === "traffic") return yield* own.traffic(reader, asked);
+      if (topic === "status") return own.status(reader);
+      return topic === "figures" ? own.figures(reader) : { error: "this version does not know the question" };
+    });
+  }
+
+  /** Relays a question of another region to one of its servers, or to one of ours. */
+  async #relay({ region, address }: Record<string, unknown>, topic: object, asker: string): Promise<object> {
+    const { own } = this.source.core.regions;
+    if (asker === own || (region !== own && region !== asker)) return {};
+    const question = this.#questionOf({ ...topic, reader: asker });
+    return this.#roster.relay(nameOf(region), nameOf(address), question);
+  }
+
+  #readerOf(
+    { from, grant, token, reader, isNews }: Readonly<Record<string, unknown>>,
+    region: string,
+  ): Reader {
+    const { tunnel, regions } = this.source.core;
+    if (region !== regions.own) return region;
+    const id = nameOf(from);
+    const isNew = !this.#tokens.has(id);
+    if (isNew) for (const peer of this.#roster.peersOf(tunnel.home)) peer.forgetPlain();
+    if (isNew || isNews === true) this.#exchange.isDue = true;
+    if (this.#tokens.set(id, nameOf(grant)).size > TOKENS_MAX)
+      this.#tokens.delete(this.#tokens.keys().next().value!);
+    if (!isSameSecret(nameOf(token), this.#token)) return region;
+    return reader === undefined ? null : nameOf(reader);
+  }
+}

@@ -1,0 +1,144 @@
+// The problems and losses of the estate: those that the tunnels have found by themselves, and those that only
+// a comparison of their answers shows.
+
+import type { Millis } from "../lib/clock.ts";
+import { namesText } from "../monitoring-api/format.ts";
+import type { Estatez } from "../monitoring-api/shapes/estatez.ts";
+import type { DeniedMessages, RegionProblem } from "../monitoring-api/shapes/statusz.ts";
+import { readGroup } from "../protocol/report.ts";
+import { joined, recentOf } from "../status/incidents/incident-log.ts";
+import { entryOfGroups } from "../status/problems/all-regions.ts";
+import type { Found } from "../status/problems/kinds.ts";
+import { keyOfGroup } from "../status/problems/own-report.ts";
+import { lossOf } from "../status/problems/region-losses.ts";
+import { SEVERITIES } from "../status/problems/severity.ts";
+import { sumOf } from "../status/tunnel-status.ts";
+import type { Finding, Status } from "./answers.ts";
+import type { Member } from "./roster.ts";
+import type { Members } from "./totals.ts";
+
+/** A server has connected its routes this long after its start. */
+const ROUTED_MILLIS: Millis = 5_000;
+
+/** `server`: who has found it; "" for this comparison. */
+interface Sighted {
+  readonly server: string;
+  readonly group: Finding;
+}
+
+export function findingsOfEstate(
+  members: Members,
+  date: Millis,
+): Pick<Estatez, "problems" | "notices" | "losses" | "denied"> {
+  const [own] = members.keys();
+  const regions = [...members].map(([region, all]) => {
+    const answers = all.flatMap((member) => ("answer" in member ? member.answer : []));
+    return { region, all, answers };
+  });
+  const unreached = regions[0]!.answers.flatMap(({ findings }) =>
+    findings.flatMap(({ severity, about }) => (severity === "critical" ? about : [])),
+  );
+  const entries = regions.flatMap(({ region, all, answers }) => {
+    const isExplained = unreached.includes(region) && all.every((member) => "failure" in member);
+    const compared = [...(isExplained ? [] : missing(all)), ...split(all)];
+    return merged(region, region !== own, [
+      ...compared.map((group) => ({ server: "", group })),
+      ...answers.flatMap(({ name, findings }) => findings.map((group) => ({ server: name, group }))),
+    ]);
+  });
+  entries.sort((one, other) => SEVERITIES.indexOf(one.severity) - SEVERITIES.indexOf(other.severity));
+  const listOf = (isNotice: boolean): RegionProblem[] =>
+    entries.flatMap(({ severity, ...entry }) => ((severity === "notice") === isNotice ? entry : []));
+  const losses = regions.flatMap(({ region, answers }) => {
+    const records = answers.flatMap(({ name, incidents }) =>
+      incidents.map((each) => ({ ...each, server: name })),
+    );
+    return joined(recentOf(records, date)).map((incident) => lossOf(region, incident, region !== own));
+  });
+  losses.sort((one, other) => Date.parse(other.end) - Date.parse(one.end));
+  const lists = { notices: listOf(true), losses, denied: sumOfDenied(regions[0]!.answers) };
+  return {
+    problems: listOf(false),
+    ...Object.fromEntries(Object.entries(lists).filter(([, all]) => all.length > 0)),
+  };
+}
+
+/** Makes one entry of what several servers of a region have found. */
+function merged(region: string, isFar: boolean, found: readonly Sighted[]) {
+  const groups = Map.groupBy(found, ({ group: { kind, code, about, count, hop } }) => {
+    return `${keyOfGroup(kind, code, about, count > 0)}\n${hop}`;
+  });
+  return Array.from(groups.values(), (all) => {
+    const severity = SEVERITIES.find((worst) => all.some(({ group }) => group.severity === worst))!;
+    const entry = entryOfGroups(region, all, isFar && all[0]!.server !== "");
+    return { ...entry, servers: entry.servers.filter(Boolean), critical: severity === "critical", severity };
+  });
+}
+
+function findingOf(found: Found, severity: Finding["severity"]): Finding {
+  return { ...readGroup(found), severity };
+}
+
+/** One finding for the servers that are missing for the same reason. */
+function missing(members: readonly Member<Status>[]): Finding[] {
+  const failed = members.filter((member) => "failure" in member);
+  const groups = Map.groupBy(failed, ({ failure }) => failure);
+  return Array.from(groups, ([why, all]) => {
+    const about = namesOf(all);
+    if (all[0]!.address === "") return findingOf({ kind: "server not asked", about, reason: why }, "notice");
+    const kind = all[0]!.isSilent ? "server silent" : "server missing";
+    return findingOf({ kind, about, reason: why }, "warning");
+  });
+}
+
+/** Finds servers of one cluster that run, but have no route to each other. */
+function split(members: readonly Member<Status>[]): Finding[] {
+  const pairs = members.flatMap((one) => {
+    const others = members.filter((other) => other !== one && lacksRoute(one, other));
+    return others.length === 0 ? [] : { one, others };
+  });
+  const [most] = pairs.sort((a, b) => b.others.length - a.others.length);
+  if (most === undefined) return [];
+  const reason = `${most.one.name} has no route to ${namesOf(most.others)}, so messages from other regions miss some clients`;
+  return [
+    findingOf({ kind: "cluster partitioned", about: most.one.region, hop: "routes", reason }, "critical"),
+  ];
+}
+
+/** A tunnel knows the routes of its nats-server from statistics, which must be younger than both servers. A
+ *  server without a tunnel lists the addresses of its routes in each greeting. */
+function lacksRoute(one: Member<Status>, other: Member<Status>): boolean {
+  if ("failure" in one || "failure" in other || !isServer(other)) return false;
+  if ("plain" in one) {
+    const isSettled = "plain" in other || other.answer.serverAgeMs > 3 * ROUTED_MILLIS;
+    const addresses = [other.address, "answer" in other ? other.answer.address : other.plain.address];
+    return isSettled && !one.plain.routed.some((address) => addresses.includes(address));
+  }
+  if ("plain" in other || !isServer(one)) return false;
+  const ageMs = Math.min(one.answer.serverAgeMs, other.answer.serverAgeMs);
+  return ageMs > one.answer.routedAgeMs + ROUTED_MILLIS && !one.answer.routed.includes(other.name);
+}
+
+/** false for a tunnel on a host of its own, and for one whose nats-server is down. */
+function isServer(member: Member<Status>): boolean {
+  if (!("answer" in member)) return true;
+  const { serverVersion, deliveries } = member.answer;
+  return serverVersion !== "" && !deliveries.some(({ hop }) => hop === "local server");
+}
+
+function namesOf(members: readonly Member<Status>[]): string {
+  return namesText(members.map(({ name }) => name));
+}
+
+function sumOfDenied(answers: readonly Status[]): DeniedMessages[] {
+  const groups = Map.groupBy(
+    answers.flatMap(({ denied }) => denied),
+    ({ about, direction }) => `${direction} ${about}`,
+  );
+  return Array.from(groups.values(), (all) => ({
+    ...all[0]!,
+    messages: sumOf(all.map(({ messages }) => messages)),
+    jobs: sumOf(all.map(({ jobs }) => jobs)),
+    accounts: [...new Set(all.flatMap(({ accounts }) => accounts))],
+  }));
+}

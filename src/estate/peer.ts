@@ -1,0 +1,228 @@
+// One gateway address of the estate, and the socket on which this tunnel asks the tunnel at that address. A
+// nats-server there is never sent a line: its INFO says all that is needed.
+
+import { zstdCompressSync, zstdDecompressSync } from "node:zlib";
+import { loginFor } from "../accounts/passwords.ts";
+import { latin1TextOf } from "../lib/bytes.ts";
+import type { Millis } from "../lib/clock.ts";
+import { printableName } from "../lib/printable.ts";
+import { text } from "../protocol/documents.ts";
+import { Op } from "../protocol/op.ts";
+import type { DialFailure } from "../sessions/common/close.ts";
+import type { ServerUrl } from "../sessions/dialing/server-url.ts";
+import { urlKey } from "../sessions/gateway/options.ts";
+import { realUrlsIn } from "../tunnel/addresses.ts";
+import type { Destination } from "../tunnel/destination.ts";
+import { Dial } from "../tunnel/dial.ts";
+import type { DialedSession } from "../tunnel/dialed-session.ts";
+import { TUNNEL_FIELD } from "../tunnel/greeting.ts";
+import { lineOf } from "../tunnel/known-fields.ts";
+import { QUESTION_FIELD } from "../tunnel/questions.ts";
+
+/** The size of an answer, before and after compression. */
+const ANSWER_BYTES_MAX = 2 * 1024 * 1024;
+
+/** A socket is closed after this time without a question. */
+const IDLE_MILLIS: Millis = 90_000;
+
+/** After a refused login or certificate, the address is not dialed for this long: each attempt is logged
+ *  there. */
+const REFUSED_MILLIS: Millis = 60_000;
+
+/** A nats-server without a tunnel. `routed`: the gateway addresses of the servers to which it has routes. */
+export interface PlainServer {
+  readonly name: string;
+  readonly version: string;
+  readonly address: string;
+  readonly routed: readonly string[];
+}
+
+/** `isSilent`: nothing came in time, as opposed to a refusal. */
+export type Reply =
+  | { readonly answer: unknown }
+  | { readonly plain: PlainServer }
+  | { readonly failure: string; readonly isSilent: boolean };
+
+export function encodedAnswer(answer: object): Uint8Array {
+  return zstdCompressSync(JSON.stringify(answer));
+}
+
+export class Peer {
+  /** The name that the server at this address has last given; "" if it is not known. */
+  name = "";
+  /** The id of the tunnel that has last greeted; "" if a nats-server has, or nobody. */
+  tunnelId = "";
+  /** When a server last answered at this address, to us or to a tunnel that has told us. */
+  aliveAt: Millis = Number.NEGATIVE_INFINITY;
+  /** When a tunnel last answered on our own socket. */
+  answeredAt: Millis = Number.NEGATIVE_INFINITY;
+  #dial: Dial | null = null;
+  #session: DialedSession | null = null;
+  #usedAt: Millis = 0;
+  #nextId = 1;
+  readonly #open = new Map<number, { question: (tunnelId: string) => object; end(reply: Reply): void }>();
+  /** A reply that is given again without a dial, and its time. */
+  #kept: { readonly reply: Reply; readonly at: Millis } | null = null;
+
+  /** `flush` must send what was written to sockets. */
+  constructor(
+    readonly destination: Destination,
+    public url: ServerUrl,
+    private readonly flush: () => void,
+  ) {}
+
+  get address(): string {
+    return urlKey(this.url);
+  }
+
+  get isPlain(): boolean {
+    return this.#kept !== null && "plain" in this.#kept.reply;
+  }
+
+  get #now(): Millis {
+    return this.destination.tunnel.host.now();
+  }
+
+  /** Resolves within `withinMillis`, and never rejects. `question` gets the id of the tunnel that is asked. A
+   *  nats-server is dialed again only after `plainMillis`, because it logs each connection. */
+  ask(question: (tunnelId: string) => object, withinMillis: Millis, plainMillis: Millis): Promise<Reply> {
+    const kept = this.#kept;
+    if (kept !== null && this.#now - kept.at < (this.isPlain ? plainMillis : REFUSED_MILLIS))
+      return Promise.resolve(kept.reply);
+    const { promise, resolve } = Promise.withResolvers<Reply>();
+    const id = this.#nextId++;
+    const askedAt = this.#now;
+    const end = (reply: Reply): void => {
+      clearTimeout(timer);
+      this.#open.delete(id);
+      resolve(reply);
+    };
+    const timer = setTimeout(() => {
+      end({ failure: `it does not answer within ${Math.round(withinMillis / 1_000)} s`, isSilent: true });
+      // A socket that has lost its path would stay silent long after the peer is back.
+      if (this.#session !== null && this.#session.lastActivity < askedAt) this.#redial();
+    }, withinMillis).unref();
+    this.#open.set(id, { question, end });
+    this.#usedAt = askedAt;
+    if (this.#session !== null) this.#send(id);
+    else this.#dial ??= this.#begin();
+    this.flush();
+    return promise;
+  }
+
+  /** A tunnel may have been started at this address. */
+  forgetPlain(): void {
+    if (this.isPlain) this.#kept = null;
+  }
+
+  /** Call it every few seconds. */
+  check(): void {
+    if (this.#open.size === 0 && this.#now - this.#usedAt >= IDLE_MILLIS) this.close();
+  }
+
+  close(): void {
+    const session = this.#session;
+    this.#dial?.cancel();
+    this.#dial = this.#session = null;
+    session?.reset("Client Closed");
+  }
+
+  #redial(): void {
+    this.close();
+    if (this.#open.size > 0) this.#dial = this.#begin();
+    this.flush();
+  }
+
+  /** A known tunnel gets the CONNECT at once, so that it does not dial its nats-server for the greeting. */
+  #begin(): Dial {
+    const isKnown = this.tunnelId !== "";
+    const greeted = (session: DialedSession): void => this.#greeted(session, isKnown);
+    const failed = (failure: DialFailure): void => this.#failed(failure);
+    return new Dial(this.destination, this.url, { greeted, failed }, isKnown ? this.#connectLine : null);
+  }
+
+  get #connectLine(): string {
+    const { destination, url } = this;
+    const { options, home, cluster } = destination.tunnel;
+    // An announced URL has no login, and ours may be a hash.
+    const withLogin = [url, ...destination.urls].find(({ user }) => user !== null) ?? url;
+    const [user, pass] = loginFor(withLogin, options);
+    const proven = (destination === home ? cluster : destination).provenLogin;
+    const login = pass === null && proven !== null ? proven : { user: user ?? "", pass: pass ?? "" };
+    const { gateway } = options.identity;
+    return lineOf("CONNECT", new Map(), {
+      gateway,
+      user: login.user,
+      pass: login.pass,
+      [TUNNEL_FIELD]: "ask",
+    });
+  }
+
+  #greeted(session: DialedSession, hasLoggedIn: boolean): void {
+    const { peerTunnel, greeting, serverName, serverId, version } = session;
+    this.#dial = this.#kept = null;
+    this.tunnelId = peerTunnel?.id ?? "";
+    if (peerTunnel === null) {
+      session.close("Client Closed");
+      const names = { name: printableName(serverName || serverId), version: printableName(version) };
+      return this.#endAll(
+        {
+          plain: {
+            ...names,
+            address: printableName(text(greeting!, "gateway_url")),
+            routed: realUrlsIn(greeting!),
+          },
+        },
+        true,
+      );
+    }
+    this.#session = session;
+    Object.assign(session.reader, { messageFault: null, payloadMax: ANSWER_BYTES_MAX });
+    session.listener = (op) => this.#heard(session, op);
+    session.onClosed = () => this.#closed(session);
+    if (!hasLoggedIn) session.egress.text(this.#connectLine);
+    for (const id of this.#open.keys()) this.#send(id);
+  }
+
+  #send(id: number): void {
+    const question = { ...this.#open.get(id)!.question(this.tunnelId), id };
+    this.#session!.egress.text(`INFO ${JSON.stringify({ [QUESTION_FIELD]: question })}\r\n`);
+  }
+
+  #heard(session: DialedSession, op: Op): void {
+    if (op !== Op.Message) return;
+    const { buf, subjectFrom, subjectTo, payloadFrom, size } = session.core.frame;
+    const open = this.#open.get(Number(latin1TextOf(buf, subjectFrom, subjectTo)));
+    if (open === undefined) return;
+    try {
+      const bytes = buf.subarray(payloadFrom, payloadFrom + size);
+      const json = zstdDecompressSync(bytes, { maxOutputLength: ANSWER_BYTES_MAX }).toString();
+      open.end({ answer: JSON.parse(json) });
+      this.answeredAt = this.#now;
+    } catch {
+      open.end({ failure: "its answer cannot be read", isSilent: false });
+    }
+  }
+
+  #closed(session: DialedSession): void {
+    if (session !== this.#session) return;
+    this.#session = null;
+    // A socket that has worked may be closed because its tunnel was restarted or reloaded.
+    if (this.answeredAt >= session.startedAt) this.#redial();
+    else this.#failed({ reason: session.closing!, why: session.lastError || session.closing! });
+  }
+
+  #failed({ reason, why }: DialFailure): void {
+    this.#dial = this.#kept = null;
+    const isRefused = reason === "Authentication Failure" || (/^TLS/.test(reason) && !/timeout/.test(why));
+    const failure = /connection refused/.test(why)
+      ? "its gateway port is closed"
+      : why.replace(/^(dial )?\S+:\d+: /, "");
+    this.#endAll({ failure, isSilent: /timeout|no INFO/.test(why) }, isRefused);
+  }
+
+  #endAll(reply: Reply, isKept: boolean): void {
+    if (isKept) this.#kept = { reply, at: this.#now };
+    for (const { end } of this.#open.values()) end(reply);
+  }
+}

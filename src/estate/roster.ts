@@ -1,0 +1,300 @@
+// The servers of the estate that this tunnel knows of, and how all of them are asked at once. Their addresses
+// come from the gateways' gossip and from the answers of their regions. So a server that has left its cluster
+// is still asked, and shown as missing.
+
+import type { Millis } from "../lib/clock.ts";
+import { REGION_URL_MAX } from "../lib/limits.ts";
+import { listOf } from "../protocol/report-fields.ts";
+import { parseGatewayUrl, urlKey } from "../sessions/gateway/options.ts";
+import type { Destination } from "../tunnel/destination.ts";
+import type { Tunnel } from "../tunnel/tunnel.ts";
+import type { Identity, RosterEntry } from "./answers.ts";
+import { nameOf } from "./ledgers.ts";
+import { Peer, type PlainServer, type Reply } from "./peer.ts";
+
+/** A server that gossip no longer names is forgotten after this time without an answer. */
+export const FORGET_MILLIS: Millis = 900_000;
+
+/** A peer has this time to answer, and the round trips of a new socket. */
+const ANSWER_MILLIS: Millis = 3_000;
+const ANSWER_MILLIS_MAX: Millis = 7_000;
+const ROUND_TRIPS = 5;
+
+/** After this time and those round trips, the question also goes by way of another tunnel. */
+const DETOUR_MILLIS: Millis = 750;
+/** That tunnel waits this long. */
+const RELAYED_MILLIS: Millis = 1_000;
+const RELAYS_MAX = 3;
+
+/** An address that servers share is dialed this many times for each server that has not answered. */
+const SHARED_DIALS = 4;
+const SHARED_DIALS_MAX = 32;
+/** The pause after such dials have found nobody. */
+const SEARCH_MILLIS: Millis = 60_000;
+
+/** A nats-server without a tunnel is dialed again after this time: for a person, and otherwise. */
+const PLAIN_MILLIS = { asked: 8_000, routine: 600_000 } as const;
+
+/** One server, with what it has answered. */
+export type Member<T> = { readonly region: string; readonly name: string; readonly address: string } & (
+  | { readonly answer: T }
+  | { readonly plain: PlainServer }
+  | { readonly failure: string; readonly isSilent: boolean }
+);
+
+export interface Inquiry<T extends Identity> {
+  /** `tunnelId`: the tunnel that gets it directly; "" if it is relayed. */
+  question(destination: Destination, tunnelId: string): object;
+  read(value: unknown, region: string): T;
+  /** The answer of this tunnel. */
+  readonly own: T;
+  /** Nobody waits for the result. */
+  readonly isRoutine?: boolean;
+}
+
+export class Roster {
+  readonly #peers = new Map<Destination, Peer[]>();
+  readonly #searchedAt = new WeakMap<Destination, Millis>();
+
+  constructor(
+    private readonly tunnel: Tunnel,
+    private readonly flush: () => void,
+  ) {}
+
+  /** Our own region first. */
+  get destinations(): Destination[] {
+    return [this.tunnel.home, ...this.tunnel.regions.values()];
+  }
+
+  /** The servers of our region that have answered. */
+  get entries(): RosterEntry[] {
+    const now = this.tunnel.host.now();
+    return this.peersOf(this.tunnel.home)
+      .filter(({ aliveAt }) => now - aliveAt < FORGET_MILLIS)
+      .map(({ address, name, aliveAt }) => ({ address, name, ageMs: Math.round(now - aliveAt) }));
+  }
+
+  peersOf(destination: Destination): Peer[] {
+    const peers = this.#peers.getOrInsert(destination, []);
+    for (const url of destination.urls) {
+      const known = peers.filter(({ address }) => address === urlKey(url));
+      for (const peer of known) peer.url = url;
+      if (known.length === 0) peers.push(new Peer(destination, url, this.flush));
+    }
+    return peers;
+  }
+
+  /** Closes idle sockets, and forgets servers. Call it every few seconds. */
+  check(now: Millis): void {
+    const destinations = new Set(this.destinations);
+    for (const [destination, peers] of this.#peers) {
+      const listed = new Set(destination.urls.map(urlKey));
+      // An address that servers share has a peer for each of them.
+      const isKept = ({ address, name, aliveAt }: Peer, at: number): boolean => {
+        const isFirst = peers.findIndex((peer) => peer.address === address && peer.name === name) === at;
+        return listed.delete(address) || (isFirst && now - aliveAt < FORGET_MILLIS);
+      };
+      const kept = destinations.has(destination) ? peers.filter(isKept) : [];
+      for (const peer of peers)
+        if (kept.includes(peer)) peer.check();
+        else peer.close();
+      if (kept.length > 0) this.#peers.set(destination, kept);
+      else this.#peers.delete(destination);
+    }
+  }
+
+  stop(): void {
+    for (const peers of this.#peers.values()) for (const peer of peers) peer.close();
+  }
+
+  /** Asks all servers of a region, and returns them by name. It takes seconds if one does not answer. */
+  async ask<T extends Identity>(destination: Destination, inquiry: Inquiry<T>): Promise<Member<T>[]> {
+    const region = destination.name;
+    const { own } = inquiry;
+    const isHome = destination === this.tunnel.home;
+    const replies = new Map<Peer, Member<T>>();
+    const asked = new Set<Peer>();
+    const askAll = async (): Promise<void> => {
+      const peers = this.peersOf(destination).filter((peer) => !asked.has(peer));
+      for (const peer of peers) asked.add(peer);
+      const others = peers.filter(({ address, tunnelId }) => !isHome || !isOwn(own, address, tunnelId));
+      await Promise.all(others.map(askOne));
+    };
+    const askOne = async (peer: Peer): Promise<void> => {
+      const member = this.#memberOf(peer, await this.#reply(peer, inquiry), inquiry);
+      replies.set(peer, member);
+      if (!("answer" in member)) return;
+      this.#learn(destination, member.answer.roster);
+      await askAll();
+    };
+    const members = (): Member<T>[] => {
+      const self = isHome ? [{ region, name: own.name, address: own.address, answer: own }] : [];
+      return distinct(destination, self, replies, this.tunnel.host.now());
+    };
+    await askAll();
+    await this.#search(destination, members, askOne);
+    return members().sort((one, other) => one.name.localeCompare(other.name, "en", { numeric: true }));
+  }
+
+  /** Behind a load balancer, the servers of a region have one address. It is dialed until all have
+   *  answered. */
+  async #search<T extends Identity>(
+    destination: Destination,
+    members: () => Member<T>[],
+    askOne: (peer: Peer) => Promise<void>,
+  ): Promise<void> {
+    const unseen = (): number => members().filter(({ address }) => address === "").length;
+    const { announced } = destination;
+    const now = this.tunnel.host.now();
+    if (announced.length === 0 || now < (this.#searchedAt.get(destination) ?? 0)) return;
+    for (let before = unseen(); before > 0; before = unseen()) {
+      const length = Math.min(SHARED_DIALS * members().length, SHARED_DIALS_MAX);
+      const dials = Array.from({ length }, (_, at) => {
+        return new Peer(destination, announced[at % announced.length]!, this.flush);
+      });
+      const known = new Set(members().flatMap((member) => ("failure" in member ? [] : member.name)));
+      this.#searchedAt.set(destination, now + SEARCH_MILLIS);
+      await Promise.all(dials.map(askOne));
+      for (const peer of dials) {
+        const peers = this.peersOf(destination);
+        if (peer.name === "" || known.has(peer.name) || peers.length >= REGION_URL_MAX) peer.close();
+        else peers.push(peer);
+        known.add(peer.name);
+      }
+      if (unseen() >= before) return;
+      this.#searchedAt.delete(destination);
+    }
+  }
+
+  #learn(destination: Destination, roster: readonly RosterEntry[]): void {
+    const peers = this.peersOf(destination);
+    const now = this.tunnel.host.now();
+    for (const { address, name, ageMs } of roster) {
+      const url = parseGatewayUrl(address);
+      if (url === null || ageMs >= FORGET_MILLIS) continue;
+      const known = peers.find((each) => each.address === urlKey(url));
+      if (known === undefined && peers.length >= REGION_URL_MAX) continue;
+      const peer = known ?? new Peer(destination, url, this.flush);
+      if (known === undefined) peers.push(peer);
+      peer.name ||= name;
+      peer.aliveAt = Math.max(peer.aliveAt, now - ageMs);
+    }
+  }
+
+  #memberOf<T extends Identity>(peer: Peer, reply: Reply, inquiry: Inquiry<T>): Member<T> {
+    const region = peer.destination.name;
+    const result = "answer" in reply ? { answer: inquiry.read(reply.answer, region) } : reply;
+    if (!("failure" in result)) {
+      peer.name = "answer" in result ? result.answer.name : result.plain.name;
+      if (!peer.isPlain || inquiry.isRoutine !== true) peer.aliveAt = this.tunnel.host.now();
+    }
+    return { region, name: peer.name || peer.address, address: peer.address, ...result };
+  }
+
+  /** Asks the peer directly. Gateways need no path between the servers of one region, nor to each address
+   *  that a region announces. So if that fails or takes long, another tunnel is asked to relay the
+   *  question. */
+  async #reply(peer: Peer, { question, isRoutine }: Inquiry<Identity>): Promise<Reply> {
+    const { destination } = peer;
+    const waysMillis = ROUND_TRIPS * this.#roundTripMillis(destination);
+    const withinMillis = Math.min(ANSWER_MILLIS + waysMillis, ANSWER_MILLIS_MAX);
+    const plainMillis = PLAIN_MILLIS[isRoutine ? "routine" : "asked"];
+    const asking = peer.ask((tunnelId) => question(destination, tunnelId), withinMillis, plainMillis);
+    const direct = asking.then(withoutError);
+    const isExpected = isExpectedAt(peer, this.tunnel.host.now());
+    if (!isExpected || (isRoutine && Number.isFinite(peer.answeredAt))) return direct;
+    const late = Bun.sleep(withinMillis).then(() => null);
+    const early = await Promise.race([direct, Bun.sleep(DETOUR_MILLIS + waysMillis)]);
+    if (early !== undefined && !("failure" in early)) return early;
+    const relayed = Promise.race([this.#relayed(peer, question(destination, "")), late]);
+    const first = await Promise.race([direct, relayed]);
+    if (first !== null && !("failure" in first)) return first;
+    const [one, other] = await Promise.all([direct, relayed]);
+    return "failure" in one ? (other ?? one) : one;
+  }
+
+  /** Returns null unless a tunnel has got a reply from the peer. */
+  async #relayed(peer: Peer, question: object): Promise<Reply | null> {
+    const { home, regions } = this.tunnel;
+    const places = peer.destination === home ? [...regions.values()] : [peer.destination];
+    const relays = places
+      .flatMap((destination) => this.peersOf(destination))
+      .filter(({ address, isPlain }) => address !== peer.address && !isPlain)
+      .sort((one, other) => Math.max(other.answeredAt, 0) - Math.max(one.answeredAt, 0));
+    const relayed = { ...question, via: { region: peer.destination.name, address: peer.address } };
+    for (const relay of relays.slice(0, RELAYS_MAX)) {
+      const reply = await relay.ask(() => relayed, ANSWER_MILLIS, PLAIN_MILLIS.routine);
+      if (!("answer" in reply)) continue;
+      const { answer, plain } = Object(reply.answer);
+      if (answer !== undefined) return "failure" in withoutError({ answer }) ? null : { answer };
+      if (plain === undefined) return null;
+      const { name, version, address, routed } = Object(plain);
+      const addresses = listOf(routed).slice(0, REGION_URL_MAX).map(nameOf);
+      return {
+        plain: { name: nameOf(name), version: nameOf(version), address: nameOf(address), routed: addresses },
+      };
+    }
+    return null;
+  }
+
+  /** Passes a question on, but only to an address that this tunnel would dial by itself. */
+  async relay(region: string, address: string, question: (to: Destination, tunnelId: string) => object) {
+    const destination = this.destinations.find(({ name }) => name === region);
+    const peer = destination && this.peersOf(destination).find((known) => known.address === address);
+    if (peer === undefined) return {};
+    const withinMillis = RELAYED_MILLIS + ROUND_TRIPS * this.#roundTripMillis(peer.destination);
+    return peer.ask((tunnelId) => question(peer.destination, tunnelId), withinMillis, PLAIN_MILLIS.asked);
+  }
+
+  #roundTripMillis({ name }: Destination): Millis {
+    const connections = this.tunnel.connectionsOf(name, "outbound");
+    return Math.max(0, ...connections.map(({ dialed }) => dialed!.keepalive.rttMillis));
+  }
+}
+
+function isOwn(own: Identity, address: string, tunnelId: string): boolean {
+  return tunnelId === "" ? address === own.address : tunnelId === own.id;
+}
+
+/** Whether a server should answer there. A configured URL alone may be out of date. */
+function isExpectedAt({ destination, address, aliveAt }: Peer, now: Millis): boolean {
+  const isListed = destination.tunnel.options.hop === null ? destination.urls : destination.announced;
+  return now - aliveAt < FORGET_MILLIS || isListed.some((url) => urlKey(url) === address);
+}
+
+/** A tunnel answers with `error` if it cannot answer now. */
+function withoutError(reply: Reply): Reply {
+  const { error } = Object("answer" in reply ? reply.answer : null);
+  return error === undefined ? reply : { failure: `it answers: ${nameOf(error)}`, isSilent: false };
+}
+
+/** Lists each server once, however many addresses lead to it, and adds those that are only known by name. */
+function distinct<T extends Identity>(
+  { name: region }: Destination,
+  self: readonly Member<T>[],
+  replies: ReadonlyMap<Peer, Member<T>>,
+  now: Millis,
+): Member<T>[] {
+  const byName = new Map<string, Member<T>>();
+  for (const member of [...self, ...replies.values()])
+    if (!("failure" in member)) byName.getOrInsert(member.name, member);
+  const answers = [...byName.values()].flatMap((member) => ("answer" in member ? member.answer : []));
+  const failed = [...replies].filter(([, member]) => "failure" in member);
+  const unnamed: Member<T>[] = [];
+  for (const [peer, member] of failed) {
+    const isAlias = answers.some(({ address }) => address === peer.address);
+    if (!(byName.size === 0 || isExpectedAt(peer, now))) continue;
+    if (peer.name !== "") byName.getOrInsert(peer.name, member);
+    else if (!isAlias) unnamed.push(member);
+  }
+  const unseen = [...new Set(answers.flatMap(({ routed }) => routed))].filter((name) => !byName.has(name));
+  // A silent address without a name is one of the servers that are known only by name.
+  const named = unseen.slice(unnamed.length).map((name) => {
+    return { region, name, address: "", failure: "no address of its region leads to it", isSilent: false };
+  });
+  return [
+    ...byName.values(),
+    ...new Map(unnamed.map((member) => [member.address, member])).values(),
+    ...named,
+  ];
+}

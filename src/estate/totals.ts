@@ -1,0 +1,143 @@
+// Adds up the ledgers and the answers of all tunnels: by server, by region, and for each direction between
+// two regions.
+
+import { DELIVERY_STATES, type Delivery } from "../monitoring-api/shapes/delivery.ts";
+import type { EstateLink, EstateServer, EstateTotals, Estatez } from "../monitoring-api/shapes/estatez.ts";
+import { GB } from "../monitoring-api/traffic.ts";
+import { present, type Status } from "./answers.ts";
+import { countAt, type Ledger } from "./ledgers.ts";
+import type { Member } from "./roster.ts";
+
+/** Returns the price per GB; 0 if there is none. */
+export type PriceOf = (from: string, to: string) => number;
+
+/** The servers of each region, our own region first. */
+export type Members = ReadonlyMap<string, readonly Member<Status>[]>;
+
+/** A part of the totals of one link. `server`: the sender, or "" for servers without a tunnel. */
+interface Part extends EstateTotals {
+  readonly from: string;
+  readonly to: string;
+  readonly server: string;
+}
+
+/** Regions that only other regions name are listed up to this number. */
+const REGIONS_MAX = 64;
+
+const FIGURES = [
+  "wire_bytes",
+  "saved_bytes",
+  "cost",
+  "saved_cost",
+  "bytes_per_second",
+  "lost_messages",
+] as const;
+
+export function totalsOfEstate(
+  members: Members,
+  ledgers: readonly Ledger[],
+  month: string,
+  priceOf: PriceOf,
+): Pick<Estatez, "regions" | "links" | "totals"> {
+  const answered = [...members.values()].flat().filter((member) => "answer" in member);
+  const parts = [
+    ...ledgers.flatMap((ledger) => partsOfLedger(ledger, month, priceOf)),
+    ...answered.flatMap(({ region, answer }) => ratesOf(region, answer)),
+  ];
+  const byRegion = Map.groupBy(parts, ({ from }) => from);
+  const deliveries = Map.groupBy(answered, ({ region }) => region);
+  const deliveriesFrom = (from: string) =>
+    (deliveries.get(from) ?? []).flatMap(({ answer }) => answer.deliveries);
+  const [own = "", ...others] = members.keys();
+  const named = answered.flatMap(({ answer }) => answer.deliveries.map(({ to }) => to));
+  const unknown = [...new Set(named)].filter((name) => !members.has(name)).slice(0, REGIONS_MAX);
+  const names = [own, ...[...others, ...unknown].sort()];
+  const dialers = new Set(answered.flatMap(({ answer }) => answer.dialers.map(dialerKey)));
+  const linkOf = (from: string, to: string): EstateLink[] => {
+    const ofLink = (byRegion.get(from) ?? []).filter((part) => part.to === to);
+    const judged = deliveriesFrom(from).filter((delivery) => delivery.to === to);
+    const isAbsent = deliveries.has(from) || !members.has(from) || !members.has(to);
+    if (judged.length === 0 && isAbsent && !ofLink.some(({ wire_bytes }) => wire_bytes)) return [];
+    const isCounted = (member: Member<Status>): boolean =>
+      "answer" in member || ("plain" in member && dialers.has(dialerKey({ name: member.name, from, to })));
+    const uncounted = (members.get(from) ?? [])
+      .filter((member) => !isCounted(member))
+      .map(({ name }) => name);
+    return [{ from, to, ...worstOf(judged), totals: sumOf(ofLink), uncounted }];
+  };
+  return {
+    regions: names.map((name) => {
+      const ofRegion = byRegion.get(name) ?? [];
+      const servers = (members.get(name) ?? []).map((member) => serverOf(member, ofRegion));
+      return { name, servers, totals: sumOf(ofRegion) };
+    }),
+    links: names.flatMap((from) => names.flatMap((to) => (from === to ? [] : linkOf(from, to)))),
+    totals: sumOf(parts),
+  };
+}
+
+function dialerKey({ name, from, to }: Status["dialers"][number]): string {
+  return `${from}\n${to}\n${name}`;
+}
+
+function partsOfLedger(ledger: Ledger, month: string, priceOf: PriceOf): Part[] {
+  const { region, server, wire, plain, received, lost } = ledger;
+  const bytesOf = (from: string, to: string, wireBytes: number, plainBytes: number): Omit<Part, "server"> => {
+    const [saved, price] = [Math.max(0, plainBytes - wireBytes), priceOf(from, to) / GB];
+    const costs = price === 0 ? {} : { cost: wireBytes * price, saved_cost: saved * price };
+    return { from, to, wire_bytes: wireBytes, saved_bytes: saved, ...costs, lost_messages: 0 };
+  };
+  const sent = Object.entries(wire).map(([to, bytes]) => ({
+    ...bytesOf(region, to, bytes, countAt(plain, to)),
+    server,
+  }));
+  const direct = Object.entries(received).map(([from, bytes]) => {
+    return { ...bytesOf(from, region, bytes, bytes), server: "" };
+  });
+  const losses = Object.entries({ "": 0, ...lost }).map(([to, messages]) => {
+    return { from: region, to, server, lost_messages: messages };
+  });
+  return [...(ledger.month === month ? [...sent, ...direct] : []), ...losses];
+}
+
+function ratesOf(region: string, { name: server, sentRates, receivedRates }: Status): Part[] {
+  return [
+    ...Object.entries(sentRates).map(([to, rate]) => ({ from: region, to, server, bytes_per_second: rate })),
+    ...Object.entries(receivedRates).map(([from, rate]) => ({
+      from,
+      to: region,
+      server: "",
+      bytes_per_second: rate,
+    })),
+  ];
+}
+
+function sumOf(parts: readonly Part[]): EstateTotals {
+  const sums: { -readonly [Name in keyof EstateTotals]: number } = {};
+  for (const part of parts)
+    for (const name of FIGURES) if (part[name] !== undefined) sums[name] = (sums[name] ?? 0) + part[name];
+  return sums;
+}
+
+/** The delivery with the worst state, and of those the one with the longest delay. */
+function worstOf(deliveries: readonly Delivery[]): Omit<EstateLink, "from" | "to" | "totals" | "uncounted"> {
+  const rank = ({ state }: Delivery): number => DELIVERY_STATES.indexOf(state);
+  const [worst] = deliveries.toSorted((a, b) => rank(b) - rank(a) || (b.delay_ms ?? 0) - (a.delay_ms ?? 0));
+  if (worst === undefined) return { state: "unknown" };
+  const { to, to_server, ...figures } = worst;
+  return figures;
+}
+
+function serverOf(member: Member<Status>, ofRegion: readonly Part[]): EstateServer {
+  const { name, region } = member;
+  const totals = sumOf(ofRegion.filter(({ server }) => server === name));
+  const names = { name, ...present({ address: member.address || undefined }), totals };
+  if ("failure" in member) return { ...names, state: "missing", why: member.failure };
+  if ("plain" in member) return { ...names, state: "no tunnel", server_version: member.plain.version };
+  const { version, serverVersion, deliveries, dialers } = member.answer;
+  const users = [
+    ...new Set(dialers.filter(({ from }) => from === region).map((dialer) => dialer.name)),
+  ].sort();
+  const server = serverVersion === "" ? { dialers: users } : { server_version: serverVersion };
+  return { ...names, state: "tunnel", version, ...server, deliveries };
+}
