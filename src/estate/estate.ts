@@ -13,6 +13,10 @@ import { countOf } from "../protocol/report-fields.ts";
 import type { TrafficQuery } from "../status/traffic/report.ts";
 import type { Destination } from "../tunnel/destination.ts";
 import type { Demand } from "../tunnel/rate-shares.ts";
+import { findingsOfEstate } from "./findings.ts";
+import { type Ledgers, nameOf } from "./ledgers.ts";
+import { type EstateSource, OwnResponses, type Reader } from "./own-responses.ts";
+import { encodedResponse } from "./peer.ts";
 import {
   type Figures,
   type Identity,
@@ -23,11 +27,7 @@ import {
   type Status,
   TRAFFIC_ROWS_MAX,
   type Traffic,
-} from "./answers.ts";
-import { findingsOfEstate } from "./findings.ts";
-import { type Ledgers, nameOf } from "./ledgers.ts";
-import { type EstateSource, OwnAnswers, type Reader } from "./own-answers.ts";
-import { encodedAnswer } from "./peer.ts";
+} from "./responses.ts";
 import { type Member, Roster } from "./roster.ts";
 import { type PriceOf, totalsOfEstate } from "./totals.ts";
 import { addedTraffic, type EstateTrafficQuery, flowsOf } from "./traffic.ts";
@@ -56,9 +56,9 @@ export class EstateBusyError extends Error {}
 
 export class Estate {
   readonly #roster: Roster;
-  readonly #own: OwnAnswers;
+  readonly #own: OwnResponses;
   /** A shared password does not prove a region. So each tunnel gives a token to the tunnels that it dials in
-   *  its own region, and trusts a question that has it. `#tokens`: theirs, by tunnel id. */
+   *  its own region, and trusts a request that has it. `#tokens`: theirs, by tunnel id. */
   readonly #token: string;
   readonly #tokens = new Map<string, string>();
   readonly #cached = new Map<string, { until: Millis; readonly result: Promise<unknown> }>();
@@ -72,13 +72,13 @@ export class Estate {
   ) {
     const { tunnel, random } = source.core;
     this.#roster = new Roster(tunnel, flush);
-    this.#own = new OwnAnswers(source, this.#roster);
+    this.#own = new OwnResponses(source, this.#roster);
     this.#token = base62(random, TOKEN_CHARACTERS);
-    tunnel.questions.flush = flush;
-    tunnel.questions.answerer = (question, region) =>
-      this.#answer(Object(question), region).then(encodedAnswer, (error) => {
+    tunnel.requests.flush = flush;
+    tunnel.requests.responder = (request, region) =>
+      this.#respond(Object(request), region).then(encodedResponse, (error) => {
         if (!(error instanceof EstateBusyError)) source.core.world.log.unexpected("estate", error);
-        return encodedAnswer({
+        return encodedResponse({
           error: error instanceof EstateBusyError ? "too many requests" : "internal error",
         });
       });
@@ -109,9 +109,9 @@ export class Estate {
     const isSoon = isNews || exchange.isDue || core.tunnel.isRateLimited;
     if (exchange.isRunning || now - exchange.at < EXCHANGE_MILLIS[isSoon ? "soon" : "routine"]) return;
     this.#exchange = { at: now, isRunning: true, isDue: false, state };
-    const question = this.#questionOf({ topic: "figures", isNews });
+    const request = this.#requestOf({ topic: "figures", isNews });
     this.#roster
-      .ask(core.tunnel.home, { question, read: readFigures, own, isRoutine: true })
+      .ask(core.tunnel.home, { request, read: readFigures, own, isRoutine: true })
       .then((members) => this.#learn(core.tunnel.home, members, now))
       .catch((error) => core.world.log.unexpected("estate", error))
       .finally(() => (this.#exchange.isRunning = false));
@@ -170,19 +170,19 @@ export class Estate {
   async trafficOfRegion(): Promise<ReturnType<typeof addedTraffic>> {
     const asked = { period: "hour", limit: TRAFFIC_ROWS_MAX } as const;
     const own = await this.#sliced(() => this.#own.traffic(null, asked));
-    const inquiry = { question: this.#questionOf({ topic: "traffic", ...asked }), read: readTraffic, own };
+    const inquiry = { request: this.#requestOf({ topic: "traffic", ...asked }), read: readTraffic, own };
     return addedTraffic(await this.#roster.ask<Traffic>(this.source.core.tunnel.home, inquiry));
   }
 
   async #askAll<T extends Identity>(topic: object, read: (value: unknown, region: string) => T, own: T) {
-    const inquiry = { question: this.#questionOf(topic), read, own };
+    const inquiry = { request: this.#requestOf(topic), read, own };
     const asked = this.#roster.destinations.map(async (destination) => {
       return [destination, await this.#roster.ask(destination, inquiry)] as const;
     });
     return new Map(await Promise.all(asked));
   }
 
-  #questionOf(topic: object): (destination: Destination, tunnelId: string) => object {
+  #requestOf(topic: object): (destination: Destination, tunnelId: string) => object {
     const { home, options } = this.source.core.tunnel;
     return (destination, tunnelId) => {
       if (destination !== home || tunnelId === "") return topic;
@@ -221,11 +221,11 @@ export class Estate {
   /** Keeps the ledgers of a region. Of our own region, also the demands and whose rules differ. */
   #learn(destination: Destination, members: readonly Member<Figures>[], askedAt: Millis): void {
     const { tunnel } = this.source.core;
-    const answers = members.flatMap((member) => ("answer" in member ? member.answer : []));
-    for (const { ledgers } of answers) this.ledgers.learn(ledgers, this.#own.month);
+    const responses = members.flatMap((member) => ("response" in member ? member.response : []));
+    for (const { ledgers } of responses) this.ledgers.learn(ledgers, this.#own.month);
     if (destination !== tunnel.home) return;
     const own = this.#own.figures(null);
-    const others = answers.filter(({ id }) => id !== own.id);
+    const others = responses.filter(({ id }) => id !== own.id);
     // A tunnel that is silent here may still send, so its share stays reserved.
     const silent = members.filter((member) => "failure" in member && member.isSilent);
     const demandsTo = (region: string): Demand[] => [
@@ -240,9 +240,9 @@ export class Estate {
 
   // ---- answering ----
 
-  async #answer(question: Readonly<Record<string, unknown>>, region: string): Promise<object> {
-    const { topic, via, period, account, verdict, limit, isOnce } = question;
-    const reader = this.#readerOf(question, region);
+  async #respond(request: Readonly<Record<string, unknown>>, region: string): Promise<object> {
+    const { topic, via, period, account, verdict, limit, isOnce } = request;
+    const reader = this.#readerOf(request, region);
     const asked: TrafficQuery & { limit: number } = {
       period: oneOf(PERIODS, period) ?? "minute",
       account: nameOf(account),
@@ -255,16 +255,16 @@ export class Estate {
     return this.#sliced<object>(function* () {
       if (topic === "traffic") return yield* own.traffic(reader, asked);
       if (topic === "status") return own.status(reader);
-      return topic === "figures" ? own.figures(reader) : { error: "this version does not know the question" };
+      return topic === "figures" ? own.figures(reader) : { error: "this version does not know the request" };
     });
   }
 
-  /** Relays a question of another region to one of its servers, or to one of ours. */
+  /** Relays a request of another region to one of its servers, or to one of ours. */
   async #relay({ region, address }: Record<string, unknown>, topic: object, asker: string): Promise<object> {
     const { own } = this.source.core.regions;
     if (asker === own || (region !== own && region !== asker)) return {};
-    const question = this.#questionOf({ ...topic, reader: asker });
-    return this.#roster.relay(nameOf(region), nameOf(address), question);
+    const request = this.#requestOf({ ...topic, reader: asker });
+    return this.#roster.relay(nameOf(region), nameOf(address), request);
   }
 
   #readerOf(

@@ -1,5 +1,5 @@
 // The problems and losses of the estate: those that the tunnels have found by themselves, and those that only
-// a comparison of their answers shows.
+// a comparison of their responses shows.
 
 import type { Millis } from "../lib/clock.ts";
 import { namesText } from "../monitoring-api/format.ts";
@@ -13,7 +13,7 @@ import { keyOfGroup } from "../status/problems/own-report.ts";
 import { lossOf } from "../status/problems/region-losses.ts";
 import { SEVERITIES } from "../status/problems/severity.ts";
 import { sumOf } from "../status/tunnel-status.ts";
-import type { Finding, Status } from "./answers.ts";
+import type { Finding, Status } from "./responses.ts";
 import type { Member } from "./roster.ts";
 import type { Members } from "./totals.ts";
 
@@ -32,31 +32,31 @@ export function findingsOfEstate(
 ): Pick<Estatez, "problems" | "notices" | "losses" | "denied"> {
   const [own] = members.keys();
   const regions = [...members].map(([region, all]) => {
-    const answers = all.flatMap((member) => ("answer" in member ? member.answer : []));
-    return { region, all, answers };
+    const responses = all.flatMap((member) => ("response" in member ? member.response : []));
+    return { region, all, responses };
   });
-  const unreached = regions[0]!.answers.flatMap(({ findings }) =>
+  const unreached = regions[0]!.responses.flatMap(({ findings }) =>
     findings.flatMap(({ severity, about }) => (severity === "critical" ? about : [])),
   );
-  const entries = regions.flatMap(({ region, all, answers }) => {
+  const entries = regions.flatMap(({ region, all, responses }) => {
     const isExplained = unreached.includes(region) && all.every((member) => "failure" in member);
     const compared = [...(isExplained ? [] : missing(all)), ...split(all)];
     return merged(region, region !== own, [
       ...compared.map((group) => ({ server: "", group })),
-      ...answers.flatMap(({ name, findings }) => findings.map((group) => ({ server: name, group }))),
+      ...responses.flatMap(({ name, findings }) => findings.map((group) => ({ server: name, group }))),
     ]);
   });
   entries.sort((one, other) => SEVERITIES.indexOf(one.severity) - SEVERITIES.indexOf(other.severity));
   const listOf = (isNotice: boolean): RegionProblem[] =>
     entries.flatMap(({ severity, ...entry }) => ((severity === "notice") === isNotice ? entry : []));
-  const losses = regions.flatMap(({ region, answers }) => {
-    const records = answers.flatMap(({ name, incidents }) =>
+  const losses = regions.flatMap(({ region, responses }) => {
+    const records = responses.flatMap(({ name, incidents }) =>
       incidents.map((each) => ({ ...each, server: name })),
     );
     return joined(recentOf(records, date)).map((incident) => lossOf(region, incident, region !== own));
   });
   losses.sort((one, other) => Date.parse(other.end) - Date.parse(one.end));
-  const lists = { notices: listOf(true), losses, denied: sumOfDenied(regions[0]!.answers) };
+  const lists = { notices: listOf(true), losses, denied: sumOfDenied(regions[0]!.responses) };
   return {
     problems: listOf(false),
     ...Object.fromEntries(Object.entries(lists).filter(([, all]) => all.length > 0)),
@@ -110,19 +110,19 @@ function split(members: readonly Member<Status>[]): Finding[] {
 function lacksRoute(one: Member<Status>, other: Member<Status>): boolean {
   if ("failure" in one || "failure" in other || !isServer(other)) return false;
   if ("plain" in one) {
-    const isSettled = "plain" in other || other.answer.serverAgeMs > 3 * ROUTED_MILLIS;
-    const addresses = [other.address, "answer" in other ? other.answer.address : other.plain.address];
+    const isSettled = "plain" in other || other.response.serverAgeMs > 3 * ROUTED_MILLIS;
+    const addresses = [other.address, "response" in other ? other.response.address : other.plain.address];
     return isSettled && !one.plain.routed.some((address) => addresses.includes(address));
   }
   if ("plain" in other || !isServer(one)) return false;
-  const ageMs = Math.min(one.answer.serverAgeMs, other.answer.serverAgeMs);
-  return ageMs > one.answer.routedAgeMs + ROUTED_MILLIS && !one.answer.routed.includes(other.name);
+  const ageMs = Math.min(one.response.serverAgeMs, other.response.serverAgeMs);
+  return ageMs > one.response.routedAgeMs + ROUTED_MILLIS && !one.response.routed.includes(other.name);
 }
 
 /** false for a tunnel on a host of its own, and for one whose nats-server is down. */
 function isServer(member: Member<Status>): boolean {
-  if (!("answer" in member)) return true;
-  const { serverVersion, deliveries } = member.answer;
+  if (!("response" in member)) return true;
+  const { serverVersion, deliveries } = member.response;
   return serverVersion !== "" && !deliveries.some(({ hop }) => hop === "local server");
 }
 
@@ -130,9 +130,9 @@ function namesOf(members: readonly Member<Status>[]): string {
   return namesText(members.map(({ name }) => name));
 }
 
-function sumOfDenied(answers: readonly Status[]): DeniedMessages[] {
+function sumOfDenied(responses: readonly Status[]): DeniedMessages[] {
   const groups = Map.groupBy(
-    answers.flatMap(({ denied }) => denied),
+    responses.flatMap(({ denied }) => denied),
     ({ about, direction }) => `${direction} ${about}`,
   );
   return Array.from(groups.values(), (all) => ({

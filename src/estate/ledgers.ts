@@ -102,7 +102,7 @@ export class Ledgers {
     this.#counted = counted;
   }
 
-  /** Merges ledgers of an answer or of the state file. One of a later month than `month` is kept as of that
+  /** Merges ledgers of a response or of the state file. One of a later month than `month` is kept as of that
    *  month, since a wrong clock must not hide the counts that follow. */
   learn(ledgers: readonly Ledger[], month: string): void {
     for (const given of ledgers) {

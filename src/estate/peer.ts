@@ -17,12 +17,12 @@ import { Dial } from "../tunnel/dial.ts";
 import type { DialedSession } from "../tunnel/dialed-session.ts";
 import { TUNNEL_FIELD } from "../tunnel/greeting.ts";
 import { lineOf } from "../tunnel/known-fields.ts";
-import { QUESTION_FIELD } from "../tunnel/questions.ts";
+import { REQUEST_FIELD } from "../tunnel/requests.ts";
 
-/** The size of an answer, before and after compression. */
-const ANSWER_BYTES_MAX = 2 * 1024 * 1024;
+/** The size of a response, before and after compression. */
+const RESPONSE_BYTES_MAX = 2 * 1024 * 1024;
 
-/** A socket is closed after this time without a question. */
+/** A socket is closed after this time without a request. */
 const IDLE_MILLIS: Millis = 90_000;
 
 /** After a refused login or certificate, the address is not dialed for this long: each attempt is logged
@@ -39,12 +39,12 @@ export interface PlainServer {
 
 /** `isSilent`: nothing came in time, as opposed to a refusal. */
 export type Reply =
-  | { readonly answer: unknown }
+  | { readonly response: unknown }
   | { readonly plain: PlainServer }
   | { readonly failure: string; readonly isSilent: boolean };
 
-export function encodedAnswer(answer: object): Uint8Array {
-  return zstdCompressSync(JSON.stringify(answer));
+export function encodedResponse(response: object): Uint8Array {
+  return zstdCompressSync(JSON.stringify(response));
 }
 
 export class Peer {
@@ -55,12 +55,12 @@ export class Peer {
   /** When a server last answered at this address, to us or to a tunnel that has told us. */
   aliveAt: Millis = Number.NEGATIVE_INFINITY;
   /** When a tunnel last answered on our own socket. */
-  answeredAt: Millis = Number.NEGATIVE_INFINITY;
+  respondedAt: Millis = Number.NEGATIVE_INFINITY;
   #dial: Dial | null = null;
   #session: DialedSession | null = null;
   #usedAt: Millis = 0;
   #nextId = 1;
-  readonly #open = new Map<number, { question: (tunnelId: string) => object; end(reply: Reply): void }>();
+  readonly #open = new Map<number, { request: (tunnelId: string) => object; end(reply: Reply): void }>();
   /** A reply that is given again without a dial, and its time. */
   #kept: { readonly reply: Reply; readonly at: Millis } | null = null;
 
@@ -83,9 +83,9 @@ export class Peer {
     return this.destination.tunnel.host.now();
   }
 
-  /** Resolves within `withinMillis`, and never rejects. `question` gets the id of the tunnel that is asked. A
+  /** Resolves within `withinMillis`, and never rejects. `request` gets the id of the tunnel that is asked. A
    *  nats-server is dialed again only after `plainMillis`, because it logs each connection. */
-  ask(question: (tunnelId: string) => object, withinMillis: Millis, plainMillis: Millis): Promise<Reply> {
+  ask(request: (tunnelId: string) => object, withinMillis: Millis, plainMillis: Millis): Promise<Reply> {
     const kept = this.#kept;
     if (kept !== null && this.#now - kept.at < (this.isPlain ? plainMillis : REFUSED_MILLIS))
       return Promise.resolve(kept.reply);
@@ -102,7 +102,7 @@ export class Peer {
       // A socket that has lost its path would stay silent long after the peer is back.
       if (this.#session !== null && this.#session.lastActivity < askedAt) this.#redial();
     }, withinMillis).unref();
-    this.#open.set(id, { question, end });
+    this.#open.set(id, { request, end });
     this.#usedAt = askedAt;
     if (this.#session !== null) this.#send(id);
     else this.#dial ??= this.#begin();
@@ -177,7 +177,7 @@ export class Peer {
       );
     }
     this.#session = session;
-    Object.assign(session.reader, { messageFault: null, payloadMax: ANSWER_BYTES_MAX });
+    Object.assign(session.reader, { messageFault: null, payloadMax: RESPONSE_BYTES_MAX });
     session.listener = (op) => this.#heard(session, op);
     session.onClosed = () => this.#closed(session);
     if (!hasLoggedIn) session.egress.text(this.#connectLine);
@@ -185,8 +185,8 @@ export class Peer {
   }
 
   #send(id: number): void {
-    const question = { ...this.#open.get(id)!.question(this.tunnelId), id };
-    this.#session!.egress.text(`INFO ${JSON.stringify({ [QUESTION_FIELD]: question })}\r\n`);
+    const request = { ...this.#open.get(id)!.request(this.tunnelId), id };
+    this.#session!.egress.text(`INFO ${JSON.stringify({ [REQUEST_FIELD]: request })}\r\n`);
   }
 
   #heard(session: DialedSession, op: Op): void {
@@ -196,11 +196,11 @@ export class Peer {
     if (open === undefined) return;
     try {
       const bytes = buf.subarray(payloadFrom, payloadFrom + size);
-      const json = zstdDecompressSync(bytes, { maxOutputLength: ANSWER_BYTES_MAX }).toString();
-      open.end({ answer: JSON.parse(json) });
-      this.answeredAt = this.#now;
+      const json = zstdDecompressSync(bytes, { maxOutputLength: RESPONSE_BYTES_MAX }).toString();
+      open.end({ response: JSON.parse(json) });
+      this.respondedAt = this.#now;
     } catch {
-      open.end({ failure: "its answer cannot be read", isSilent: false });
+      open.end({ failure: "its response cannot be read", isSilent: false });
     }
   }
 
@@ -208,7 +208,7 @@ export class Peer {
     if (session !== this.#session) return;
     this.#session = null;
     // A socket that has worked may be closed because its tunnel was restarted or reloaded.
-    if (this.answeredAt >= session.startedAt) this.#redial();
+    if (this.respondedAt >= session.startedAt) this.#redial();
     else this.#failed({ reason: session.closing!, why: session.lastError || session.closing! });
   }
 

@@ -1,6 +1,6 @@
 // The servers of the estate that this tunnel knows of, and how all of them are asked at once. Their addresses
-// come from the gateways' gossip and from the answers of their regions. So a server that has left its cluster
-// is still asked, and shown as missing.
+// come from the gateways' gossip and from the responses of their regions. So a server that has left its
+// cluster is still asked, and shown as missing.
 
 import type { Millis } from "../lib/clock.ts";
 import { REGION_URL_MAX } from "../lib/limits.ts";
@@ -8,19 +8,19 @@ import { listOf } from "../protocol/report-fields.ts";
 import { parseGatewayUrl, urlKey } from "../sessions/gateway/options.ts";
 import type { Destination } from "../tunnel/destination.ts";
 import type { Tunnel } from "../tunnel/tunnel.ts";
-import type { Identity, RosterEntry } from "./answers.ts";
 import { nameOf } from "./ledgers.ts";
 import { Peer, type PlainServer, type Reply } from "./peer.ts";
+import type { Identity, RosterEntry } from "./responses.ts";
 
-/** A server that gossip no longer names is forgotten after this time without an answer. */
+/** A server that gossip no longer names is forgotten after this time without a response. */
 export const FORGET_MILLIS: Millis = 900_000;
 
 /** A peer has this time to answer, and the round trips of a new socket. */
-const ANSWER_MILLIS: Millis = 3_000;
-const ANSWER_MILLIS_MAX: Millis = 7_000;
+const RESPONSE_MILLIS: Millis = 3_000;
+const RESPONSE_MILLIS_MAX: Millis = 7_000;
 const ROUND_TRIPS = 5;
 
-/** After this time and those round trips, the question also goes by way of another tunnel. */
+/** After this time and those round trips, the request also goes by way of another tunnel. */
 const DETOUR_MILLIS: Millis = 750;
 /** That tunnel waits this long. */
 const RELAYED_MILLIS: Millis = 1_000;
@@ -37,16 +37,16 @@ const PLAIN_MILLIS = { asked: 8_000, routine: 600_000 } as const;
 
 /** One server, with what it has answered. */
 export type Member<T> = { readonly region: string; readonly name: string; readonly address: string } & (
-  | { readonly answer: T }
+  | { readonly response: T }
   | { readonly plain: PlainServer }
   | { readonly failure: string; readonly isSilent: boolean }
 );
 
 export interface Inquiry<T extends Identity> {
   /** `tunnelId`: the tunnel that gets it directly; "" if it is relayed. */
-  question(destination: Destination, tunnelId: string): object;
+  request(destination: Destination, tunnelId: string): object;
   read(value: unknown, region: string): T;
-  /** The answer of this tunnel. */
+  /** The response of this tunnel. */
   readonly own: T;
   /** Nobody waits for the result. */
   readonly isRoutine?: boolean;
@@ -121,14 +121,17 @@ export class Roster {
       await Promise.all(others.map(askOne));
     };
     const askOne = async (peer: Peer): Promise<void> => {
+      const askedAt = this.tunnel.host.now();
       const member = this.#memberOf(peer, await this.#reply(peer, inquiry), inquiry);
       replies.set(peer, member);
-      if (!("answer" in member)) return;
-      this.#learn(destination, member.answer.roster);
+      // Our login goes to these addresses, so they are trusted like gossip: not from a relay, and not on a
+      // host of its own.
+      if (!("response" in member) || peer.respondedAt < askedAt || this.tunnel.options.hop === null) return;
+      this.#learn(destination, member.response.roster);
       await askAll();
     };
     const members = (): Member<T>[] => {
-      const self = isHome ? [{ region, name: own.name, address: own.address, answer: own }] : [];
+      const self = isHome ? [{ region, name: own.name, address: own.address, response: own }] : [];
       return distinct(destination, self, replies, this.tunnel.host.now());
     };
     await askAll();
@@ -183,9 +186,9 @@ export class Roster {
 
   #memberOf<T extends Identity>(peer: Peer, reply: Reply, inquiry: Inquiry<T>): Member<T> {
     const region = peer.destination.name;
-    const result = "answer" in reply ? { answer: inquiry.read(reply.answer, region) } : reply;
+    const result = "response" in reply ? { response: inquiry.read(reply.response, region) } : reply;
     if (!("failure" in result)) {
-      peer.name = "answer" in result ? result.answer.name : result.plain.name;
+      peer.name = "response" in result ? result.response.name : result.plain.name;
       if (!peer.isPlain || inquiry.isRoutine !== true) peer.aliveAt = this.tunnel.host.now();
     }
     return { region, name: peer.name || peer.address, address: peer.address, ...result };
@@ -193,20 +196,20 @@ export class Roster {
 
   /** Asks the peer directly. Gateways need no path between the servers of one region, nor to each address
    *  that a region announces. So if that fails or takes long, another tunnel is asked to relay the
-   *  question. */
-  async #reply(peer: Peer, { question, isRoutine }: Inquiry<Identity>): Promise<Reply> {
+   *  request. */
+  async #reply(peer: Peer, { request, isRoutine }: Inquiry<Identity>): Promise<Reply> {
     const { destination } = peer;
     const waysMillis = ROUND_TRIPS * this.#roundTripMillis(destination);
-    const withinMillis = Math.min(ANSWER_MILLIS + waysMillis, ANSWER_MILLIS_MAX);
+    const withinMillis = Math.min(RESPONSE_MILLIS + waysMillis, RESPONSE_MILLIS_MAX);
     const plainMillis = PLAIN_MILLIS[isRoutine ? "routine" : "asked"];
-    const asking = peer.ask((tunnelId) => question(destination, tunnelId), withinMillis, plainMillis);
+    const asking = peer.ask((tunnelId) => request(destination, tunnelId), withinMillis, plainMillis);
     const direct = asking.then(withoutError);
     const isExpected = isExpectedAt(peer, this.tunnel.host.now());
-    if (!isExpected || (isRoutine && Number.isFinite(peer.answeredAt))) return direct;
+    if (!isExpected || (isRoutine && Number.isFinite(peer.respondedAt))) return direct;
     const late = Bun.sleep(withinMillis).then(() => null);
     const early = await Promise.race([direct, Bun.sleep(DETOUR_MILLIS + waysMillis)]);
     if (early !== undefined && !("failure" in early)) return early;
-    const relayed = Promise.race([this.#relayed(peer, question(destination, "")), late]);
+    const relayed = Promise.race([this.#relayed(peer, request(destination, "")), late]);
     const first = await Promise.race([direct, relayed]);
     if (first !== null && !("failure" in first)) return first;
     const [one, other] = await Promise.all([direct, relayed]);
@@ -214,19 +217,19 @@ export class Roster {
   }
 
   /** Returns null unless a tunnel has got a reply from the peer. */
-  async #relayed(peer: Peer, question: object): Promise<Reply | null> {
+  async #relayed(peer: Peer, request: object): Promise<Reply | null> {
     const { home, regions } = this.tunnel;
     const places = peer.destination === home ? [...regions.values()] : [peer.destination];
     const relays = places
       .flatMap((destination) => this.peersOf(destination))
       .filter(({ address, isPlain }) => address !== peer.address && !isPlain)
-      .sort((one, other) => Math.max(other.answeredAt, 0) - Math.max(one.answeredAt, 0));
-    const relayed = { ...question, via: { region: peer.destination.name, address: peer.address } };
+      .sort((one, other) => Math.max(other.respondedAt, 0) - Math.max(one.respondedAt, 0));
+    const relayed = { ...request, via: { region: peer.destination.name, address: peer.address } };
     for (const relay of relays.slice(0, RELAYS_MAX)) {
-      const reply = await relay.ask(() => relayed, ANSWER_MILLIS, PLAIN_MILLIS.routine);
-      if (!("answer" in reply)) continue;
-      const { answer, plain } = Object(reply.answer);
-      if (answer !== undefined) return "failure" in withoutError({ answer }) ? null : { answer };
+      const reply = await relay.ask(() => relayed, RESPONSE_MILLIS, PLAIN_MILLIS.routine);
+      if (!("response" in reply)) continue;
+      const { response, plain } = Object(reply.response);
+      if (response !== undefined) return "failure" in withoutError({ response }) ? null : { response };
       if (plain === undefined) return null;
       const { name, version, address, routed } = Object(plain);
       const addresses = listOf(routed).slice(0, REGION_URL_MAX).map(nameOf);
@@ -237,13 +240,13 @@ export class Roster {
     return null;
   }
 
-  /** Passes a question on, but only to an address that this tunnel would dial by itself. */
-  async relay(region: string, address: string, question: (to: Destination, tunnelId: string) => object) {
+  /** Passes a request on, but only to an address that this tunnel would dial by itself. */
+  async relay(region: string, address: string, request: (to: Destination, tunnelId: string) => object) {
     const destination = this.destinations.find(({ name }) => name === region);
     const peer = destination && this.peersOf(destination).find((known) => known.address === address);
     if (peer === undefined) return {};
     const withinMillis = RELAYED_MILLIS + ROUND_TRIPS * this.#roundTripMillis(peer.destination);
-    return peer.ask((tunnelId) => question(peer.destination, tunnelId), withinMillis, PLAIN_MILLIS.asked);
+    return peer.ask((tunnelId) => request(peer.destination, tunnelId), withinMillis, PLAIN_MILLIS.asked);
   }
 
   #roundTripMillis({ name }: Destination): Millis {
@@ -264,7 +267,7 @@ function isExpectedAt({ destination, address, aliveAt }: Peer, now: Millis): boo
 
 /** A tunnel answers with `error` if it cannot answer now. */
 function withoutError(reply: Reply): Reply {
-  const { error } = Object("answer" in reply ? reply.answer : null);
+  const { error } = Object("response" in reply ? reply.response : null);
   return error === undefined ? reply : { failure: `it answers: ${nameOf(error)}`, isSilent: false };
 }
 
@@ -278,16 +281,16 @@ function distinct<T extends Identity>(
   const byName = new Map<string, Member<T>>();
   for (const member of [...self, ...replies.values()])
     if (!("failure" in member)) byName.getOrInsert(member.name, member);
-  const answers = [...byName.values()].flatMap((member) => ("answer" in member ? member.answer : []));
+  const responses = [...byName.values()].flatMap((member) => ("response" in member ? member.response : []));
   const failed = [...replies].filter(([, member]) => "failure" in member);
   const unnamed: Member<T>[] = [];
   for (const [peer, member] of failed) {
-    const isAlias = answers.some(({ address }) => address === peer.address);
+    const isAlias = responses.some(({ address }) => address === peer.address);
     if (!(byName.size === 0 || isExpectedAt(peer, now))) continue;
     if (peer.name !== "") byName.getOrInsert(peer.name, member);
     else if (!isAlias) unnamed.push(member);
   }
-  const unseen = [...new Set(answers.flatMap(({ routed }) => routed))].filter((name) => !byName.has(name));
+  const unseen = [...new Set(responses.flatMap(({ routed }) => routed))].filter((name) => !byName.has(name));
   // A silent address without a name is one of the servers that are known only by name.
   const named = unseen.slice(unnamed.length).map((name) => {
     return { region, name, address: "", failure: "no address of its region leads to it", isSilent: false };

@@ -1,11 +1,11 @@
-// Adds up the ledgers and the answers of all tunnels: by server, by region, and for each direction between
+// Adds up the ledgers and the responses of all tunnels: by server, by region, and for each direction between
 // two regions.
 
 import { DELIVERY_STATES, type Delivery } from "../monitoring-api/shapes/delivery.ts";
 import type { EstateLink, EstateServer, EstateTotals, Estatez } from "../monitoring-api/shapes/estatez.ts";
 import { GB } from "../monitoring-api/traffic.ts";
-import { present, type Status } from "./answers.ts";
 import { countAt, type Ledger } from "./ledgers.ts";
+import { present, type Status } from "./responses.ts";
 import type { Member } from "./roster.ts";
 
 /** Returns the price per GB; 0 if there is none. */
@@ -39,27 +39,27 @@ export function totalsOfEstate(
   month: string,
   priceOf: PriceOf,
 ): Pick<Estatez, "regions" | "links" | "totals"> {
-  const answered = [...members.values()].flat().filter((member) => "answer" in member);
+  const answered = [...members.values()].flat().filter((member) => "response" in member);
   const parts = [
     ...ledgers.flatMap((ledger) => partsOfLedger(ledger, month, priceOf)),
-    ...answered.flatMap(({ region, answer }) => ratesOf(region, answer)),
+    ...answered.flatMap(({ region, response }) => ratesOf(region, response)),
   ];
   const byRegion = Map.groupBy(parts, ({ from }) => from);
   const deliveries = Map.groupBy(answered, ({ region }) => region);
   const deliveriesFrom = (from: string) =>
-    (deliveries.get(from) ?? []).flatMap(({ answer }) => answer.deliveries);
+    (deliveries.get(from) ?? []).flatMap(({ response }) => response.deliveries);
   const [own = "", ...others] = members.keys();
-  const named = answered.flatMap(({ answer }) => answer.deliveries.map(({ to }) => to));
+  const named = answered.flatMap(({ response }) => response.deliveries.map(({ to }) => to));
   const unknown = [...new Set(named)].filter((name) => !members.has(name)).slice(0, REGIONS_MAX);
   const names = [own, ...[...others, ...unknown].sort()];
-  const dialers = new Set(answered.flatMap(({ answer }) => answer.dialers.map(dialerKey)));
+  const dialers = new Set(answered.flatMap(({ response }) => response.dialers.map(dialerKey)));
   const linkOf = (from: string, to: string): EstateLink[] => {
     const ofLink = (byRegion.get(from) ?? []).filter((part) => part.to === to);
     const judged = deliveriesFrom(from).filter((delivery) => delivery.to === to);
     const isAbsent = deliveries.has(from) || !members.has(from) || !members.has(to);
     if (judged.length === 0 && isAbsent && !ofLink.some(({ wire_bytes }) => wire_bytes)) return [];
     const isCounted = (member: Member<Status>): boolean =>
-      "answer" in member || ("plain" in member && dialers.has(dialerKey({ name: member.name, from, to })));
+      "response" in member || ("plain" in member && dialers.has(dialerKey({ name: member.name, from, to })));
     const uncounted = (members.get(from) ?? [])
       .filter((member) => !isCounted(member))
       .map(({ name }) => name);
@@ -134,7 +134,7 @@ function serverOf(member: Member<Status>, ofRegion: readonly Part[]): EstateServ
   const names = { name, ...present({ address: member.address || undefined }), totals };
   if ("failure" in member) return { ...names, state: "missing", why: member.failure };
   if ("plain" in member) return { ...names, state: "no tunnel", server_version: member.plain.version };
-  const { version, serverVersion, deliveries, dialers } = member.answer;
+  const { version, serverVersion, deliveries, dialers } = member.response;
   const users = [
     ...new Set(dialers.filter(({ from }) => from === region).map((dialer) => dialer.name)),
   ].sort();

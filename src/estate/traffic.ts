@@ -5,7 +5,7 @@ import type { ResponseHead } from "../monitoring-api/shapes/parts.ts";
 import type { LinkTraffic, TrafficRow, Trafficz } from "../monitoring-api/shapes/trafficz.ts";
 import { GB, linkText, sortedRows, sumOfTraffic, totalsOf } from "../monitoring-api/traffic.ts";
 import type { TrafficQuery } from "../status/traffic/report.ts";
-import type { Traffic } from "./answers.ts";
+import type { Traffic } from "./responses.ts";
 import type { Member } from "./roster.ts";
 import type { PriceOf } from "./totals.ts";
 
@@ -17,18 +17,18 @@ export interface EstateTrafficQuery extends TrafficQuery {
   readonly price?: number | undefined;
 }
 
-/** Returns the sum of the answers, with the servers that have given none. */
+/** Returns the sum of the responses, with the servers that have given none. */
 export function addedTraffic(members: readonly Member<Traffic>[]) {
-  const answers = members.flatMap((member) =>
-    "answer" in member && member.answer.enabled ? member.answer : [],
+  const responses = members.flatMap((member) =>
+    "response" in member && member.response.enabled ? member.response : [],
   );
   const silent = members.filter(
-    (member) => "failure" in member || ("answer" in member && !member.answer.enabled),
+    (member) => "failure" in member || ("response" in member && !member.response.enabled),
   );
   return {
-    ...sumOfTraffic(answers),
-    enabled: answers.length > 0 || members.every((member) => !("answer" in member)),
-    tunnels: answers.length,
+    ...sumOfTraffic(responses),
+    enabled: responses.length > 0 || members.every((member) => !("response" in member)),
+    tunnels: responses.length,
     missing: silent.map(({ name }) => name),
     without_tunnel: members.filter((member) => "plain" in member).map(({ name }) => name),
   };
@@ -50,11 +50,11 @@ export function flowsOf(
     return !region || from === region || to === region;
   };
   const directed = chosen.map((member) => {
-    if (!("answer" in member)) return member;
-    const { links, rows } = member.answer;
+    if (!("response" in member)) return member;
+    const { links, rows } = member.response;
     const flows = <T extends LinkTraffic | TrafficRow>(all: readonly T[]): T[] =>
       all.map((each) => fromSource(each, member.region)).filter(isSelected);
-    return { ...member, answer: { ...member.answer, links: flows(links), rows: flows(rows) } };
+    return { ...member, response: { ...member.response, links: flows(links), rows: flows(rows) } };
   });
   const sum = addedTraffic(directed);
   const links = new Map(sum.links.map((link) => [linkText(link), withCost(link, priceOf)]));

@@ -132,7 +132,7 @@ export class AcceptedSession extends TunnelSession {
 
   protected onClosing(): void {
     this.arriving?.end();
-    this.connection.tunnel.questions.closed(this);
+    this.connection.tunnel.requests.closed(this);
     this.connection.closing(this);
   }
 
@@ -147,12 +147,12 @@ type AcceptedStep =
   | "Opening"
   | "AwaitingInfo"
   | "Done"
-  | "Answering";
+  | "Responding";
 
 /** Greeted: the other side's INFO has been passed to the peer. Admitted: the login is valid. Asked: the login
- *  is valid, and comes from a tunnel that resumes a link or announces a redial. Questioned: or from one that
- *  has questions. Open: the resumable link has begun, if there is one. */
-type AcceptedResult = "Greeted" | "Admitted" | "Asked" | "Questioned" | "Open";
+ *  is valid, and comes from a tunnel that resumes a link or announces a redial. Requesting: or from one that
+ *  asks about our state. Open: the resumable link has begun, if there is one. */
+type AcceptedResult = "Greeted" | "Admitted" | "Asked" | "Requesting" | "Open";
 
 /** Only a tunnel sends its CONNECT before it is greeted. */
 const STEPS: HandshakeTable<AcceptedStep, AcceptedResult, ActionOf<AcceptedHandshake>> = {
@@ -162,14 +162,14 @@ const STEPS: HandshakeTable<AcceptedStep, AcceptedResult, ActionOf<AcceptedHands
     Greeted: ["AwaitingConnect", "startTimer"],
     Admitted: ["Closed", "unexpected"],
     Asked: ["Opening", "answer"],
-    Questioned: ["Answering", "awaitQuestions"],
+    Requesting: ["Responding", "awaitRequests"],
   },
   AwaitingConnect: {
     ...BEFORE_LOGIN,
     CONNECT: ["AwaitingConnect", "checkLogin"],
     Admitted: ["Opening", "admit"],
     Asked: ["Opening", "answer"],
-    Questioned: ["Answering", "awaitQuestions"],
+    Requesting: ["Responding", "awaitRequests"],
   },
   Opening: { Open: ["AwaitingInfo", "passLogin"], Late: ["Closed", "timeOut"] },
   AwaitingInfo: {
@@ -178,7 +178,7 @@ const STEPS: HandshakeTable<AcceptedStep, AcceptedResult, ActionOf<AcceptedHands
     Late: ["Closed", "timeOut"],
   },
   Done: { CONNECT: ["Closed", "unexpected"], INFO: ["Done", "passInfo"] },
-  Answering: { ...BEFORE_LOGIN, CONNECT: ["Closed", "unexpected"], INFO: ["Answering", "takeQuestion"] },
+  Responding: { ...BEFORE_LOGIN, CONNECT: ["Closed", "unexpected"], INFO: ["Responding", "takeRequest"] },
 };
 
 class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, AcceptedResult> {
@@ -203,7 +203,7 @@ class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, Accepte
     if (refusal === "waits") return session.waitFor((later) => this.#authorize(fields, later));
     if (refusal !== null) return connection.refuse(refusal, login.asked.gateway, now);
     session.login = login;
-    if (purpose === "ask") this.on("Questioned", now);
+    if (purpose === "ask") this.on("Requesting", now);
     else this.on(purpose === "resume" || purpose === "redial" ? "Asked" : "Admitted", now);
   }
 
@@ -239,18 +239,18 @@ class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, Accepte
     if (!this.#isGreeted) egress.text(info);
   }
 
-  awaitQuestions(): void {
+  awaitRequests(): void {
     const { session } = this;
     this.#greetAlone();
     this.deadline = NEVER;
     session.reader.messageFault = "verb-unknown";
-    session.connection.tunnel.questions.opened(session);
+    session.connection.tunnel.requests.opened(session);
   }
 
-  takeQuestion(): void {
+  takeRequest(): void {
     const { session } = this;
     const fields = session.readDocument();
-    if (fields !== null) session.connection.tunnel.questions.heard(session, fields);
+    if (fields !== null) session.connection.tunnel.requests.heard(session, fields);
   }
 
   #requestResumable(): void {

@@ -1,6 +1,6 @@
 // The socket of a tunneled connection that leads to the accepting nats-server: it is sent messages, and
 // receives interest. The peer is a server of our cluster, or a tunnel or nats-server of another region. A
-// probe, a visit, a question, a redial notice and a search use such a socket too, up to the peer's first
+// probe, a visit, a request, a redial notice and a search use such a socket too, up to the peer's first
 // INFO.
 
 import { loginFor } from "../accounts/passwords.ts";
@@ -233,7 +233,7 @@ export class DialedSession extends TunnelSession implements Successor {
     this.isOpen = this.isLoginQueued = false;
   }
 
-  /** Only a far tunnel sends a message, to return it or as an answer. */
+  /** Only a far tunnel sends a message, to return it or as a response. */
   protected onMessage(now: Millis): void {
     if (this.listener !== null) return this.listener(Op.Message, now);
     const { takesReturned, sent } = this.failover!;

@@ -27,9 +27,9 @@ import { TunnelInterestCache } from "./interest-cache.ts";
 import { hopAddress } from "./loopback.ts";
 import type { TunnelOptions } from "./options.ts";
 import { OwnLoad } from "./own-load.ts";
-import { Questions } from "./questions.ts";
 import { type Demand, RateShares } from "./rate-shares.ts";
 import { endEarlierConnections } from "./redial.ts";
+import { EstateRequests } from "./requests.ts";
 import { Sightings } from "./sightings.ts";
 import { Visits } from "./visits.ts";
 
@@ -54,7 +54,7 @@ export class Tunnel {
   readonly interestCache: TunnelInterestCache;
   readonly departures = new Departures(this);
   readonly load = new OwnLoad();
-  readonly questions = new Questions(this);
+  readonly requests = new EstateRequests(this);
   readonly rateShares = new RateShares();
   /** Called for each connection that was ready and has ended, while it still has its counts. */
   onEnded: (connection: TunnelConnection, now: Millis) => void = () => {};
@@ -233,7 +233,7 @@ export class Tunnel {
     this.options = options;
     this.budgets.reconfigure();
     this.#applyOptions();
-    this.questions.closeAll();
+    this.requests.closeAll();
     for (const connection of this.connections) this.#review(connection, before);
     for (const region of this.regions.keys()) this.#divideRate(region, this.host.now());
   }
@@ -311,7 +311,7 @@ export class Tunnel {
 
   /** Whether we have dialed from this address to this port, which means that the tunnel has dialed itself.
    *  The address alone is not enough, because the system gives it to several sockets with different
-   *  destinations. A redial notice or a question does not count, because it may go to this tunnel too. */
+   *  destinations. A redial notice or a request does not count, because it may go to this tunnel too. */
   hasDialed(from: Address, toPort: number): boolean {
     const own = this.#dialed
       .values()

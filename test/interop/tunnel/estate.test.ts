@@ -1,5 +1,5 @@
-// Any tunnel answers for the estate. Each region has three nats-servers; east-3 and west-3 have no tunnel. A tap
-// before each gateway address counts the bytes on the link.
+// Any tunnel answers for the estate. Each region has three nats-servers; east-3 and west-3 have no tunnel. A
+// tap before each gateway address counts the bytes on the link.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";

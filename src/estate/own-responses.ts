@@ -1,6 +1,6 @@
-// The answers of this tunnel. A reader of another region gets only what its gateway login could learn anyway,
-// through the system account or by subscribing: no text about files, rules or prices, and no subject that our
-// rules keep from it. SECURITY.md has the list.
+// The responses of this tunnel. A reader of another region gets only what its gateway login could learn
+// anyway, through the system account or by subscribing: no text about files, rules or prices, and no subject
+// that our rules keep from it. SECURITY.md has the list.
 
 import { dateOf, dayText, type Millis } from "../lib/clock.ts";
 import { printableName } from "../lib/printable.ts";
@@ -20,6 +20,7 @@ import type { TrafficPeriods } from "../status/traffic/periods.ts";
 import { type TrafficQuery, trafficOf } from "../status/traffic/report.ts";
 import { isVisibleTo } from "../status/traffic/rule-trial.ts";
 import { deniedMessagesOf, serverNameOf } from "../status/tunnel-status.ts";
+import { type Counts, countAt, Ledgers, type Totals } from "./ledgers.ts";
 import {
   FINDINGS_MAX,
   type Figures,
@@ -28,8 +29,7 @@ import {
   LIST_MAX,
   type Status,
   type Traffic,
-} from "./answers.ts";
-import { type Counts, countAt, Ledgers, type Totals } from "./ledgers.ts";
+} from "./responses.ts";
 import type { Roster } from "./roster.ts";
 
 export interface EstateSource extends ProblemSource {
@@ -38,7 +38,7 @@ export interface EstateSource extends ProblemSource {
   readonly history: { readonly subjects: TrafficPeriods | null };
 }
 
-/** The region for which an answer is made; null for a tunnel that has proven to be of our own region. */
+/** The region for which a response is made; null for a tunnel that has proven to be of our own region. */
 export type Reader = string | null;
 
 /** The texts of these problems, and of those with a `hop`, describe connections, which the system account
@@ -55,7 +55,7 @@ const OF_CONNECTIONS: ReadonlySet<string> = new Set<Found["kind"]>([
 /** A rate is measured over at least this time. */
 const RATE_MILLIS: Millis = 5_000;
 
-export class OwnAnswers {
+export class OwnResponses {
   readonly ledgers: Ledgers;
   readonly #rules = new RulesDigest();
   /** The counts of this process, oldest first; the last but one is at least RATE_MILLIS old. */

@@ -1,4 +1,4 @@
-// What tunnels answer to each other, and how an answer is read. An answer is a peer's input: a field of the
+// What tunnels answer to each other, and how a response is read. A response is a peer's input: a field of the
 // wrong type counts as empty, lists are cut off, and texts are made printable. Specification:
 // docs/develop/protocol/estate.md.
 
@@ -19,13 +19,13 @@ import type { ProblemSeverity } from "../status/problems/severity.ts";
 import type { Demand } from "../tunnel/rate-shares.ts";
 import { type Counts, type Ledger, nameOf, readCounts, readLedgers } from "./ledgers.ts";
 
-/** Bounds of one answer. */
+/** Bounds of one response. */
 export const LIST_MAX = 256;
 export const FINDINGS_MAX = 32;
 export const TRAFFIC_ROWS_MAX = 2_000;
 const PATTERN_LENGTH_MAX = 1_024;
 
-/** Every answer begins with these fields. */
+/** Every response begins with these fields. */
 export interface Identity {
   /** The tunnel's server id. */
   readonly id: string;
@@ -45,7 +45,7 @@ export interface RosterEntry {
   readonly ageMs: number;
 }
 
-/** The answer to "figures", which the tunnels of a region exchange by themselves. */
+/** The response to "figures", which the tunnels of a region exchange by themselves. */
 export interface Figures extends Identity {
   /** Its own ledger, and its copies of those of its region. */
   readonly ledgers: readonly Ledger[];
@@ -55,7 +55,7 @@ export interface Figures extends Identity {
   readonly rules: string;
 }
 
-/** The answer to "status". */
+/** The response to "status". */
 export interface Status extends Figures {
   readonly version: string;
   readonly serverVersion: string;
@@ -82,7 +82,7 @@ export interface Finding extends ProblemGroup {
   readonly severity: ProblemSeverity;
 }
 
-/** The answer to "traffic". */
+/** The response to "traffic". */
 export interface Traffic extends Identity {
   readonly enabled: boolean;
   readonly seconds: number;

@@ -1,4 +1,4 @@
-// The sockets on which other tunnels ask this one about its state. src/estate makes the answers.
+// The sockets on which other tunnels ask this one about its state. src/estate makes the responses.
 // Specification: docs/develop/protocol/estate.md.
 
 import { isSameSecret } from "../lib/digest.ts";
@@ -6,25 +6,25 @@ import type { Fields } from "../protocol/documents.ts";
 import type { AcceptedSession } from "./accepted-session.ts";
 import type { Tunnel } from "./tunnel.ts";
 
-export const QUESTION_FIELD = "isthmus_question";
+export const REQUEST_FIELD = "isthmus_request";
 
 /** Each tunnel of the estate needs one socket. Beyond this number, the oldest is closed. */
 const SOCKETS_MAX = 512;
 /** A socket is closed if it asks while more bytes than this wait on all these sockets, and some on its
  *  own. */
 const UNREAD_BYTES_MAX = 16 * 1024 * 1024;
-/** So is one with more unanswered questions than this. */
-const OPEN_QUESTIONS_MAX = 32;
+/** So is one with more unanswered requests than this. */
+const OPEN_REQUESTS_MAX = 32;
 
-/** Answers a question of a tunnel that has logged in for `region`. It must not reject. */
-export type Answerer = (question: unknown, region: string) => Promise<Uint8Array>;
+/** Responds to a request of a tunnel that has logged in for `region`. It must not reject. */
+export type Responder = (request: unknown, region: string) => Promise<Uint8Array>;
 
-export class Questions {
-  /** null: no question is answered. */
-  answerer: Answerer | null = null;
+export class EstateRequests {
+  /** null: no request is answered. */
+  responder: Responder | null = null;
   /** Must send what was written to the sockets. */
   flush = (): void => {};
-  /** The open sockets, each with the number of its unanswered questions. */
+  /** The open sockets, each with the number of its unanswered requests. */
   readonly #sockets = new Map<AcceptedSession, number>();
 
   constructor(private readonly tunnel: Tunnel) {}
@@ -32,7 +32,7 @@ export class Questions {
   /** Call it once the login of a socket with the purpose "ask" is accepted. */
   opened(session: AcceptedSession): void {
     if (!this.#isProven(session)) {
-      const why = "a question needs the login that this cluster has last accepted, or gateway.authorization";
+      const why = "a request needs the login that this cluster has last accepted, or gateway.authorization";
       return session.refuse("Authentication Failure", why, "Authorization Violation");
     }
     this.#sockets.set(session, 0);
@@ -40,7 +40,7 @@ export class Questions {
   }
 
   /** A tunnel on a host of its own may leave the check of logins to its nats-servers, which see no
-   *  question. */
+   *  request. */
   #isProven({ login }: AcceptedSession): boolean {
     const { options, home, cluster } = this.tunnel;
     const isChecked =
@@ -62,17 +62,17 @@ export class Questions {
   heard(session: AcceptedSession, info: Fields): void {
     const open = this.#sockets.get(session)!;
     const unread = this.#sockets.keys().reduce((sum, { egress }) => sum + egress.pendingBytes, 0);
-    if (open >= OPEN_QUESTIONS_MAX || (unread > UNREAD_BYTES_MAX && session.egress.pendingBytes > 0))
+    if (open >= OPEN_REQUESTS_MAX || (unread > UNREAD_BYTES_MAX && session.egress.pendingBytes > 0))
       return session.close("Slow Consumer (Pending Bytes)", null, true);
-    const question = info.get(QUESTION_FIELD);
-    const { id } = Object(question);
-    if (!Number.isSafeInteger(id) || this.answerer === null) return session.closeForFault("verb-unknown");
+    const request = info.get(REQUEST_FIELD);
+    const { id } = Object(request);
+    if (!Number.isSafeInteger(id) || this.responder === null) return session.closeForFault("verb-unknown");
     this.#sockets.set(session, open + 1);
-    void this.answerer(question, session.login!.asked.gateway).then((answer) => {
+    void this.responder(request, session.login!.asked.gateway).then((response) => {
       if (session.closing !== null) return;
       this.#sockets.set(session, this.#sockets.get(session)! - 1);
-      session.egress.text(`RMSG $SYS ${id} ${answer.length}\r\n`);
-      session.egress.bytes(answer);
+      session.egress.text(`RMSG $SYS ${id} ${response.length}\r\n`);
+      session.egress.bytes(response);
       session.egress.text("\r\n");
       this.flush();
     });

@@ -1,0 +1,54 @@
+// `isthmus status` in a large estate: 10 regions of 9 nats-servers, each with its tunnel.
+
+import { untilEstate } from "../../test/lab/monitoring/commands.ts";
+import { SuperCluster } from "../../test/lab/topology/super-cluster.ts";
+import type { SuiteOptions } from "../lib/report.ts";
+import { isthmus } from "../lib/systems.ts";
+import type { Case, Outcome, Row } from "./case.ts";
+
+const REGIONS = Array.from({ length: 10 }, (_, at) => `region-${at}`);
+const SERVERS = 9;
+
+const SECONDS_MAX = 2;
+const LINES_MAX = 23;
+
+export const ESTATE_CASE: Case = {
+  name: "estate",
+  says: "Status of 10 regions of 9 servers, on the loopback",
+  measure,
+};
+
+async function measure({ isthmus: [path], env }: SuiteOptions): Promise<Outcome> {
+  const { command } = isthmus(path, env);
+  const layout = { regions: REGIONS, servers: SERVERS, tunnels: "beside", isSecure: true } as const;
+  await using cluster = new SuperCluster({ ...layout, tunnelCommand: command });
+  for (const host of cluster.hosts()) await host.enable();
+  await cluster.linked(120_000);
+  const [first, second] = cluster.tunnels();
+  await untilEstate(first!, "no problem", ({ problems }) => problems.length === 0);
+  const failures: string[] = [];
+  const timed = async (name: string, words: string[]): Promise<Row[]> => {
+    const begun = performance.now();
+    const child = Bun.spawn([...command, ...words, "--admin", second!.config["admin"] as string]);
+    const text = await new Response(child.stdout).text();
+    const [seconds, lines] = [(performance.now() - begun) / 1_000, text.trimEnd().split("\n").length];
+    if ((await child.exited) !== 0 || !/ 90 (servers|tunnels)/.test(text)) failures.push(text);
+    const row = (what: string, figure: number, max: number): Row => {
+      return {
+        name: what,
+        nats: "",
+        isthmus: `${+figure.toFixed(2)}`,
+        goal: { wanted: `≤ ${max}`, holds: figure <= max },
+      };
+    };
+    // A result is cached for two seconds.
+    await Bun.sleep(3_000);
+    return [row(`${name}, s`, seconds, SECONDS_MAX), row("  lines", lines, LINES_MAX)];
+  };
+  const rows = [
+    ...(await timed("status, with 89 TLS handshakes", ["status"])),
+    ...(await timed("status again", ["status"])),
+    ...(await timed("traffic", ["traffic"])),
+  ];
+  return { rows, failures };
+}

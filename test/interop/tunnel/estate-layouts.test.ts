@@ -1,0 +1,99 @@
+// The estate where the gateway addresses do not simply lead to one server each, and the rate of a whole
+// region.
+
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { connect, createServer } from "node:net";
+import type { Estatez } from "../../../src/monitoring-api/shapes/estatez.ts";
+import type { JsonObject } from "../../lab/member.ts";
+import { untilEstate } from "../../lab/monitoring/commands.ts";
+import { freePort, loopback } from "../../lab/ports.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { describeUnless } from "../../lab/skip.ts";
+import { SuperCluster, type SuperClusterLayout } from "../../lab/topology/super-cluster.ts";
+import { collect, reaches } from "../../lab/traffic/messages.ts";
+import { whyNoTunnels, withEntry, withGateway } from "./checks.ts";
+
+setDefaultTimeout(90_000);
+guardProcesses();
+
+/** Three nats-servers in east and one in west, each with a tunnel. None is started. */
+function clusterOf(layout: SuperClusterLayout = {}): SuperCluster {
+  return new SuperCluster({ servers: (region) => (region === "east" ? 3 : 1), tunnels: "beside", ...layout });
+}
+
+async function untilAllAnswer(cluster: SuperCluster): Promise<void> {
+  await cluster.start();
+  await cluster.linked();
+  const isWhole = ({ regions, problems, notices }: Estatez): boolean => {
+    const servers = regions.flatMap((region) => region.servers.map(({ name, state }) => `${name} ${state}`));
+    const all = "east-1 tunnel,east-2 tunnel,east-3 tunnel,west-1 tunnel";
+    return servers.sort().join() === all && problems.length === 0 && notices === undefined;
+  };
+  for (const tunnel of cluster.tunnels()) await untilEstate(tunnel, "all answer", isWhole);
+}
+
+describeUnless(whyNoTunnels(), "the estate", () => {
+  test("has all servers of a region behind one load balancer", async () => {
+    await using cluster = clusterOf();
+    const [servers, port] = [cluster.servers("east"), freePort()];
+    let next = 0;
+    const balancer = createServer((outer) => {
+      const inner = connect(servers[next++ % servers.length]!.ports.gateway, "127.0.0.1");
+      outer.on("error", () => inner.destroy()).on("close", () => inner.destroy());
+      inner.on("error", () => outer.destroy());
+      outer.pipe(inner).pipe(outer);
+    }).listen(port, "127.0.0.1");
+    using _ = { [Symbol.dispose]: () => void balancer.close() };
+    for (const server of servers) await server.edit(withGateway({ advertise: loopback(port) }));
+    await cluster.servers("west")[0]!.edit(withEntry("east", { urls: [`nats://${loopback(port)}`] }));
+    await untilAllAnswer(cluster);
+  });
+
+  test("has the servers of a region that cannot reach each other's gateway ports", async () => {
+    await using cluster = clusterOf({ isTapped: true });
+    for (const tap of cluster.taps("east")) tap.sever("east");
+    await untilAllAnswer(cluster);
+  });
+
+  test("shows a cluster that is split, though all gateways are connected", async () => {
+    await using cluster = clusterOf();
+    await untilAllAnswer(cluster);
+    const [apart] = cluster.hosts("east");
+    const alone = ({ cluster: block, ...config }: JsonObject): JsonObject => ({
+      ...config,
+      cluster: { ...(block as JsonObject), listen: loopback(freePort()), routes: [] },
+    });
+    await apart!.server.edit(alone);
+    await apart!.enable();
+    const isSplit = ({ kind }: { kind: string }): boolean => kind === "cluster partitioned";
+    const { problems } = await untilEstate(cluster.tunnels("west")[0]!, "split", (now) =>
+      now.problems.some(isSplit),
+    );
+    expect(problems.find(isSplit)).toMatchObject({
+      region: "east",
+      hop: "routes",
+      critical: true,
+      reason: expect.stringContaining("east-1 has no route to east-2, east-3"),
+    });
+  });
+
+  test("max_rate is the region's, and one tunnel alone may use most of it", async () => {
+    await using cluster = clusterOf({ gateway: { link: { max_rate: 1_000_000, compression: "off" } } });
+    await untilAllAnswer(cluster);
+    const senders = await Promise.all([0, 1, 2].map((index) => cluster.client("east", { index })));
+    const receiver = await cluster.client("west");
+    const received = await collect(receiver, "bulk");
+    for (const sender of senders) await reaches(sender, receiver);
+    let sent = 0;
+    const secondsFor = async (some: typeof senders): Promise<number> => {
+      const begun = performance.now();
+      for (let i = 0; i < 600; i++) some[i % some.length]!.publish("bulk", new Uint8Array(10_000));
+      sent += 600;
+      await received.has(sent, 60_000);
+      return (performance.now() - begun) / 1_000;
+    };
+    // If each tunnel had the whole rate, 6 MB would need 2 s. If one had only a third, it would need 18.
+    expect(await secondsFor(senders)).toBeGreaterThan(5);
+    expect(await secondsFor(senders.slice(0, 1))).toBeLessThan(14);
+  });
+});
