@@ -53,7 +53,7 @@ export function statusLines(found: Statusz, screen: Screen, isWhole = false): st
 }
 
 /** With `name`, only that server and what concerns it. */
-export function estateStatusLines(estate: Estatez, screen: Screen, isWhole = false, name?: string): string[] {
+function estateStatusLines(estate: Estatez, screen: Screen, isWhole = false, name?: string): string[] {
   const { regions: _, ...found } = estate;
   if (name === undefined)
     return withFindings(estateLines(estate, screen.columns, isWhole), found, screen, isWhole);
@@ -83,7 +83,7 @@ function withFindings(
   return lines;
 }
 
-export function summaryOf(found: Statusz): string {
+function summaryOf(found: Statusz): string {
   const { losses } = found;
   const summary = findingsText(found);
   return losses === undefined ? summary : `${summary} now, ${lossSummary(losses)}`;
@@ -167,7 +167,7 @@ function prefixOf(entry: RegionProblem, { notices }: Findings): string {
 }
 
 /** Such as "region down for 5 s: west", or "notice: account unmatched in west: 1000 accounts: EU, US, …". */
-export function titleOf(problem: RegionProblem, found: Findings): string {
+function titleOf(problem: RegionProblem, found: Findings): string {
   const { now, regions = [] } = found;
   const { region, about = region } = problem;
   const kind = prefixOf(problem, found) + problem.kind;
@@ -181,7 +181,7 @@ export function titleOf(problem: RegionProblem, found: Findings): string {
   return `${kind}${where}${age}: ${whose}`;
 }
 
-export function reasonOf({ servers, reported, reason }: RegionProblem): string {
+function reasonOf({ servers, reported, reason }: RegionProblem): string {
   const finders = namesText(servers);
   if (reported) return `${finders} ${servers.length === 1 ? "says" : "say"}: ${reason}`;
   return finders === "" ? reason : `at ${finders}: ${reason}`;

@@ -19,8 +19,8 @@ import { type EstateSource, OwnResponses, type Reader } from "./own-responses.ts
 import { encodedResponse } from "./peer.ts";
 import {
   type Figures,
-  type Identity,
   oneOf,
+  type ResponseHeader,
   readFigures,
   readStatus,
   readTraffic,
@@ -174,7 +174,11 @@ export class Estate {
     return addedTraffic(await this.#roster.ask<Traffic>(this.source.core.tunnel.home, inquiry));
   }
 
-  async #askAll<T extends Identity>(topic: object, read: (value: unknown, region: string) => T, own: T) {
+  async #askAll<T extends ResponseHeader>(
+    topic: object,
+    read: (value: unknown, region: string) => T,
+    own: T,
+  ) {
     const inquiry = { request: this.#requestOf(topic), read, own };
     const asked = this.#roster.destinations.map(async (destination) => {
       return [destination, await this.#roster.ask(destination, inquiry)] as const;

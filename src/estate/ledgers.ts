@@ -16,7 +16,7 @@ const FILE_BYTES_MAX = 1024 * 1024;
 const SAVED_BYTES = 1_000_000;
 
 /** By the name of the other region. */
-export type Counts = Readonly<Record<string, number>>;
+export type RegionCounts = Readonly<Record<string, number>>;
 
 const BYTE_COUNTS = ["wire", "plain", "received"] as const;
 
@@ -28,15 +28,15 @@ export interface Ledger {
   /** The month of the bytes, in UTC: such as "2026-12". */
   readonly month: string;
   /** The bytes sent, after and before compression. */
-  readonly wire: Counts;
-  readonly plain: Counts;
+  readonly wire: RegionCounts;
+  readonly plain: RegionCounts;
   /** The bytes from nats-servers without a tunnel, which no other ledger has. */
-  readonly received: Counts;
+  readonly received: RegionCounts;
   /** Messages, of all months. */
-  readonly lost: Counts;
+  readonly lost: RegionCounts;
 }
 
-export type Totals = Pick<Ledger, (typeof BYTE_COUNTS)[number] | "lost">;
+export type LedgerTotals = Pick<Ledger, (typeof BYTE_COUNTS)[number] | "lost">;
 
 const NO_BYTES = { wire: {}, plain: {}, received: {} } as const;
 
@@ -44,7 +44,7 @@ export class Ledgers {
   /** By region and id, so that no region can change the ledger of another one. */
   readonly #all = new Map<string, Ledger>();
   /** What this process had counted at the last update. */
-  #counted: Totals = { ...NO_BYTES, lost: {} };
+  #counted: LedgerTotals = { ...NO_BYTES, lost: {} };
 
   constructor(
     private ownId: string,
@@ -89,11 +89,11 @@ export class Ledgers {
   }
 
   /** Adds what this process has counted since the last call to our own ledger. */
-  update(server: string, month: string, counted: Totals): void {
+  update(server: string, month: string, counted: LedgerTotals): void {
     const { ownId: id, region } = this;
     const empty = { id, region, server, month, ...NO_BYTES, lost: {} };
     const own = merged(this.#own ?? empty, empty);
-    const sumOf = (name: keyof Totals): Counts => {
+    const sumOf = (name: keyof LedgerTotals): RegionCounts => {
       const more = combined(counted[name], this.#counted[name], (now, before) => now - before);
       return combined(own[name], more, (sum, added) => sum + added);
     };
@@ -139,17 +139,21 @@ function merged(known: Ledger, next: Ledger): Ledger {
   return { ...next, month, ...Object.fromEntries(bytes), lost: combined(known.lost, next.lost, Math.max) };
 }
 
-function combined(one: Counts, other: Counts, combine: (one: number, other: number) => number): Counts {
+function combined(
+  one: RegionCounts,
+  other: RegionCounts,
+  combine: (one: number, other: number) => number,
+): RegionCounts {
   const names = [...new Set([...Object.keys(one), ...Object.keys(other)])].slice(0, COUNTS_MAX);
   return Object.fromEntries(names.map((name) => [name, combine(countAt(one, name), countAt(other, name))]));
 }
 
 /** Peers choose the names, so a name may be that of a member of Object. */
-export function countAt(counts: Counts, name: string): number {
+export function countAt(counts: RegionCounts, name: string): number {
   return Object.hasOwn(counts, name) ? counts[name]! : 0;
 }
 
-export function sumOfCounts(counts: Counts): number {
+function sumOfCounts(counts: RegionCounts): number {
   return Object.values(counts).reduce((sum, count) => sum + count, 0);
 }
 
@@ -166,7 +170,7 @@ export function readLedgers(value: unknown): Ledger[] {
     .filter(({ id, month }) => id !== "" && /^\d{4}-\d\d$/.test(month));
 }
 
-export function readCounts(value: unknown): Counts {
+export function readCounts(value: unknown): RegionCounts {
   const entries = Object.entries(Object(value)).slice(0, COUNTS_MAX);
   return Object.fromEntries(entries.map(([name, count]) => [nameOf(name), countOf(count)]));
 }

@@ -20,13 +20,13 @@ import type { TrafficPeriods } from "../status/traffic/periods.ts";
 import { type TrafficQuery, trafficOf } from "../status/traffic/report.ts";
 import { isVisibleTo } from "../status/traffic/rule-trial.ts";
 import { deniedMessagesOf, serverNameOf } from "../status/tunnel-status.ts";
-import { type Counts, countAt, Ledgers, type Totals } from "./ledgers.ts";
+import { countAt, Ledgers, type LedgerTotals, type RegionCounts } from "./ledgers.ts";
 import {
   FINDINGS_MAX,
   type Figures,
   type Finding,
-  type Identity,
   LIST_MAX,
+  type ResponseHeader,
   type Status,
   type Traffic,
 } from "./responses.ts";
@@ -59,7 +59,7 @@ export class OwnResponses {
   readonly ledgers: Ledgers;
   readonly #rules = new RulesDigest();
   /** The counts of this process, oldest first; the last but one is at least RATE_MILLIS old. */
-  #samples: { readonly at: Millis; readonly counted: Totals }[];
+  #samples: { readonly at: Millis; readonly counted: LedgerTotals }[];
 
   constructor(
     private readonly source: EstateSource,
@@ -80,7 +80,7 @@ export class OwnResponses {
   }
 
   /** Brings our ledger up to date. Returns what this process has counted. */
-  count(): Totals {
+  count(): LedgerTotals {
     const { core, incidents } = this.source;
     core.regions.updateCounts();
     const sent = [...core.regions.usage.total.clusters];
@@ -96,7 +96,7 @@ export class OwnResponses {
     return counted;
   }
 
-  #identity(): Identity {
+  #header(): ResponseHeader {
     const { core } = this.source;
     const { options, home, visits } = core.tunnel;
     return {
@@ -113,7 +113,7 @@ export class OwnResponses {
     const { tunnel, regions } = this.source.core;
     this.count();
     return {
-      ...this.#identity(),
+      ...this.#header(),
       ledgers: this.ledgers.all.filter(({ region }) => region === regions.own),
       demands: [...tunnel.regions.keys()].flatMap((to) =>
         tunnel.demandsOf(to).map((each) => ({ to, ...each })),
@@ -127,7 +127,7 @@ export class OwnResponses {
     const { home, options } = core.tunnel;
     const counted = this.count();
     const before = this.#samples[0]!;
-    const ratesOf = (name: keyof Totals): Counts => {
+    const ratesOf = (name: keyof LedgerTotals): RegionCounts => {
       const rateOf = (bytes: number): number =>
         Math.round((1_000 * bytes) / Math.max(1, core.now() - before.at));
       const all = Object.entries(counted[name]);
@@ -197,7 +197,7 @@ export class OwnResponses {
       };
     });
     return {
-      ...this.#identity(),
+      ...this.#header(),
       enabled,
       seconds,
       links: links.map(({ cost, ...link }) => link),

@@ -4,7 +4,7 @@
 import { zstdCompressSync, zstdDecompressSync } from "node:zlib";
 import { loginFor } from "../accounts/passwords.ts";
 import { latin1TextOf } from "../lib/bytes.ts";
-import type { Millis } from "../lib/clock.ts";
+import { after, type Millis } from "../lib/clock.ts";
 import { printableName } from "../lib/printable.ts";
 import { text } from "../protocol/documents.ts";
 import { Op } from "../protocol/op.ts";
@@ -47,7 +47,7 @@ export function encodedResponse(response: object): Uint8Array {
   return zstdCompressSync(JSON.stringify(response));
 }
 
-export class Peer {
+export class EstatePeer {
   /** The name that the server at this address has last given; "" if it is not known. */
   name = "";
   /** The id of the tunnel that has last greeted; "" if a nats-server has, or nobody. */
@@ -93,15 +93,15 @@ export class Peer {
     const id = this.#nextId++;
     const askedAt = this.#now;
     const end = (reply: Reply): void => {
-      clearTimeout(timer);
+      cancelTimer();
       this.#open.delete(id);
       resolve(reply);
     };
-    const timer = setTimeout(() => {
+    const cancelTimer = after(this.destination.tunnel.host.world.clock, withinMillis, () => {
       end({ failure: `it does not answer within ${Math.round(withinMillis / 1_000)} s`, isSilent: true });
       // A socket that has lost its path would stay silent long after the peer is back.
       if (this.#session !== null && this.#session.lastActivity < askedAt) this.#redial();
-    }, withinMillis).unref();
+    });
     this.#open.set(id, { request, end });
     this.#usedAt = askedAt;
     if (this.#session !== null) this.#send(id);

@@ -17,7 +17,7 @@ import { type ProblemGroup, readGroup } from "../protocol/report.ts";
 import { countOf, listOf, textOf } from "../protocol/report-fields.ts";
 import type { ProblemSeverity } from "../status/problems/severity.ts";
 import type { Demand } from "../tunnel/rate-shares.ts";
-import { type Counts, type Ledger, nameOf, readCounts, readLedgers } from "./ledgers.ts";
+import { type Ledger, nameOf, type RegionCounts, readCounts, readLedgers } from "./ledgers.ts";
 
 /** Bounds of one response. */
 export const LIST_MAX = 256;
@@ -26,7 +26,7 @@ export const TRAFFIC_ROWS_MAX = 2_000;
 const PATTERN_LENGTH_MAX = 1_024;
 
 /** Every response begins with these fields. */
-export interface Identity {
+export interface ResponseHeader {
   /** The tunnel's server id. */
   readonly id: string;
   /** The name and address of its nats-server; of the tunnel itself if it has a host of its own. */
@@ -46,7 +46,7 @@ export interface RosterEntry {
 }
 
 /** The response to "figures", which the tunnels of a region exchange by themselves. */
-export interface Figures extends Identity {
+export interface Figures extends ResponseHeader {
   /** Its own ledger, and its copies of those of its region. */
   readonly ledgers: readonly Ledger[];
   /** One for each outbound connection. */
@@ -63,8 +63,8 @@ export interface Status extends Figures {
   readonly serverAgeMs: number;
   readonly deliveries: readonly Delivery[];
   /** Bytes per second on the wire: sent, and received from nats-servers without a tunnel. */
-  readonly sentRates: Counts;
-  readonly receivedRates: Counts;
+  readonly sentRates: RegionCounts;
+  readonly receivedRates: RegionCounts;
   /** The nats-servers that have dialed this tunnel, with their regions and the regions that they reach. */
   readonly dialers: readonly Dialer[];
   readonly findings: readonly Finding[];
@@ -83,14 +83,14 @@ export interface Finding extends ProblemGroup {
 }
 
 /** The response to "traffic". */
-export interface Traffic extends Identity {
+export interface Traffic extends ResponseHeader {
   readonly enabled: boolean;
   readonly seconds: number;
   readonly links: readonly LinkTraffic[];
   readonly rows: readonly TrafficRow[];
 }
 
-function readIdentity(value: unknown): Identity {
+function readHeader(value: unknown): ResponseHeader {
   const { id, name, address, routed, routedAgeMs, roster } = Object(value);
   return {
     ...{ id: nameOf(id), name: nameOf(name), address: nameOf(address) },
@@ -106,7 +106,7 @@ function readIdentity(value: unknown): Identity {
 export function readFigures(value: unknown, region: string): Figures {
   const { ledgers, demands, rules } = Object(value);
   return {
-    ...readIdentity(value),
+    ...readHeader(value),
     ledgers: readLedgers(ledgers).filter((ledger) => ledger.region === region),
     demands: each(demands, ({ to, bytesPerSecond, isWaiting }) => {
       return { to: nameOf(to), bytesPerSecond: countOf(bytesPerSecond), isWaiting: isWaiting === true };
@@ -163,7 +163,7 @@ function readDenied({ about, direction, messages, jobs, accounts }: Members): De
 export function readTraffic(value: unknown): Traffic {
   const { enabled, seconds, links, rows } = Object(value);
   return {
-    ...readIdentity(value),
+    ...readHeader(value),
     enabled: enabled === true,
     seconds: countOf(seconds),
     links: each(links, (link) => ({

@@ -2,18 +2,18 @@
 // come from the gateways' gossip and from the responses of their regions. So a server that has left its
 // cluster is still asked, and shown as missing.
 
-import type { Millis } from "../lib/clock.ts";
+import { after, type Millis } from "../lib/clock.ts";
 import { REGION_URL_MAX } from "../lib/limits.ts";
 import { listOf } from "../protocol/report-fields.ts";
 import { parseGatewayUrl, urlKey } from "../sessions/gateway/options.ts";
 import type { Destination } from "../tunnel/destination.ts";
 import type { Tunnel } from "../tunnel/tunnel.ts";
 import { nameOf } from "./ledgers.ts";
-import { Peer, type PlainServer, type Reply } from "./peer.ts";
-import type { Identity, RosterEntry } from "./responses.ts";
+import { EstatePeer, type PlainServer, type Reply } from "./peer.ts";
+import type { ResponseHeader, RosterEntry } from "./responses.ts";
 
 /** A server that gossip no longer names is forgotten after this time without a response. */
-export const FORGET_MILLIS: Millis = 900_000;
+const FORGET_MILLIS: Millis = 900_000;
 
 /** A peer has this time to answer, and the round trips of a new socket. */
 const RESPONSE_MILLIS: Millis = 3_000;
@@ -42,7 +42,7 @@ export type Member<T> = { readonly region: string; readonly name: string; readon
   | { readonly failure: string; readonly isSilent: boolean }
 );
 
-export interface Inquiry<T extends Identity> {
+export interface Inquiry<T extends ResponseHeader> {
   /** `tunnelId`: the tunnel that gets it directly; "" if it is relayed. */
   request(destination: Destination, tunnelId: string): object;
   read(value: unknown, region: string): T;
@@ -53,7 +53,7 @@ export interface Inquiry<T extends Identity> {
 }
 
 export class Roster {
-  readonly #peers = new Map<Destination, Peer[]>();
+  readonly #peers = new Map<Destination, EstatePeer[]>();
   readonly #searchedAt = new WeakMap<Destination, Millis>();
 
   constructor(
@@ -74,12 +74,12 @@ export class Roster {
       .map(({ address, name, aliveAt }) => ({ address, name, ageMs: Math.round(now - aliveAt) }));
   }
 
-  peersOf(destination: Destination): Peer[] {
+  peersOf(destination: Destination): EstatePeer[] {
     const peers = this.#peers.getOrInsert(destination, []);
     for (const url of destination.urls) {
       const known = peers.filter(({ address }) => address === urlKey(url));
       for (const peer of known) peer.url = url;
-      if (known.length === 0) peers.push(new Peer(destination, url, this.flush));
+      if (known.length === 0) peers.push(new EstatePeer(destination, url, this.flush));
     }
     return peers;
   }
@@ -90,7 +90,7 @@ export class Roster {
     for (const [destination, peers] of this.#peers) {
       const listed = new Set(destination.urls.map(urlKey));
       // An address that servers share has a peer for each of them.
-      const isKept = ({ address, name, aliveAt }: Peer, at: number): boolean => {
+      const isKept = ({ address, name, aliveAt }: EstatePeer, at: number): boolean => {
         const isFirst = peers.findIndex((peer) => peer.address === address && peer.name === name) === at;
         return listed.delete(address) || (isFirst && now - aliveAt < FORGET_MILLIS);
       };
@@ -108,19 +108,19 @@ export class Roster {
   }
 
   /** Asks all servers of a region, and returns them by name. It takes seconds if one does not answer. */
-  async ask<T extends Identity>(destination: Destination, inquiry: Inquiry<T>): Promise<Member<T>[]> {
+  async ask<T extends ResponseHeader>(destination: Destination, inquiry: Inquiry<T>): Promise<Member<T>[]> {
     const region = destination.name;
     const { own } = inquiry;
     const isHome = destination === this.tunnel.home;
-    const replies = new Map<Peer, Member<T>>();
-    const asked = new Set<Peer>();
+    const replies = new Map<EstatePeer, Member<T>>();
+    const asked = new Set<EstatePeer>();
     const askAll = async (): Promise<void> => {
       const peers = this.peersOf(destination).filter((peer) => !asked.has(peer));
       for (const peer of peers) asked.add(peer);
       const others = peers.filter(({ address, tunnelId }) => !isHome || !isOwn(own, address, tunnelId));
       await Promise.all(others.map(askOne));
     };
-    const askOne = async (peer: Peer): Promise<void> => {
+    const askOne = async (peer: EstatePeer): Promise<void> => {
       const askedAt = this.tunnel.host.now();
       const member = this.#memberOf(peer, await this.#reply(peer, inquiry), inquiry);
       replies.set(peer, member);
@@ -141,10 +141,10 @@ export class Roster {
 
   /** Behind a load balancer, the servers of a region have one address. It is dialed until all have
    *  answered. */
-  async #search<T extends Identity>(
+  async #search<T extends ResponseHeader>(
     destination: Destination,
     members: () => Member<T>[],
-    askOne: (peer: Peer) => Promise<void>,
+    askOne: (peer: EstatePeer) => Promise<void>,
   ): Promise<void> {
     const unseen = (): number => members().filter(({ address }) => address === "").length;
     const { announced } = destination;
@@ -153,7 +153,7 @@ export class Roster {
     for (let before = unseen(); before > 0; before = unseen()) {
       const length = Math.min(SHARED_DIALS * members().length, SHARED_DIALS_MAX);
       const dials = Array.from({ length }, (_, at) => {
-        return new Peer(destination, announced[at % announced.length]!, this.flush);
+        return new EstatePeer(destination, announced[at % announced.length]!, this.flush);
       });
       const known = new Set(members().flatMap((member) => ("failure" in member ? [] : member.name)));
       this.#searchedAt.set(destination, now + SEARCH_MILLIS);
@@ -177,14 +177,14 @@ export class Roster {
       if (url === null || ageMs >= FORGET_MILLIS) continue;
       const known = peers.find((each) => each.address === urlKey(url));
       if (known === undefined && peers.length >= REGION_URL_MAX) continue;
-      const peer = known ?? new Peer(destination, url, this.flush);
+      const peer = known ?? new EstatePeer(destination, url, this.flush);
       if (known === undefined) peers.push(peer);
       peer.name ||= name;
       peer.aliveAt = Math.max(peer.aliveAt, now - ageMs);
     }
   }
 
-  #memberOf<T extends Identity>(peer: Peer, reply: Reply, inquiry: Inquiry<T>): Member<T> {
+  #memberOf<T extends ResponseHeader>(peer: EstatePeer, reply: Reply, inquiry: Inquiry<T>): Member<T> {
     const region = peer.destination.name;
     const result = "response" in reply ? { response: inquiry.read(reply.response, region) } : reply;
     if (!("failure" in result)) {
@@ -197,7 +197,7 @@ export class Roster {
   /** Asks the peer directly. Gateways need no path between the servers of one region, nor to each address
    *  that a region announces. So if that fails or takes long, another tunnel is asked to relay the
    *  request. */
-  async #reply(peer: Peer, { request, isRoutine }: Inquiry<Identity>): Promise<Reply> {
+  async #reply(peer: EstatePeer, { request, isRoutine }: Inquiry<ResponseHeader>): Promise<Reply> {
     const { destination } = peer;
     const waysMillis = ROUND_TRIPS * this.#roundTripMillis(destination);
     const withinMillis = Math.min(RESPONSE_MILLIS + waysMillis, RESPONSE_MILLIS_MAX);
@@ -206,9 +206,9 @@ export class Roster {
     const direct = asking.then(withoutError);
     const isExpected = isExpectedAt(peer, this.tunnel.host.now());
     if (!isExpected || (isRoutine && Number.isFinite(peer.respondedAt))) return direct;
-    const late = Bun.sleep(withinMillis).then(() => null);
-    const early = await Promise.race([direct, Bun.sleep(DETOUR_MILLIS + waysMillis)]);
-    if (early !== undefined && !("failure" in early)) return early;
+    const late = this.#pause(withinMillis);
+    const early = await Promise.race([direct, this.#pause(DETOUR_MILLIS + waysMillis)]);
+    if (early !== null && !("failure" in early)) return early;
     const relayed = Promise.race([this.#relayed(peer, request(destination, "")), late]);
     const first = await Promise.race([direct, relayed]);
     if (first !== null && !("failure" in first)) return first;
@@ -217,7 +217,7 @@ export class Roster {
   }
 
   /** Returns null unless a tunnel has got a reply from the peer. */
-  async #relayed(peer: Peer, request: object): Promise<Reply | null> {
+  async #relayed(peer: EstatePeer, request: object): Promise<Reply | null> {
     const { home, regions } = this.tunnel;
     const places = peer.destination === home ? [...regions.values()] : [peer.destination];
     const relays = places
@@ -249,18 +249,22 @@ export class Roster {
     return peer.ask((tunnelId) => request(peer.destination, tunnelId), withinMillis, PLAIN_MILLIS.asked);
   }
 
+  #pause(millis: Millis): Promise<null> {
+    return new Promise((resolve) => after(this.tunnel.host.world.clock, millis, () => resolve(null)));
+  }
+
   #roundTripMillis({ name }: Destination): Millis {
     const connections = this.tunnel.connectionsOf(name, "outbound");
     return Math.max(0, ...connections.map(({ dialed }) => dialed!.keepalive.rttMillis));
   }
 }
 
-function isOwn(own: Identity, address: string, tunnelId: string): boolean {
+function isOwn(own: ResponseHeader, address: string, tunnelId: string): boolean {
   return tunnelId === "" ? address === own.address : tunnelId === own.id;
 }
 
 /** Whether a server should answer there. A configured URL alone may be out of date. */
-function isExpectedAt({ destination, address, aliveAt }: Peer, now: Millis): boolean {
+function isExpectedAt({ destination, address, aliveAt }: EstatePeer, now: Millis): boolean {
   const isListed = destination.tunnel.options.hop === null ? destination.urls : destination.announced;
   return now - aliveAt < FORGET_MILLIS || isListed.some((url) => urlKey(url) === address);
 }
@@ -272,10 +276,10 @@ function withoutError(reply: Reply): Reply {
 }
 
 /** Lists each server once, however many addresses lead to it, and adds those that are only known by name. */
-function distinct<T extends Identity>(
+function distinct<T extends ResponseHeader>(
   { name: region }: Destination,
   self: readonly Member<T>[],
-  replies: ReadonlyMap<Peer, Member<T>>,
+  replies: ReadonlyMap<EstatePeer, Member<T>>,
   now: Millis,
 ): Member<T>[] {
   const byName = new Map<string, Member<T>>();

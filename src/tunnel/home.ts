@@ -8,7 +8,7 @@ import { realUrlsIn } from "./addresses.ts";
 import { Destination } from "./destination.ts";
 
 /** A nats-server of our cluster, as its last INFO has described it. */
-export interface OwnServer {
+export interface HomeServer {
   readonly id: string;
   readonly name: string;
   readonly version: string;
@@ -21,7 +21,7 @@ export interface OwnServer {
 
 export class Home extends Destination {
   /** null until a server has greeted this tunnel. */
-  server: OwnServer | null = null;
+  server: HomeServer | null = null;
   /** The servers of this region at which this tunnel's rules do not hold. */
   withOtherRules: readonly string[] = [];
 

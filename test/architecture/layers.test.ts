@@ -20,7 +20,7 @@ const PACKAGES: Record<string, readonly string[]> = {
   "node:stream": ["net"],
   "node:net": ["demo", "net", "accounts"],
   "node:tls": ["net"],
-  "node:zlib": ["net", "wan"],
+  "node:zlib": ["estate", "net", "wan"],
   "node:util": ["lib", "cli", "config", "server", "tunnel", "sidecar", "net", "status", "appliance", "wan"],
   preact: ["dashboard"],
   "preact/hooks": ["dashboard"],

@@ -175,8 +175,8 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     what: "each connection of a tunnel gets the whole max_rate",
     file: "src/tunnel/rate-shares.ts",
-    from: "const equal = rateMax / outputs.length;",
-    to: "rateMax *= outputs.length;\n    const equal = rateMax / outputs.length;",
+    from: "const equal = regionRateMax / (outputs.length + others.length);",
+    to: "const equal = regionRateMax;",
     tests: ["test/interop/tunnel/restarts.test.ts", "max_rate"],
   },
   {
