@@ -15,7 +15,7 @@ import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import type { LeafSession } from "../sessions/leaf/session.ts";
 import type { RouteSession } from "../sessions/route/session.ts";
 import { Border } from "./delivery/border.ts";
-import { Delivery, type LocalSender } from "./delivery/delivery.ts";
+import { Deliverer, type LocalSender } from "./delivery/delivery.ts";
 import {
   type MessageView,
   type MessageViews,
@@ -57,7 +57,7 @@ export class Forwarder {
   readonly #mapper: SubjectMapper;
   readonly #noReceivers = new TargetSet();
   /** Delivers the current message. For a traced message it is replaced by one that records each target. */
-  delivery: Delivery;
+  delivery: Deliverer;
   readonly replyRouter: ReplyRouter;
   /** Dropped responses: for a cluster that is not connected, or for a leaf node that is gone. */
   lostResponses = 0;
@@ -77,7 +77,7 @@ export class Forwarder {
     this.#mapper = new SubjectMapper(host);
     const { fastPathMemory, generations } = host;
     // The slow path and the fast path share one random generator for choosing queue group members.
-    this.delivery = new Delivery(
+    this.delivery = new Deliverer(
       new SeededRandom(host.random.uint32(), fastPathMemory?.randomState),
       new MessageWriter(host),
       host.clashes,

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { connect } from "@nats-io/transport-node";
 import { parse } from "yaml";
 import { PRODUCT_VERSION } from "../../src/lib/version.ts";
-import type { Statusz } from "../../src/monitoring-api/shapes/statusz.ts";
+import type { Estatez } from "../../src/monitoring-api/shapes/estatez.ts";
 import { ROOT } from "../architecture/sources.ts";
 import { isthmus } from "../lab/admin.ts";
 import { ISTHMUS_COMMAND, startWithFile } from "../lab/member.ts";
@@ -92,8 +92,8 @@ testUnless(
       await first.kill();
       await start("tunnel", tunnel, ISTHMUS_COMMAND, ...port);
       await allReach(...clients);
-      const status: Statusz = JSON.parse((await isthmus("status", "--json", ...admin)).out);
-      expect(status.regions[1]).toMatchObject({ name: "west", connections: { outbound: 1, inbound: 1 } });
+      const { links }: Estatez = JSON.parse((await isthmus("status", "--json", ...admin)).out);
+      expect(links[0]).toMatchObject({ to: "west", state: "in time" });
     } finally {
       await Promise.all(clients.map((client) => client.close()));
     }

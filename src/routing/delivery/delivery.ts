@@ -40,7 +40,7 @@ export type LocalSender = ClientSession | LeafSession | RouteSession;
 const NAMES_BYTES = 128;
 const NOTHING = new Uint8Array(0);
 
-export class Delivery {
+export class Deliverer {
   /** The client that #toQueueGroup() chose last; null if it chose another server or a client of another
    *  account. */
   #chosen: ClientSession | null = null;

@@ -4,7 +4,7 @@ import { textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
-import { Delivery } from "../delivery/delivery.ts";
+import { Deliverer } from "../delivery/delivery.ts";
 import type { RoutingHost } from "../receivers/host.ts";
 import type { Sender } from "../receivers/targets.ts";
 import { Trace } from "./trace.ts";
@@ -16,7 +16,7 @@ export interface TracePublisher {
 }
 
 /** Delivers the current message; with a null `delivery`, the message is not traced. */
-type Deliver = (delivery: Delivery | null) => void;
+type Deliver = (delivery: Deliverer | null) => void;
 
 export class Tracer {
   constructor(private readonly host: RoutingHost & { readonly system: TracePublisher }) {}
@@ -34,7 +34,7 @@ export class Tracer {
       queueName: (queue: number) => host.queues.text(queue),
       subscriptionSubject: (subscription: Subscription) => textOf(host.subscriptions.subject(subscription)),
     };
-    deliver(new Delivery(host.random, new TraceWriter(trace, names, host), host.clashes));
+    deliver(new Deliverer(host.random, new TraceWriter(trace, names, host), host.clashes));
     host.system.traced(trace);
   }
 }

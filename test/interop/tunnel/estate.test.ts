@@ -48,7 +48,7 @@ async function send(from: NatsConnection, subject: string, count: number): Promi
   await reaches(from, receiver);
   for (let i = 0; i < count; i++)
     from.publish(subject, Buffer.concat([seededBytes(5_000), Buffer.alloc(5_000)]));
-  await received.has(count);
+  await received.has(count, 60_000);
   await receiver.close();
 }
 

@@ -85,7 +85,7 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "tunnels beside their nats-server
     const { sent } = (await monitor<Statusz>(tunnel, "statusz")).regions[1]!;
     expect(sent!.saved_bytes).toBeGreaterThan(5 * sent!.wire_bytes);
     await untilNoProblem(cluster.tunnels());
-    expect((await commandAt(tunnel, "status")).out).toContain("east-1 to west");
+    expect((await commandAt(tunnel, "status")).out).toMatch(/^east → west +in time/m);
   });
 
   test.each([

@@ -71,8 +71,8 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus() ?? whyNoCertificates(), "prob
       return code === 0 && out;
     };
     const out = await until("status finds no problem", healthy, WAIT_MILLIS);
-    expect(out).toMatch(/^west +idle +0 out, 0 in /m);
-    expect(out).toMatch(/^tunnel gw-\d.east: no connection of this cluster passes it$/m);
+    expect(out).toContain("east: tunnels: gw-1.east, gw-2.east, gw-3.east");
+    expect((await commandAt(idle, "status", "--server", idle.name)).out).toContain("used by no nats-server");
     expect((await commandAt(idle, "healthcheck", "--ready")).code).toBe(0);
     await scrape("healthy", cluster.tunnels());
   });

@@ -4,7 +4,13 @@ import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { NatsConnection } from "@nats-io/transport-node";
 import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
 import { type JsonObject, type Member, whyAbsent, whyNoIsthmus } from "../../lab/member.ts";
-import { commandAt, untilNoProblem, untilProblem, untilStatus } from "../../lab/monitoring/commands.ts";
+import {
+  commandAt,
+  untilEstate,
+  untilNoProblem,
+  untilProblem,
+  untilStatus,
+} from "../../lab/monitoring/commands.ts";
 import { countedAt, metricsAt, monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { seededBytes } from "../../lab/seed.ts";
@@ -63,11 +69,17 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 
   test("status shows the regions, the nats-servers and the saved bytes", async () => {
-    await untilStatus(east, "west has reported", ({ regions }) => regions[1]!.report !== undefined);
+    await untilEstate(
+      east,
+      "all is well",
+      ({ problems, regions }) => problems.length === 0 && regions[1]!.servers[0]!.state === "tunnel",
+    );
     const { code, out } = await commandAt(east, "status");
-    expect(out).toStartWith("no problems, as seen by");
-    expect(out).toMatch(/^west +up .* 2 out, 2 in +[\d.]+ kB +\d\d % +0$/m);
-    expect(out).toContain("tunnel gw-1.east: east-1, east-2 to west");
+    expect(out).toStartWith("no problems in 2 regions");
+    expect(out).toMatch(/^east → west +in time .* [\d.]+ kB +\d\d % +0$/m);
+    expect((await commandAt(west, "status", "--server", "gw-1.east")).out).toContain(
+      "used by east-1, east-2",
+    );
     expect(code).toBe(0);
     expect(east.log).toMatch(/Tunnel for the nats-servers at \S+, \S+, with system account "SYS"/);
   });
@@ -150,10 +162,12 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
         reason: "it sends more than the link to west takes, mostly its clients' messages",
       });
       await untilProblem(east, "link too slow");
-      expect(await untilProblem(west, "link too slow")).toMatchObject({
-        reported: true,
-        servers: ["gw-1.east"],
-      });
+      const slow = { kind: "link too slow", reported: true, servers: ["gw-1.east"] };
+      await untilEstate(
+        west,
+        "losses of east",
+        ({ problems, losses }) => losses !== undefined && problems.some((each) => Bun.deepMatch(slow, each)),
+      );
       const { code, out } = await commandAt(east, "status", "--all");
       expect(out).toMatch(/^lost .* ago between east and west: [\d,]+ messages? of APP\s+\(max_age\)/m);
       expect([code, out]).toEqual([
@@ -174,7 +188,8 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
     await reaches(senders[0]!, receiver);
     for (const { unsubscribe } of subscriptions) unsubscribe();
     expect(await untilProblem(east, "jobs denied")).toMatchObject({ accounts: ["APP"], about: "west" });
-    const { out } = await commandAt(east, "status");
+    await untilEstate(east, "all are counted", ({ denied }) => denied?.[0]?.jobs === 7);
+    const { out } = await commandAt(east, "status", "--all");
     expect(out).toContain("denied: 7 messages of APP to west, 7 of them for queue groups");
     await reaches(senders[0]!, receiver);
     expect(await countedAt([east], /^isthmus_gateway_account_refused_interest_total.*"APP"/)).toBeGreaterThan(
