@@ -29,7 +29,8 @@ const UNIT_LANES = 2;
 const REAL_LANES = 4;
 
 /** These run alone, because they load both cores while they compare times or boot machines. */
-const ALONE = /^test\/(?:interop\/(?:attacks\/exhaustion|tunnel\/unauthenticated)\.|kubernetes\/|systemd\/)/;
+const ALONE =
+  /^test\/(?:dashboard\/estate-size\.|interop\/(?:attacks\/exhaustion|tunnel\/unauthenticated)\.|kubernetes\/|systemd\/)/;
 
 /** A job that takes longer hangs. The timeout of a test cannot end an endless loop. */
 const JOB_MILLIS = 30 * 60_000;

@@ -2,9 +2,10 @@
 
 import type { JSX } from "preact";
 import { useEffect, useErrorBoundary, useRef, useState } from "preact/hooks";
-import { count, duration, millisOf } from "../monitoring-api/format.ts";
+import { count, duration, millisOf, timeOf } from "../monitoring-api/format.ts";
 import { ClientsPage } from "./clients.tsx";
 import { clock } from "./clock.ts";
+import { EstatePage } from "./estate-page.tsx";
 import { hrefOf, useLive, useRoute } from "./hooks.ts";
 import { ExplainPage, InterestPage } from "./interest.tsx";
 import { LeafsPage } from "./leafs.tsx";
@@ -35,13 +36,16 @@ const TABS: readonly Tab[] = [
 
 /** The tabs for a tunnel, which has no leaf nodes or clients, and stores no interest. */
 const TUNNEL_TABS: readonly Tab[] = [
-  ...TABS.slice(0, 4),
+  { id: "estate", title: "Estate", page: EstatePage },
+  { id: "traffic", title: "Traffic", page: TrafficPage },
+  { id: "links", title: "This tunnel", page: LinksPage },
+  { id: "timeline", title: "Timeline", page: TimelinePage },
   { id: "explain", title: "Explain", page: ExplainPage },
 ];
 
 export function App(): JSX.Element {
   const [first, ...path] = useRoute();
-  const isTunnel = useLive().picture?.status.tunnel !== undefined;
+  const { isTunnel } = useLive();
   const tabs = isTunnel ? TUNNEL_TABS : TABS;
   const tab = tabs.find(({ id }) => id === first) ?? tabs[0]!;
   return (
@@ -53,15 +57,17 @@ export function App(): JSX.Element {
       <Tabs tabs={tabs} shown={tab} />
       <main>
         <Trouble />
-        <Problems />
-        <Losses />
+        <div class="findings">
+          <Problems />
+          <Losses />
+        </div>
         <div id="content" role="tabpanel" tabIndex={-1} aria-labelledby={`tab-${tab.id}`}>
           <Content key={tab.id} tab={tab} path={path} />
         </div>
       </main>
       <footer>
         <a href="../">All endpoints</a>
-        <span>Updated every two seconds while this page is visible. Read-only.</span>
+        <span>Updated every {isTunnel ? "few" : "two"} seconds while this page is visible. Read-only.</span>
       </footer>
     </>
   );
@@ -174,13 +180,14 @@ function Tabs({ tabs, shown }: { tabs: readonly Tab[]; shown: Tab }): JSX.Elemen
 }
 
 function Trouble(): JSX.Element {
-  const { error, picture } = useLive();
+  const { error, findings } = useLive();
   return (
     <div role="alert">
       {error !== "" && (
         <p class="trouble">
           <StateIcon state="down" />
-          {picture === null ? "No data" : `The data is from ${clock(picture.now, Date.now())}`}: {error}.
+          {findings === null ? "No data" : `The data is from ${clock(timeOf(findings.now), Date.now())}`}:{" "}
+          {error}.
         </p>
       )}
     </div>

@@ -3,6 +3,7 @@
 import { timeOf } from "../monitoring-api/format.ts";
 import { type LinkSummary, linksOf } from "../monitoring-api/links.ts";
 import { routeLinks } from "../monitoring-api/routes.ts";
+import type { Estatez } from "../monitoring-api/shapes/estatez.ts";
 import type { Gatewayz, OwnRegion } from "../monitoring-api/shapes/gatewayz.ts";
 import type { Historyz } from "../monitoring-api/shapes/history.ts";
 import type { Leafz } from "../monitoring-api/shapes/leafz.ts";
@@ -12,6 +13,9 @@ import type { Statusz } from "../monitoring-api/shapes/statusz.ts";
 import { ask, type Params, urlOf } from "./api.ts";
 
 export const POLL_MILLIS = 2_000;
+
+/** The least time between two polls of the estate, for each of which a tunnel asks all other servers. */
+export const ESTATE_POLL_MILLIS = 5_000;
 
 /** A failed poll is reported only if the data is older than this, because a busy server refuses a poll now
  *  and then. */
@@ -37,14 +41,34 @@ export interface Picture {
 
 export class Live {
   picture: Picture | null = null;
-  /** Why there is no current data; "" if there is. */
-  error = "";
+  /** Only a tunnel has it; null before the first response. */
+  estate: Estatez | null = null;
+  /** The price of a gigabyte that the user has entered; "": the configured one. */
+  price = "";
+  #pictureError = "";
+  #estateError = "";
+  #estateAskedAt = Number.NEGATIVE_INFINITY;
+  #isAskingEstate = false;
   #readAt = Number.NEGATIVE_INFINITY;
   isPaused = false;
   readonly #listeners = new Set<() => void>();
   /** Id of the leaf node shown on the links page, which may not be among the busiest. */
   #leaf: number | null = null;
   #isReading = false;
+
+  get isTunnel(): boolean {
+    return this.picture?.status.tunnel !== undefined;
+  }
+
+  /** Why there is no current data; "" if there is. */
+  get error(): string {
+    return this.#pictureError || this.#estateError;
+  }
+
+  /** The problems and losses to show: on a tunnel those of the estate, once it is known. */
+  get findings(): Estatez | Statusz | null {
+    return this.estate ?? this.picture?.status ?? null;
+  }
 
   /** Polls immediately and then at a fixed rate, except while the page is hidden. */
   start(): void {
@@ -72,12 +96,20 @@ export class Live {
     this.#tick();
   }
 
+  setPrice(price: string): void {
+    if (this.price === price) return;
+    this.price = price;
+    this.#estateAskedAt = Number.NEGATIVE_INFINITY;
+    void this.#readEstate();
+  }
+
   #tick(): void {
     if (document.hidden || this.isPaused || this.#isReading) return;
     this.#isReading = true;
     void this.#read().finally(() => {
       this.#isReading = false;
       this.#changed();
+      void this.#readEstate();
     });
   }
 
@@ -101,11 +133,27 @@ export class Live {
       const links = [...linksOf(gatewayz, shown), ...routeLinks(routez)];
       const now = timeOf(varz.now) ?? Date.now();
       this.picture = { varz, status, history, links, region: gatewayz.region, leafz: shown, now };
-      this.error = "";
+      this.#pictureError = "";
       this.#readAt = performance.now();
     } catch (error) {
-      if (performance.now() - this.#readAt > FRESH_MILLIS) this.error = (error as Error).message;
+      if (performance.now() - this.#readAt > FRESH_MILLIS) this.#pictureError = (error as Error).message;
     }
+  }
+
+  /** Runs apart from the other polls, because it takes seconds if a server is silent. */
+  async #readEstate(): Promise<void> {
+    const isDue = performance.now() - this.#estateAskedAt >= ESTATE_POLL_MILLIS;
+    if (!this.isTunnel || !isDue || document.hidden || this.#isAskingEstate) return;
+    this.#isAskingEstate = true;
+    this.#estateAskedAt = performance.now();
+    try {
+      this.estate = await ask<Estatez>(urlOf("estatez", { price: this.price }));
+      this.#estateError = "";
+    } catch (error) {
+      this.#estateError = (error as Error).message;
+    }
+    this.#isAskingEstate = false;
+    this.#changed();
   }
 
   #changed(): void {

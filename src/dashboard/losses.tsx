@@ -5,11 +5,12 @@ import { lossLine } from "../monitoring-api/losses.ts";
 import { useLive } from "./hooks.ts";
 import { StateIcon } from "./state.tsx";
 
-/** Maximum number of losses shown here; the timeline has all of them. */
+/** Maximum number of losses shown here. */
 const SHOWN_MAX = 3;
 
 export function Losses(): JSX.Element | null {
-  const { losses = [], now = "" } = useLive().picture?.status ?? {};
+  const { findings, isTunnel } = useLive();
+  const { losses = [], now = "" } = findings ?? {};
   if (losses.length === 0) return null;
   const more = losses.length - SHOWN_MAX;
   return (
@@ -19,7 +20,12 @@ export function Losses(): JSX.Element | null {
           <StateIcon state="degraded" />
           <p>
             <strong>Lost</strong> <bdi>{lossLine(loss, now)}</bdi>
-            {i === SHOWN_MAX - 1 && more > 0 && <span class="quiet"> · {more} more in the timeline</span>}
+            {i === SHOWN_MAX - 1 && more > 0 && (
+              <span class="quiet">
+                {" "}
+                · {more} more in {isTunnel ? "/estatez" : "the timeline"}
+              </span>
+            )}
           </p>
         </li>
       ))}

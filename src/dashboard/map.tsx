@@ -1,24 +1,15 @@
 // The map: this server beside its cluster, other regions above, leaf nodes below, with message rates.
 
 import type { JSX } from "preact";
-import {
-  bytes,
-  bytesPerSecond,
-  count,
-  duration,
-  many,
-  perSecond,
-  savedText,
-} from "../monitoring-api/format.ts";
+import { bytes, bytesPerSecond, count, duration, many, perSecond } from "../monitoring-api/format.ts";
 import { isAccepted, LINK_KINDS } from "../monitoring-api/links.ts";
 import { lossSummary } from "../monitoring-api/losses.ts";
 import { regionLinks } from "../monitoring-api/regions.ts";
 import type { Historyz } from "../monitoring-api/shapes/history.ts";
 import type { ListedServer } from "../monitoring-api/shapes/servers.ts";
-import type { Statusz } from "../monitoring-api/shapes/statusz.ts";
-import { sumOfSent } from "../monitoring-api/usage.ts";
 import { type Card, cardsOf, cardsOnMap } from "./cards.ts";
 import { clusterOf } from "./clusters.ts";
+import { Figure } from "./figure.tsx";
 import { HistoryCharts } from "./history.tsx";
 import { hrefOf, useLive } from "./hooks.ts";
 import { LinkTable } from "./link-table.tsx";
@@ -29,7 +20,6 @@ import { Centre, RegionServers } from "./region.tsx";
 import { OtherClusters, ServersLine, useServers } from "./servers.tsx";
 import { Spark } from "./spark.tsx";
 import { Name, StateBadge } from "./state.tsx";
-import { TunneledPanel } from "./tunnel.tsx";
 
 /** Maximum number of cards in the grid; the links page lists the others. */
 const CARDS_MAX = 60;
@@ -47,7 +37,7 @@ export function MapPage(): JSX.Element {
     clusters.get((kind === "route" ? home : link!.cluster) ?? "") ?? [];
   const shownLeafs = all.flatMap((card) => card.links).filter(isAccepted).length;
   const hiddenLeafs = picture.leafz.leafnodes - shownLeafs;
-  const places = placesOf(all, status.tunnel === undefined ? region?.servers.length : 1);
+  const places = placesOf(all, region?.servers.length);
   const cards = places?.cards ?? worstFirst(all).slice(0, CARDS_MAX).map(unplaced);
   return (
     <>
@@ -85,9 +75,6 @@ export function MapPage(): JSX.Element {
             <HistoryCharts name="total" sum="in all" />
           )}
           <OtherClusters clusters={[...clusters].filter(([name]) => !linked.has(name))} />
-          {status.tunnel !== undefined && (
-            <TunneledPanel connections={links.flatMap(({ tunneled = [] }) => tunneled)} />
-          )}
           {links.length > 0 ? (
             <LinkTable cards={peers} history={history} />
           ) : (
@@ -117,7 +104,6 @@ function Figures({ picture }: { picture: Picture }): JSX.Element {
   const { accounts = 0, accounts_up = 0 } = own?.report ?? {};
   const peers =
     accounts > 0 ? `${accounts_up} of ${many(accounts, "account")}` : many(leafz.leafnodes, "leaf node");
-  const passing = links.flatMap(({ tunneled = [] }) => tunneled).length;
   const suppressed = regionLinks(links, picture.region).reduce((sum, link) => sum + link.suppressed, 0);
   const pending = links.reduce((sum, link) => sum + link.pendingBytes, 0);
   return (
@@ -134,56 +120,17 @@ function Figures({ picture }: { picture: Picture }): JSX.Element {
       />
       <Figure
         name="Regions connected"
-        text={`${regions.filter(({ link }) => link === "up" || link === "idle").length} of ${regions.length}`}
-        more={status.tunnel === undefined ? peers : `${many(passing, "connection")} of nats-servers`}
+        text={`${regions.filter(({ link }) => link === "up").length} of ${regions.length}`}
+        more={peers}
       />
-      {status.tunnel === undefined ? (
-        <>
-          <Figure
-            name="Clients"
-            text={count(varz.connections)}
-            more={many(varz.subscriptions, "subscription")}
-          />
-          <Figure name="Suppressed" text={count(suppressed)} more="no interest at the receiver" />
-        </>
-      ) : (
-        <TunnelFigures status={status} />
-      )}
+      <Figure name="Clients" text={count(varz.connections)} more={many(varz.subscriptions, "subscription")} />
+      <Figure name="Suppressed" text={count(suppressed)} more="no interest at the receiver" />
       <Figure
         name="Send buffer"
         text={bytes(pending)}
         more={lossSummary(status.losses) || "no loss recorded in the last hour"}
       />
     </dl>
-  );
-}
-
-function TunnelFigures({ status: { regions, denied = [] } }: { status: Statusz }): JSX.Element {
-  const sent = sumOfSent(regions.map((region) => region.sent));
-  const [messages, jobs] = (["messages", "jobs"] as const).map((key) =>
-    denied.reduce((sum, each) => sum + each[key], 0),
-  );
-  return (
-    <>
-      <Figure
-        name="Saved"
-        text={bytes(Math.max(0, sent.saved_bytes))}
-        more={`${savedText(sent) || "0 %"} by compression`}
-      />
-      <Figure name="Denied by rule" text={count(messages!)} more={`${count(jobs!)} for queue groups`} />
-    </>
-  );
-}
-
-function Figure({ name, text, more }: { name: string; text: string; more: string }): JSX.Element {
-  return (
-    <div>
-      <dt>{name}</dt>
-      <dd>
-        <strong>{text}</strong>
-        <span>{more}</span>
-      </dd>
-    </div>
   );
 }
 

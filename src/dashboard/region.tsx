@@ -8,18 +8,8 @@ import type { OwnRegion } from "../monitoring-api/shapes/gatewayz.ts";
 import type { RegionReport } from "../monitoring-api/shapes/statusz.ts";
 import type { Picture } from "./live.ts";
 import { Name, StateIcon } from "./state.tsx";
-import { OwnTunnel } from "./tunnel.tsx";
 
-export function Centre({ picture: { varz, region, links, now, status } }: { picture: Picture }): JSX.Element {
-  if (status.tunnel !== undefined) {
-    return (
-      <div class="centre">
-        <span class="kind">Tunnel of this region</span>
-        <Name text={status.regions[0]!.name} />
-        <OwnTunnel name={status.server_name} dialers={status.tunnel.dialers} />
-      </div>
-    );
-  }
+export function Centre({ picture: { varz, region, links, now } }: { picture: Picture }): JSX.Element {
   return (
     <div class="centre">
       <span class="kind">{region === undefined ? "This server" : "This region"}</span>

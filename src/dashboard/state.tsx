@@ -3,8 +3,9 @@
 import type { JSX } from "preact";
 import { LINK_STATES, type LinkHealth } from "../monitoring-api/links.ts";
 
-/** degraded: it works, with a problem. changed: an event that is neither good nor bad. */
-export type ShownState = LinkHealth | "degraded" | "changed";
+/** degraded: it works, with a problem. changed: an event that is neither good nor bad. missing: a server
+ *  that does not answer. */
+export type ShownState = LinkHealth | "degraded" | "changed" | "missing";
 
 const SHAPES: Readonly<Record<ShownState, JSX.Element>> = {
   degraded: (
@@ -31,6 +32,12 @@ const SHAPES: Readonly<Record<ShownState, JSX.Element>> = {
     <>
       <rect x="1" y="1" width="14" height="14" rx="3" class="fill" />
       <path d="M5 5l6 6M11 5l-6 6" class="cut" />
+    </>
+  ),
+  missing: (
+    <>
+      <circle cx="8" cy="8" r="7" class="fill" />
+      <path d="M5.8 6a2.2 2.2 0 1 1 2.2 2.4M8 12v.1" class="cut" />
     </>
   ),
   standby: (

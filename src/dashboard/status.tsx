@@ -1,7 +1,8 @@
-// /statusz as `isthmus status` shows it: a summary for the header, then the problems and the notices.
+// /statusz or /estatez as `isthmus status` shows it: a summary for the header, then problems and notices.
 
 import type { JSX } from "preact";
 import { lossSummary } from "../monitoring-api/losses.ts";
+import type { Estatez } from "../monitoring-api/shapes/estatez.ts";
 import type { RegionProblem, Statusz } from "../monitoring-api/shapes/statusz.ts";
 import { accountsText, ageText, findingsText, unreportedRegions } from "../monitoring-api/status.ts";
 import { useLive } from "./hooks.ts";
@@ -18,14 +19,21 @@ export function Summary(): JSX.Element {
   );
 }
 
-function summaryOf({ picture, error }: Live): [ShownState, string] {
+function summaryOf({ findings, estate, isTunnel, error }: Live): [ShownState, string] {
   if (error !== "") return ["down", "State unknown"];
-  if (picture === null) return ["off", "Loading"];
-  const { problems, regions, losses } = picture.status;
+  if (findings === null || (isTunnel && estate === null)) return ["off", "Loading"];
+  const { problems, losses } = findings;
   if (problems.length === 0 && losses !== undefined)
-    return ["degraded", `${findingsText(picture.status, "No problems")} now, ${lossSummary(losses)}`];
-  const none = regions.every(({ report }) => report !== undefined) ? "No problems" : "No known problems";
-  return [problems.length > 0 ? worstOf(problems) : "up", findingsText(picture.status, none)];
+    return ["degraded", `${findingsText(findings, "No problems")} now, ${lossSummary(losses)}`];
+  const none = isAllKnown(findings) ? "No problems" : "No known problems";
+  return [problems.length > 0 ? worstOf(problems) : "up", findingsText(findings, none)];
+}
+
+function isAllKnown(findings: Estatez | Statusz): boolean {
+  if (!("links" in findings)) return findings.regions.every(({ report }) => report !== undefined);
+  return findings.regions.every(
+    ({ servers }) => servers.length > 0 && servers.every(({ state }) => state === "tunnel"),
+  );
 }
 
 function worstOf(problems: readonly RegionProblem[]): ShownState {
@@ -33,9 +41,9 @@ function worstOf(problems: readonly RegionProblem[]): ShownState {
 }
 
 export function Problems(): JSX.Element | null {
-  const { picture } = useLive();
-  if (picture === null) return null;
-  const { status, now } = picture;
+  const { picture, findings: status, isTunnel } = useLive();
+  if (picture === null || status === null) return null;
+  const { now } = picture;
   return (
     <>
       {status.problems.length > 0 && (
@@ -54,7 +62,7 @@ export function Problems(): JSX.Element | null {
           ))}
         </ul>
       )}
-      <Unknown status={status} />
+      {!isTunnel && <Unknown status={picture.status} />}
     </>
   );
 }

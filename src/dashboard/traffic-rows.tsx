@@ -2,7 +2,7 @@
 
 import type { JSX } from "preact";
 import { bytes, count, many } from "../monitoring-api/format.ts";
-import type { TrafficRow, Trafficz, Verdict } from "../monitoring-api/shapes/trafficz.ts";
+import type { TrafficRow, Verdict } from "../monitoring-api/shapes/trafficz.ts";
 import {
   costText,
   isRemainder,
@@ -11,8 +11,8 @@ import {
   shareText,
   subjectKeyOf,
 } from "../monitoring-api/traffic.ts";
-import { type Params, urlOf } from "./api.ts";
-import { useAsked, usePage } from "./hooks.ts";
+import type { Params } from "./api.ts";
+import { usePage, useTraffic } from "./hooks.ts";
 import { Name } from "./state.tsx";
 import { type Column, Pager, Table } from "./table.tsx";
 
@@ -37,9 +37,7 @@ export interface TrafficRowsProps {
 export function TrafficRows({ selection, isBrief, onSort, onAccount }: TrafficRowsProps): JSX.Element {
   const { verdict, sort } = selection;
   const page = usePage(isBrief ? BRIEF_LIMIT : LIMIT, selection, isBrief);
-  const { answer, error } = useAsked<Trafficz>(
-    urlOf("trafficz", { ...selection, limit: page.offset + page.limit }),
-  );
+  const { answer, error } = useTraffic({ ...selection, limit: page.offset + page.limit });
   const total = answer?.totals[verdict];
   const hasCost = answer?.links.some(({ cost }) => cost !== undefined) === true;
   return (

@@ -2,7 +2,7 @@
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { duration } from "../monitoring-api/format.ts";
+import { duration, many } from "../monitoring-api/format.ts";
 import { type RegionLink, regionLinks } from "../monitoring-api/regions.ts";
 import {
   DIRECTIONS,
@@ -18,8 +18,7 @@ import {
   periodText,
   uncountedText,
 } from "../monitoring-api/traffic.ts";
-import { urlOf } from "./api.ts";
-import { hrefOf, useAsked, useLive, useResting } from "./hooks.ts";
+import { hrefOf, useLive, useResting, useTraffic } from "./hooks.ts";
 import { Name, StateBadge } from "./state.tsx";
 import { Choice, type Column, Field, Table } from "./table.tsx";
 import { TrafficRows } from "./traffic-rows.tsx";
@@ -27,28 +26,44 @@ import { TrafficRows } from "./traffic-rows.tsx";
 /** Dropped and denied messages come first, so that the larger list of sent messages does not hide them. */
 const PANELS = ["dropped", "denied", "sent"] as const;
 
-export function TrafficPage({ path: [region = ""] }: { path: readonly string[] }): JSX.Element {
-  const { picture } = useLive();
+/** `path`: a region and, on a tunnel, the one server whose traffic is shown. */
+export function TrafficPage({ path: [region = "", server = ""] }: { path: readonly string[] }): JSX.Element {
+  const { picture, estate, isTunnel } = useLive();
   const [period, setPeriod] = useState("minute");
   const [direction, setDirection] = useState("");
   const [account, setAccount] = useState("");
   const [verdict, setVerdict] = useState("");
   const [sort, setSort] = useState("bytes");
-  const selection = { period, region, direction, account: useResting(account.trim()) };
-  const { answer, error } = useAsked<Trafficz>(urlOf("trafficz", { ...selection, limit: 1 }));
-  const regions = picture === null ? [] : regionLinks(picture.links, picture.region);
-  const names = new Set([...regions.map(({ name }) => name), region]);
+  const selection = { period, region, server, direction, account: useResting(account.trim()) };
+  const { answer, error } = useTraffic({ ...selection, limit: 1 });
+  const regions = picture === null || isTunnel ? [] : regionLinks(picture.links, picture.region);
+  const names = new Set([...(estate?.regions ?? regions).map(({ name }) => name), region]);
+  const tunnels = estate?.regions.flatMap(({ servers }) => servers.filter(({ state }) => state === "tunnel"));
+  const servers = new Set([...(tunnels ?? []).map(({ name }) => name), server]);
   const panels = PANELS.filter((each) =>
     verdict === "" ? each === "sent" || (answer?.totals[each].rows ?? 0) > 0 : each === verdict,
   );
-  const openRegion = (name: string): void => {
-    location.hash = hrefOf("traffic", name);
+  const open = (...path: readonly string[]): void => {
+    location.hash = hrefOf("traffic", ...path.slice(0, path[1] === "" ? 1 : 2));
   };
   return (
     <div class="traffic">
       <h2 class="visually-hidden">Traffic</h2>
       <div class="bar">
-        <Choice label="Region" value={region} choices={allOr([...names])} onValue={openRegion} />
+        {isTunnel && (
+          <Choice
+            label="Server"
+            value={server}
+            choices={allOr([...servers])}
+            onValue={(name) => open(region, name)}
+          />
+        )}
+        <Choice
+          label="Region"
+          value={region}
+          choices={allOr([...names])}
+          onValue={(name) => open(name, server)}
+        />
         <Choice
           label="Period"
           value={period}
@@ -104,7 +119,8 @@ function Totals({ found, link }: { found: Trafficz | null; link: RegionLink | un
         )}
         {found?.enabled === true && (
           <span class="quiet period">
-            All accounts in {periodText(found)} at <bdi>{found.server_name}</bdi>
+            All accounts in {periodText(found)} at{" "}
+            <bdi>{found.tunnels === undefined ? found.server_name : many(found.tunnels, "tunnel")}</bdi>
           </span>
         )}
       </div>

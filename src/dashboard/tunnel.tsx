@@ -1,24 +1,10 @@
-// Views that only a tunnel has: the nats-servers that use it, and their connections.
+// The connections of nats-servers that pass this tunnel on one link.
 
 import type { JSX } from "preact";
 import { bytes, count, duration, millisOf } from "../monitoring-api/format.ts";
 import type { TunneledConnection } from "../monitoring-api/shapes/gatewayz.ts";
-import type { Statusz } from "../monitoring-api/shapes/statusz.ts";
-import { Name, StateIcon } from "./state.tsx";
+import { Name } from "./state.tsx";
 import { type Column, Table } from "./table.tsx";
-
-/** This tunnel, with the nats-servers of our cluster that dial it. */
-export function OwnTunnel({ name, dialers }: { name: string } & NonNullable<Statusz["tunnel"]>): JSX.Element {
-  return (
-    <ul class="members" aria-label="This tunnel">
-      <li class="member">
-        <StateIcon state="up" />
-        <Name text={name} />
-        <bdi class="role">{[...new Set(Object.values(dialers).flat())].join(", ") || "idle"}</bdi>
-      </li>
-    </ul>
-  );
-}
 
 const figure = (title: string, cell: (row: TunneledConnection) => string): Column<TunneledConnection> => ({
   title,

@@ -8,6 +8,7 @@ import type { Gatewayz } from "../../src/monitoring-api/shapes/gatewayz.ts";
 import {
   describeInBrowser,
   launchBrowser,
+  lowContrasts,
   openPage,
   PHONE,
   tooWide,
@@ -228,9 +229,7 @@ describeInBrowser("the page", () => {
     for (const colorScheme of ["light", "dark"] as const) {
       const { page } = await openPage(browser, serve(peopled()), { colorScheme });
       await page.locator(".card").first().waitFor();
-      const contrasts = (await page.evaluate(CONTRASTS)) as [string, number][];
-      expect(contrasts.length).toBeGreaterThan(20);
-      expect(contrasts.filter(([, contrast]) => contrast < 4.5)).toEqual([]);
+      expect(await lowContrasts(page)).toEqual([]);
       await server!.stop();
     }
   });
@@ -394,28 +393,6 @@ async function changed<T>(page: Page, endpoint: string, change: (document: T) =>
     await route.fulfill({ json: document });
   });
 }
-
-const CONTRASTS = `(() => {
-  const parse = (text) => (text.match(/[\\d.]+/g) ?? []).map(Number);
-  const light = ([r, g, b]) => {
-    const linear = (v) => (v <= 10.3 ? v / 3295 : ((v / 255 + 0.055) / 1.055) ** 2.4);
-    const [x, y, z] = [r, g, b].map(linear);
-    return 0.2126 * x + 0.7152 * y + 0.0722 * z;
-  };
-  const behind = (element) => {
-    for (let at = element; at !== null; at = at.parentElement) {
-      const colour = parse(getComputedStyle(at).backgroundColor);
-      if (colour.length === 3 || colour[3] === 1) return colour;
-    }
-    return [255, 255, 255];
-  };
-  const texts = [...document.querySelectorAll("#app *")].filter((element) =>
-    [...element.childNodes].some((node) => node.nodeType === 3 && node.textContent.trim() !== ""));
-  return texts.filter((element) => !element.closest(":disabled, .visually-hidden")).map((element) => {
-    const [a, b] = [light(parse(getComputedStyle(element).color)), light(behind(element))];
-    return [element.textContent.slice(0, 30), (Math.max(a, b) + 0.05) / (Math.min(a, b) + 0.05)];
-  });
-})()`;
 
 function crowded(): MonitoredInstance {
   const instance = new MonitoredInstance();

@@ -89,3 +89,41 @@ export function tooWide(page: Page): Promise<string[]> {
     .filter((element) => element.getBoundingClientRect().right > document.documentElement.clientWidth)
     .map((element) => element.outerHTML.slice(0, 80))`);
 }
+
+/** Waits until an element of this selector has the text. The error has the text of the page. */
+export async function untilShown(page: Page, selector: string, hasText: string | RegExp): Promise<void> {
+  try {
+    await page.locator(selector).filter({ hasText }).first().waitFor({ timeout: 40_000 });
+  } catch {
+    throw new Error(`no ${selector} has ${hasText} in: ${await page.locator("#app").textContent()}`);
+  }
+}
+
+/** The texts whose contrast is below the 4.5 that WCAG asks for. Throws if the page has hardly any text. */
+export async function lowContrasts(page: Page): Promise<[text: string, contrast: number][]> {
+  const contrasts = (await page.evaluate(CONTRASTS)) as [string, number][];
+  if (contrasts.length <= 20) throw new Error(`the page has only ${contrasts.length} texts`);
+  return contrasts.filter(([, contrast]) => contrast < 4.5);
+}
+
+const CONTRASTS = `(() => {
+  const parse = (text) => (text.match(/[\\d.]+/g) ?? []).map(Number);
+  const light = ([r, g, b]) => {
+    const linear = (v) => (v <= 10.3 ? v / 3295 : ((v / 255 + 0.055) / 1.055) ** 2.4);
+    const [x, y, z] = [r, g, b].map(linear);
+    return 0.2126 * x + 0.7152 * y + 0.0722 * z;
+  };
+  const behind = (element) => {
+    for (let at = element; at !== null; at = at.parentElement) {
+      const colour = parse(getComputedStyle(at).backgroundColor);
+      if (colour.length === 3 || colour[3] === 1) return colour;
+    }
+    return [255, 255, 255];
+  };
+  const texts = [...document.querySelectorAll("#app *")].filter((element) =>
+    [...element.childNodes].some((node) => node.nodeType === 3 && node.textContent.trim() !== ""));
+  return texts.filter((element) => !element.closest(":disabled, .visually-hidden")).map((element) => {
+    const [a, b] = [light(parse(getComputedStyle(element).color)), light(behind(element))];
+    return [element.textContent.slice(0, 30), (Math.max(a, b) + 0.05) / (Math.min(a, b) + 0.05)];
+  });
+})()`;

@@ -1,0 +1,15 @@
+// One figure in the row above a map.
+
+import type { JSX } from "preact";
+
+export function Figure({ name, text, more }: { name: string; text: string; more: string }): JSX.Element {
+  return (
+    <div>
+      <dt>{name}</dt>
+      <dd>
+        <strong>{text}</strong>
+        <span>{more}</span>
+      </dd>
+    </div>
+  );
+}

@@ -1,0 +1,80 @@
+// The dashboard of a tunnel in a real browser, with 10 regions of 9 real nats-servers.
+
+import { expect, setDefaultTimeout, test } from "bun:test";
+import type { JsonObject } from "../lab/member.ts";
+import { guardProcesses } from "../lab/process.ts";
+import {
+  describeInBrowser,
+  launchBrowser,
+  lowContrasts,
+  openPage,
+  tooWide,
+  untilShown,
+} from "../lab/tools/browser.ts";
+import { describeWith } from "../lab/topology/sides.ts";
+import { SuperCluster } from "../lab/topology/super-cluster.ts";
+import { until } from "../lab/wait.ts";
+
+setDefaultTimeout(300_000);
+guardProcesses();
+
+const REGIONS = Array.from({ length: 10 }, (_, i) => `region${i}`);
+const WITH_TUNNEL = ["region0-1", "region0-2", "region4-5", "region9-9"];
+
+/** A tunnel gives the same estate again for this long. */
+const CACHE_MILLIS = 2_000;
+
+/** With pools of routes, and statistics from each server to each other, 90 servers overload two cores. */
+async function start(cluster: SuperCluster): Promise<void> {
+  const hosts = cluster.hosts();
+  const tunneled = hosts.filter(({ server }) => WITH_TUNNEL.includes(server.name));
+  for (const host of hosts) {
+    await host.server.edit(({ system_account, ...config }) => ({
+      ...config,
+      ...(tunneled.includes(host) ? { system_account: system_account! } : { no_system_account: true }),
+      cluster: { ...(config["cluster"] as JsonObject), pool_size: -1 },
+    }));
+  }
+  await Promise.all(tunneled.map((host) => host.enable()));
+  await cluster.world.startAll(cluster.servers().filter(({ running }) => !running));
+  await cluster.linked(120_000);
+}
+
+describeInBrowser("the dashboard", () => {
+  describeWith("of a tunnel", ["isthmus", "2.15"], () => {
+    test("shows 10 regions of 9 servers on one screen in 2 s, also with a problem", async () => {
+      await using cluster = new SuperCluster({ regions: REGIONS, servers: 9, tunnels: "beside" });
+      await start(cluster);
+      await using browser = await launchBrowser();
+      const { page, complaints } = await openPage(browser, `${cluster.tunnels()[0]!.monitorUrl}/ui/`);
+      const icons = page.locator(".server-icons a");
+      const overflow = () => page.evaluate("document.documentElement.scrollHeight - innerHeight");
+
+      await untilShown(page, ".figures div", /^Servers904 with a tunnel$/);
+      await untilShown(page, ".figures div", /^Links in time27 of /);
+      expect(await icons.count()).toBe(90);
+      expect([await overflow(), await tooWide(page), await lowContrasts(page)]).toEqual([0, [], []]);
+
+      // A busy machine may need several attempts.
+      const loadsInTime = async (): Promise<void> => {
+        await page.goto("about:blank");
+        await Bun.sleep(CACHE_MILLIS);
+        const begun = performance.now();
+        await page.goto(`${cluster.tunnels()[0]!.monitorUrl}/ui/`);
+        await icons.nth(89).waitFor();
+        expect(performance.now() - begun).toBeLessThan(2_000);
+      };
+      await until("the page loads in 2 s", () => loadsInTime().then(() => true), 90_000);
+
+      const lost = cluster.hosts("region4")[4]!;
+      await Promise.all([lost.tunnel.kill(), lost.server.kill()]);
+      await untilShown(page, '[aria-label="Problems"] li', "region4-5");
+      await page.getByRole("link", { name: "region4-5: missing" }).waitFor();
+      expect(await overflow()).toBe(0);
+      await page.getByRole("link", { name: "region7-3: no tunnel" }).click();
+      await untilShown(page, '[aria-label="State"]', /no tunnel.*nats-server 2\.15/);
+      await untilShown(page, ".figures div", /^Saved this month–not counted$/);
+      expect(complaints).toEqual([]);
+    });
+  });
+});
