@@ -7,7 +7,8 @@ import { METRICS, type Metric } from "../src/monitoring/metrics/catalogue.ts";
 export const METRICS_PAGE = `${import.meta.dir}/../docs/reference/metrics.md`;
 
 const GROUPS = [
-  ["Server", (name: string) => !/^isthmus_(?:region|gateway|leaf)_/.test(name)],
+  ["Server", (name: string) => !/^isthmus_(?:region|gateway|leaf|link|tunnel)_/.test(name)],
+  ["Tunnels", (name: string) => /^isthmus_(?:link|tunnel)_/.test(name)],
   ["Regions", (name: string) => name.startsWith("isthmus_region_")],
   ["Gateways", (name: string) => /^isthmus_gateway_(?!account_)/.test(name)],
   ["Accounts on gateways", (name: string) => name.startsWith("isthmus_gateway_account_")],
@@ -27,6 +28,8 @@ metrics of existing dashboards, point prometheus-nats-exporter at that port, as 
   server whose own name has no slash has the first two. [Alerts](../operate/alerts.md) use them.
 - \`direction\` of a gateway is \`outbound\` (messages that this server sends) or \`inbound\` (messages
   that it receives); elsewhere \`in\` or \`out\`.
+- Each tunnel exports its own share as \`isthmus_link_*\`, \`from\` one region \`to\` another. The sum over
+  all tunnels has each flow once: a receiver counts only the bytes of servers without a tunnel.
 - \`reason\` is the [reason](../operate/troubleshooting.md#reasons).
 - At most 1,000 gateways, 1,000 accounts per direction and 1,000 leaf nodes have metrics.
   \`isthmus_metrics_left_out\` has the number of the others.

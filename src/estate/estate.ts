@@ -14,7 +14,7 @@ import type { TrafficQuery } from "../status/traffic/report.ts";
 import type { Destination } from "../tunnel/destination.ts";
 import type { Demand } from "../tunnel/rate-shares.ts";
 import { findingsOfEstate } from "./findings.ts";
-import { type Ledgers, nameOf } from "./ledgers.ts";
+import { type Ledgers, type LedgerTotals, nameOf } from "./ledgers.ts";
 import { type EstateSource, OwnResponses, type Reader } from "./own-responses.ts";
 import { encodedResponse } from "./peer.ts";
 import {
@@ -92,9 +92,9 @@ export class Estate {
     return this.#own.month;
   }
 
-  /** Brings our ledger up to date. */
-  count(): void {
-    this.#own.count();
+  /** Brings our ledger up to date. Returns what this process has counted. */
+  count(): LedgerTotals {
+    return this.#own.count();
   }
 
   /** Call it once a second; at rest, every five. */

@@ -57,16 +57,16 @@ export class Ledgers {
 
   /** Grows with each loss, and with each SAVED_BYTES of our own ledger. */
   get version(): number {
-    const { wire = {}, received = {} } = this.#own ?? {};
+    const { wire = {}, received = {} } = this.own ?? {};
     const lost = this.all.reduce((sum, ledger) => sum + sumOfCounts(ledger.lost), 0);
     return lost + Math.floor((sumOfCounts(wire) + sumOfCounts(received)) / SAVED_BYTES);
   }
 
   get ownLosses(): number {
-    return sumOfCounts(this.#own?.lost ?? {});
+    return sumOfCounts(this.own?.lost ?? {});
   }
 
-  get #own(): Ledger | undefined {
+  get own(): Ledger | undefined {
     return this.#all.get(keyOf({ region: this.region, id: this.ownId }));
   }
 
@@ -92,7 +92,7 @@ export class Ledgers {
   update(server: string, month: string, counted: LedgerTotals): void {
     const { ownId: id, region } = this;
     const empty = { id, region, server, month, ...NO_BYTES, lost: {} };
-    const own = merged(this.#own ?? empty, empty);
+    const own = merged(this.own ?? empty, empty);
     const sumOf = (name: keyof LedgerTotals): RegionCounts => {
       const more = combined(counted[name], this.#counted[name], (now, before) => now - before);
       return combined(own[name], more, (sum, added) => sum + added);

@@ -29,12 +29,12 @@ const PROCESS = {
   isthmus_ready: gauge("", "1 while the server is ready, else 0. /readyz has the reason."),
   isthmus_problems: gauge(
     "region kind severity",
-    "Problems in `isthmus status`, also those that other regions report. `critical`: messages do not cross.",
+    "Problems in `isthmus status`: a tunnel's own, or all that a sidecar knows. `critical`: messages do not cross.",
   ),
   isthmus_notices: gauge("region kind", "Notices in `isthmus status`. They put no message at risk."),
   isthmus_loss_incidents: gauge(
     "region",
-    "Incidents of the last hour in which a region has lost messages, or may have. Also for other regions.",
+    "Incidents of the last hour in which a region has lost messages, or may have. On a tunnel, only its own.",
   ),
   isthmus_lost_messages: gauge(
     "region",
@@ -179,6 +179,42 @@ const GATEWAYS = {
   ),
 } as const;
 
+const TUNNELS = {
+  isthmus_tunnel_info: gauge(
+    "region server host",
+    "Always 1. `host` is `shared` beside the nats-server `server`, or else `own`.",
+  ),
+  isthmus_link_deliveries: gauge(
+    "from to state hop",
+    "Connections whose messages arrive `in time`, are `late` or have `stopped`, with the hop at fault.",
+  ),
+  isthmus_link_delay_seconds: gauge(
+    "from to",
+    "Time from our nats-server to the far one, for the messages that wait longest. Absent if unknown.",
+  ),
+  isthmus_link_rtt_seconds: gauge("from to", "Round trip between the two, without the tunnel's queue."),
+  isthmus_link_last_arrival_age_seconds: gauge(
+    "from to",
+    "Time since the far server was last known to read.",
+  ),
+  isthmus_link_wire_bytes_total: counter("from to", "Bytes on the wire, after compression and with TLS."),
+  isthmus_link_plain_bytes_total: counter("from to", "The same before compression."),
+  isthmus_link_month_wire_bytes: gauge(
+    "from to month",
+    "Bytes on the wire in this month (UTC), across restarts.",
+  ),
+  isthmus_link_month_saved_bytes: gauge("from to month", "Bytes that compression has saved in this month."),
+  isthmus_link_month_cost: gauge(
+    "from to month",
+    "Cost of the bytes on the wire. Absent without `price_per_gb`.",
+  ),
+  isthmus_link_month_saved_cost: gauge("from to month", "The same for the saved bytes."),
+  isthmus_link_lost_messages_total: counter(
+    "from to",
+    "Lost messages that were counted, across restarts. `to` is empty for a loss that is not on one link.",
+  ),
+} as const;
+
 const ACCOUNTS = {
   isthmus_gateway_account_messages_total: counter(
     GATEWAY_ACCOUNT,
@@ -310,7 +346,7 @@ const ROUTES = {
   ),
 } as const;
 
-export const METRICS = { ...PROCESS, ...REGIONS, ...GATEWAYS, ...ACCOUNTS, ...LEAFS, ...ROUTES };
+export const METRICS = { ...PROCESS, ...REGIONS, ...GATEWAYS, ...TUNNELS, ...ACCOUNTS, ...LEAFS, ...ROUTES };
 
 export type MetricName = keyof typeof METRICS;
 

@@ -6,6 +6,7 @@ import { scrapeAccounts } from "./accounts.ts";
 import { METRICS } from "./catalogue.ts";
 import { scrapeGateways } from "./gateways.ts";
 import { scrapeLeafs } from "./leafs.ts";
+import { scrapeLinks } from "./links.ts";
 import { scrapeLosses } from "./losses.ts";
 import { scrapeProblems } from "./problems.ts";
 import { scrapeProcess } from "./process.ts";
@@ -29,6 +30,7 @@ export function* metrics(source: MonitorSource, listener: MonitorListener): Slic
   yield;
   scrapeRegions(text, core);
   yield* scrapeAccounts(text, core, yield* scrapeGateways(text, core));
+  if (core.isTunnel && source.estate) scrapeLinks(text, core, source.estate);
   if (!core.isTunnel) {
     yield* scrapeLeafs(text, core, past);
     scrapeRoutes(text, core, past);

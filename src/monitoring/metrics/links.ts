@@ -1,0 +1,66 @@
+// A tunnel's own share of the estate, by the link from one region to another. No other tunnel exports the
+// same bytes or losses, so sums over all tunnels are those of /estatez. A scrape asks no other server.
+
+import type { Estate } from "../../estate/estate.ts";
+import { countAt, type LedgerTotals } from "../../estate/ledgers.ts";
+import type { Delivery } from "../../monitoring-api/shapes/delivery.ts";
+import { GB } from "../../monitoring-api/traffic.ts";
+import type { TunnelCore } from "../../server/tunnel-core.ts";
+import { deliveriesOf } from "../../status/delivery.ts";
+import type { MetricsWriter } from "./catalogue.ts";
+import { type Labels, labelsOf, withLabels } from "./text.ts";
+
+const TIMES = [
+  ["isthmus_link_delay_seconds", "delay_ms"],
+  ["isthmus_link_rtt_seconds", "rtt_ms"],
+  ["isthmus_link_last_arrival_age_seconds", "last_arrival_ms"],
+] as const;
+
+export function scrapeLinks(scrape: MetricsWriter, core: TunnelCore, estate: Estate): void {
+  const { own: region } = core.regions;
+  const counted = estate.count();
+  const ledger = estate.ledgers.own!;
+  const { server, month, lost } = ledger;
+  const host = core.tunnel.options.hop === null ? "own" : "shared";
+  scrape.add("isthmus_tunnel_info", labelsOf({ region, server, host }), 1);
+  // The ledger can fall back to its last saved bytes after a crash, which rate() would take for a reset. So
+  // the counters are those of this process.
+  for (const { link, wire, plain } of bytesOf(counted, region)) {
+    scrape.add("isthmus_link_wire_bytes_total", link, wire);
+    scrape.add("isthmus_link_plain_bytes_total", link, plain);
+  }
+  for (const { link, far, wire, plain } of bytesOf(ledger, region)) {
+    const labels = withLabels(link, { month });
+    const [saved, price] = [Math.max(0, plain - wire), core.regions.linkOptions(far).pricePerGb / GB];
+    scrape.add("isthmus_link_month_wire_bytes", labels, wire);
+    scrape.add("isthmus_link_month_saved_bytes", labels, saved);
+    if (price === 0) continue;
+    scrape.add("isthmus_link_month_cost", labels, wire * price);
+    scrape.add("isthmus_link_month_saved_cost", labels, saved * price);
+  }
+  // Each series starts at 0, or Prometheus would not see the first loss as an increase.
+  for (const to of new Set(["", ...core.tunnel.regions.keys(), ...Object.keys(lost)]))
+    scrape.add("isthmus_link_lost_messages_total", labelsOf({ from: region, to }), countAt(lost, to));
+  for (const [to, deliveries] of Map.groupBy(deliveriesOf(core), (delivery) => delivery.to))
+    scrapeDeliveries(scrape, labelsOf({ from: region, to }), deliveries);
+}
+
+/** What this tunnel has sent, and what it has received from servers without a tunnel. */
+function bytesOf({ wire, plain, received }: LedgerTotals, own: string) {
+  const sent = Object.entries(wire).map(([far, bytes]) => {
+    return { link: labelsOf({ from: own, to: far }), far, wire: bytes, plain: countAt(plain, far) };
+  });
+  const direct = Object.entries(received).map(([far, bytes]) => {
+    return { link: labelsOf({ from: far, to: own }), far, wire: bytes, plain: bytes };
+  });
+  return [...sent, ...direct];
+}
+
+function scrapeDeliveries(scrape: MetricsWriter, link: Labels, deliveries: readonly Delivery[]): void {
+  const byState = Map.groupBy(deliveries, ({ state, hop = "" }) => withLabels(link, { state, hop }));
+  for (const [labels, { length }] of byState) scrape.add("isthmus_link_deliveries", labels, length);
+  for (const [name, field] of TIMES) {
+    const known = deliveries.flatMap((delivery) => delivery[field] ?? []);
+    if (known.length > 0) scrape.add(name, link, Math.max(...known) / 1_000);
+  }
+}
