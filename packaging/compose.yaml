@@ -16,7 +16,7 @@
 #   nats -s tls://127.0.0.1:4232 pub orders.new hello    # at a nats-server of west
 #   curl -s --cacert ca.crt https://127.0.0.1:8441/gatewayz
 #
-# In the browser: https://127.0.0.1:8441/ui/ is the dashboard of east/1, 127.0.0.1:3000/d/isthmus is Grafana.
+# In the browser: https://127.0.0.1:8441/ui/ is the dashboard of east/1, 127.0.0.1:3000/d/sidecars is Grafana.
 name: isthmus
 
 x-isthmus: &isthmus

@@ -10,34 +10,50 @@ groups:
           isthmus_region_active
           or 0 * (last_over_time(isthmus_region_active[7d]) and on (instance) up{job="isthmus"} == 0)
 
-      # The list of `isthmus status`. A server also has the problems that other regions report.
+      # A tunnel beside a nats-server that stopped answering within the last week.
+      - record: instance:isthmus_tunnel_info:missing
+        expr: last_over_time(isthmus_tunnel_info{host="shared"}[7d]) and on (instance) up{job="isthmus"} == 0
+
+      # The list of `isthmus status`. A tunnel has its own problems; a sidecar also those of other regions.
       - alert: IsthmusOutage
         expr: group by (region, kind) (isthmus_problems{severity="critical"})
         for: 1m
         labels: { severity: critical }
         annotations: { summary: "Region {{ $labels.region }}: {{ $labels.kind }}. Run isthmus status" }
       - alert: IsthmusProblem
-        expr: group by (region) (isthmus_problems) unless on (region) isthmus_problems{severity="critical"}
+        expr: >-
+          group by (region) (isthmus_problems unless on (instance) isthmus_link_deliveries{state="late"})
+          unless on (region) isthmus_problems{severity="critical"}
         for: 5m
         labels: { severity: warning }
         annotations: { summary: "Region {{ $labels.region }} has a problem. Run isthmus status" }
+      - alert: IsthmusDeliveryLate
+        expr: group by (from, to) (isthmus_link_deliveries{state="late"})
+        for: 2m
+        labels: { severity: warning, region: "{{ $labels.from }}" }
+        annotations: { summary: "Messages from {{ $labels.from }} reach {{ $labels.to }} late. Run isthmus status" }
 
       # What that list cannot have: servers that do not run, and events.
+      - alert: IsthmusTunnelMissing
+        expr: group by (region, server) (instance:isthmus_tunnel_info:missing)
+        for: 2m
+        labels: { severity: critical }
+        annotations: { summary: "The tunnel of {{ $labels.server }} does not answer. Run isthmus status on another host" }
       - alert: IsthmusNoActiveServer
         expr: >-
           max by (region) (instance:isthmus_region_active) == 0
-          unless on (region) isthmus_problems{severity="critical"}
+          unless on (region) (isthmus_problems{severity="critical"} or instance:isthmus_tunnel_info:missing)
         for: 1m
         labels: { severity: critical }
         annotations: { summary: "No server of {{ $labels.region }} is active. Run isthmus status there" }
-      - alert: IsthmusServerDown    # unless an alert for its region says it
+      - alert: IsthmusServerDown    # unless an alert for its region or its tunnel says it
         expr: >-
           (up{job="isthmus"} == 0 or isthmus_ready == 0) unless on (instance) (
             instance:isthmus_region_active and on (region) (
               max by (region) (isthmus_region_standbys) == 0
               or max by (region) (instance:isthmus_region_active) == 0
             )
-          )
+          ) unless on (instance) instance:isthmus_tunnel_info:missing
         for: 5m
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.instance }} is down or not ready" }

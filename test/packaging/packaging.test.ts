@@ -12,6 +12,7 @@ import { PRODUCT_VERSION } from "../../src/lib/version.ts";
 import { filesOf, ROOT } from "../architecture/sources.ts";
 import { whyNoCertificates } from "../lab/certificates.ts";
 import { testUnless, whyNo } from "../lab/skip.ts";
+import { panelsOf } from "../lab/tools/grafana.ts";
 
 setDefaultTimeout(20_000);
 
@@ -57,16 +58,13 @@ test("Grafana of compose asks its Prometheus, and shows the dashboard that is mo
 /** A metric with its labels, as in Prometheus expressions. */
 const ASKED = /\b(isthmus_\w+)(?:\{([^}]*)\})?/g;
 
-test("alerts and the dashboard of Grafana ask for metrics and labels that there are", () => {
+test("alerts and the dashboards of Grafana ask for metrics and labels that there are", () => {
   const known = new Map(
     [...read("docs/reference/metrics.md").matchAll(/^\| `(isthmus_\w+)` \| \w+ \| (.*?) \|/gm)].map(
       ([, name, labels]) => [name!, labels!] as const,
     ),
   );
-  const dashboard = JSON.parse(read("packaging/grafana/isthmus.json")) as {
-    panels: { targets: { expr: string; legendFormat: string }[] }[];
-  };
-  const targets = dashboard.panels.flatMap((panel) => panel.targets);
+  const targets = [...panelsOf("isthmus"), ...panelsOf("sidecars")].flatMap((panel) => panel.targets);
   const alerts = read("packaging/compose/alerts.yaml");
   const capacity = /^```yaml alerts\n([\s\S]*?)^```$/m.exec(read("docs/operate/capacity.md"))![1]!;
   for (const text of [alerts, capacity, ...targets.map(({ expr }) => expr)]) {

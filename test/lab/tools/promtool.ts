@@ -1,4 +1,4 @@
-// Prometheus's own tool, which evaluates packaging/compose/alerts.yaml over given metrics.
+// Prometheus's own tool, which evaluates packaging/compose/alerts.yaml and other queries over given metrics.
 
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -25,9 +25,31 @@ const PHASE_MINUTES = 10;
 
 /** Returns each alert that fires while the phases follow each other, as "severity name region", sorted. */
 export async function firedAlerts(...phases: readonly Scrapes[]): Promise<string[]> {
-  const time = `${phases.length * PHASE_MINUTES - 1}m`;
-  const query = { expr: `max_over_time(ALERTS{alertstate="firing"}[${time}])`, eval_time: time };
-  const tests = [{ interval: "1m", input_series: seriesOf(phases), promql_expr_test: [query] }];
+  const alerts = `max_over_time(ALERTS{alertstate="firing"}[${timeOf(phases)}])`;
+  const [fired] = await evaluate([alerts], ...phases);
+  return fired!
+    .map(({ labels }) => {
+      const { severity, alertname, region, instance } = labels;
+      return `${severity} ${alertname} ${region ?? instance}`;
+    })
+    .sort();
+}
+
+export interface Result {
+  readonly labels: Readonly<Record<string, string>>;
+  readonly value: number;
+}
+
+/** Returns the result of each query at the end of the last phase. Throws for an invalid query. */
+export async function evaluate(
+  queries: readonly string[],
+  ...phases: readonly Scrapes[]
+): Promise<Result[][]> {
+  const numbered = queries.map((query, i) => ({
+    expr: `label_replace(${query}, "query", "${i}", "", "")`,
+    eval_time: timeOf(phases),
+  }));
+  const tests = [{ interval: "1m", input_series: seriesOf(phases), promql_expr_test: numbered }];
   const dir = mkdtempSync(join(tmpdir(), "isthmus-alerts-"));
   const file = join(dir, "test.json");
   await Bun.write(
@@ -36,13 +58,21 @@ export async function firedAlerts(...phases: readonly Scrapes[]): Promise<string
   );
   const { exitCode, stdout, stderr } = await Bun.$`${PROMTOOL} test rules ${file}`.nothrow().quiet();
   rmSync(dir, { recursive: true });
-  // The query expects nothing, so promtool prints all that it got.
-  const fired = [...`${stdout}${stderr}`.matchAll(/\{alertname=[^}]*\}/g)].map(([labels]) => {
-    const label = (name: string) => new RegExp(`\\b${name}="([^"]*)"`).exec(labels)?.[1];
-    return `${label("severity")} ${label("alertname")} ${label("region") ?? label("instance")}`;
-  });
-  if (exitCode !== 0 && fired.length === 0) throw new Error(`promtool: ${stdout}${stderr}`);
-  return fired.sort();
+  // The queries expect nothing, so promtool prints all that they got.
+  const output = `${stdout}${stderr}`;
+  const got = output.match(/^ *got: ?.*$/gm) ?? [];
+  if (exitCode !== 0 && (got.length === 0 || /, err: /.test(output))) throw new Error(`promtool: ${output}`);
+  const results = queries.map((): Result[] => []);
+  for (const [, text, value] of got.join("\n").matchAll(/\{(.*?")\} ([^,\s]+)/g)) {
+    const pairs = Array.from(text!.matchAll(/(\w+)="(.*?)"/g), ([, name, each]) => [name, each]);
+    const { query, ...labels } = Object.fromEntries(pairs);
+    results[Number(query)]!.push({ labels, value: Number(value) });
+  }
+  return results;
+}
+
+function timeOf(phases: readonly Scrapes[]): string {
+  return `${phases.length * PHASE_MINUTES - 1}m`;
 }
 
 function seriesOf(phases: readonly Scrapes[]): { series: string; values: string }[] {

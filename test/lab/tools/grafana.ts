@@ -1,0 +1,20 @@
+// The dashboards in packaging/grafana.
+
+import { readPage } from "../page.ts";
+
+export interface Panel {
+  readonly title: string;
+  readonly targets: readonly { readonly expr: string; readonly legendFormat: string }[];
+}
+
+export function panelsOf(dashboard: "isthmus" | "sidecars"): Panel[] {
+  return JSON.parse(readPage(`packaging/grafana/${dashboard}.json`)).panels;
+}
+
+/** Replaces the variables of a query, as Grafana does. Throws for one that has no value. */
+export function withVariables(query: string, values: Readonly<Record<string, string>>): string {
+  return query.replace(/\$(\w+)/g, (_, name: string) => {
+    if (values[name] === undefined) throw new Error(`no value for $${name} in ${query}`);
+    return values[name];
+  });
+}
