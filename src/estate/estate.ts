@@ -8,7 +8,7 @@ import { dateText } from "../lib/go-time.ts";
 import { base62 } from "../lib/random.ts";
 import { PRODUCT_VERSION } from "../lib/version.ts";
 import type { Estatez } from "../monitoring-api/shapes/estatez.ts";
-import { PERIODS, type Trafficz, VERDICTS } from "../monitoring-api/shapes/trafficz.ts";
+import { PERIODS, type Trafficz } from "../monitoring-api/shapes/trafficz.ts";
 import { countOf } from "../protocol/report-fields.ts";
 import type { TrafficQuery } from "../status/traffic/report.ts";
 import type { Destination } from "../tunnel/destination.ts";
@@ -150,11 +150,11 @@ export class Estate {
   /** Each flow once. Throws EstateBusyError, or a RangeError for an unknown server. */
   async traffic({ price, ...query }: EstateTrafficQuery): Promise<Trafficz> {
     const { core } = this.source;
-    const { period, account = "", verdict = "" } = query;
-    const members = await this.#shared(JSON.stringify([period, account, verdict]), async () => {
+    const { period, account = "" } = query;
+    const members = await this.#shared(JSON.stringify([period, account]), async () => {
       const servers = this.#roster.destinations.flatMap((each) => this.#roster.peersOf(each)).length;
       const limit = Math.max(TUNNEL_ROWS_MIN, Math.min(Math.ceil(ESTATE_ROWS / servers), TRAFFIC_ROWS_MAX));
-      const asked = { period, account, verdict, limit, isOnce: true };
+      const asked = { period, account, limit, isOnce: true };
       const own = await this.#sliced(() => this.#own.traffic(null, asked));
       return [...(await this.#askAll({ topic: "traffic", ...asked }, readTraffic, own)).values()].flat();
     });
@@ -245,12 +245,11 @@ export class Estate {
   // ---- answering ----
 
   async #respond(request: Readonly<Record<string, unknown>>, region: string): Promise<object> {
-    const { topic, via, period, account, verdict, limit, isOnce } = request;
+    const { topic, via, period, account, limit, isOnce } = request;
     const reader = this.#readerOf(request, region);
     const asked: TrafficQuery & { limit: number } = {
       period: oneOf(PERIODS, period) ?? "minute",
       account: nameOf(account),
-      verdict: oneOf(VERDICTS, verdict) ?? "",
       limit: Math.min(countOf(limit), TRAFFIC_ROWS_MAX),
       isOnce: isOnce === true,
     };

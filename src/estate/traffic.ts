@@ -37,7 +37,7 @@ export function addedTraffic(members: readonly Member<Traffic>[]) {
 /** Throws a RangeError for a server that is not in the estate. */
 export function flowsOf(
   members: readonly Member<Traffic>[],
-  { period, server, region, direction, sort = "bytes", limit }: EstateTrafficQuery,
+  { period, server, region, direction, verdict, sort = "bytes", limit }: EstateTrafficQuery,
   asker: { readonly server_name: string; readonly region: string },
   priceOf: PriceOf,
 ): Omit<Trafficz, keyof ResponseHead> {
@@ -58,11 +58,13 @@ export function flowsOf(
   });
   const sum = addedTraffic(directed);
   const links = new Map(sum.links.map((link) => [linkText(link), withCost(link, priceOf)]));
-  const rows = sum.rows.map((row) => {
-    const { cost, sent } = links.get(linkText(row)) ?? {};
-    if (cost === undefined || row.verdict !== "sent") return row;
-    return { ...row, cost: cost * Math.min(1, row.bytes / Math.max(1, sent!.bytes)) };
-  });
+  const rows = sum.rows
+    .filter((row) => !verdict || row.verdict === verdict)
+    .map((row) => {
+      const { cost, sent } = links.get(linkText(row)) ?? {};
+      if (cost === undefined || row.verdict !== "sent") return row;
+      return { ...row, cost: cost * Math.min(1, row.bytes / Math.max(1, sent!.bytes)) };
+    });
   return {
     ...sum,
     server_name: asker.server_name,

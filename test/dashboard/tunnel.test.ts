@@ -3,6 +3,8 @@
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { Browser } from "playwright-core";
+import { type Trafficz, VERDICTS } from "../../src/monitoring-api/shapes/trafficz.ts";
+import { monitor } from "../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../lab/process.ts";
 import {
   describeInBrowser,
@@ -102,6 +104,15 @@ describeInBrowser("the dashboard", () => {
       await shows('[aria-label="Sent"] tr', /orders\.eu east → westAPP2 k/);
       await shows('[aria-label="Denied by a rule"] tr', /secret\.eu east → westAPP14/);
       expect(await page.locator('[aria-label="Sent"] tr', { hasText: "orders.eu" }).count()).toBe(1);
+    });
+
+    test("gets the estate and the traffic of all verdicts at once, without being refused", async () => {
+      const tunnel = cluster.tunnels("east")[1]!;
+      const trafficOf = (verdict: string) =>
+        monitor<Trafficz>(tunnel, `estatez/traffic?period=hour&verdict=${verdict}`);
+      const all = [monitor(tunnel, "estatez"), ...["", ...VERDICTS].map(trafficOf)];
+      await Promise.all(all);
+      expect((await trafficOf("denied")).rows.map(({ pattern }) => pattern)).toEqual(["secret.eu"]);
     });
 
     test("shows the connections, lanes, accounts and rules of this tunnel", async () => {
