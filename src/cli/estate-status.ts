@@ -86,7 +86,7 @@ function totalsText(month: string, totals: EstateTotals): string {
   const { wire_bytes: wire = 0, saved_bytes: saved = 0, cost, saved_cost, lost_messages: lost = 0 } = totals;
   const share = savedText({ wire_bytes: wire, saved_bytes: saved });
   const money = cost === undefined ? "" : `; cost ${costText(cost)}, ${costText(saved_cost)} saved`;
-  const losses = lost === 0 ? "no counted loss" : `${lost.toLocaleString("en-US")} lost in all`;
+  const losses = lost === 0 ? "no counted loss" : `${lost.toLocaleString("en-US")} lost or in doubt`;
   return `${month}: ${bytes(wire)} sent, ${bytes(saved)} saved${share && ` (${share})`}${money}; ${losses}`;
 }
 
