@@ -1,5 +1,5 @@
 // The timers with which a server looks for its own problems: in its state, in its files on disk, in the
-// logins that it will need next, and in its traffic after a reload.
+// logins that it will need next, in its traffic after a reload, and in the routes of a tunnel's nats-server.
 
 import type { Change } from "../config/plan.ts";
 import type { Loaded } from "../config/read/read.ts";
@@ -7,8 +7,10 @@ import type { MonitorSource } from "../monitoring/common/source.ts";
 import { TimeBudget } from "../monitoring/common/time-budget.ts";
 import type { History } from "../monitoring/history/history.ts";
 import type { Driver } from "../net/driver.ts";
+import { SocketDiag } from "../net/linux/socket-diag.ts";
 import { ProblemLosses } from "../status/incidents/problem-losses.ts";
 import { LoginProbes, type RefusedLogin } from "../status/login-probes.ts";
+import { type RouteFault, RouteWatch } from "../status/route-watch.ts";
 import type { SelfCheckResults } from "../status/self-check-results.ts";
 import { StoppedTraffic, type TrafficStop } from "../status/stopped-traffic.ts";
 import type { Load } from "./control.ts";
@@ -31,6 +33,7 @@ export class SelfChecks implements SelfCheckResults {
   stoppedTraffic: readonly TrafficStop[] = [];
   readonly #files: FileCheck;
   #logins: LoginProbes | null = null;
+  #routes: RouteWatch | null = null;
   /** The texts of all certificates and CAs in use, at the last check. */
   #certificates: ReadonlySet<string | null>;
   #timers: Timer[] = [];
@@ -53,6 +56,7 @@ export class SelfChecks implements SelfCheckResults {
     const slices = new TimeBudget();
     const targets = () => probeTargets(core, this.driver, this.inUse().loaded.configuration);
     this.#logins = new LoginProbes(targets, core.now());
+    this.#routes = watchRoutes(core, this.inUse().loaded.configuration.gateway?.tunnel?.routePorts ?? []);
     const problems = watchProblems(
       source,
       () => this.driver.planTurn(),
@@ -84,15 +88,27 @@ export class SelfChecks implements SelfCheckResults {
     return this.#logins?.refused ?? [];
   }
 
+  get routeFaults(): readonly RouteFault[] {
+    return this.#routes?.faults ?? [];
+  }
+
   #check(): void {
     const { loaded, tls } = this.inUse();
     const now = this.driver.clock.now();
     const certificates = certificatesOf(tls);
     if (certificates.symmetricDifference(this.#certificates).size > 0) this.certificateChanges++;
     this.#certificates = certificates;
+    this.#routes?.check();
     void this.#files.check(loaded, now);
     void this.#logins!.check(this.certificateChanges, now);
   }
+}
+
+function watchRoutes(core: MonitorSource["core"], ports: readonly number[]): RouteWatch | null {
+  const diag = ports.length > 0 ? SocketDiag.open() : null;
+  if (diag === null || !core.isTunnel) return null;
+  const pendingBytes = () => Math.max(0, ...core.tunnel.visits!.routes.map((route) => route.pendingBytes));
+  return new RouteWatch(() => diag.list(ports), pendingBytes, core.world.clock);
 }
 
 function certificatesOf({ uses }: TlsContexts): Set<string | null> {

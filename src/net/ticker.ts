@@ -32,8 +32,10 @@ export class Ticker {
    *  fires. A peer is known to be silent only up to this time, because later bytes may still wait in its
    *  socket. */
   readUntil: Millis;
-  /** The total time from the first read of each turn to its end, also while the process waited for a core. */
+  /** The total time in which work was due: from the first read of each turn to its end, and from the time of
+   *  each tick until it ran. Unlike processor time, it includes the wait for a core. */
   busyMillis: Millis = 0;
+  #busyUntil: Millis = 0;
   #cancel = (): void => {};
   /** null while the ticker is stopped. */
   #everyTick: ((now: Millis) => void) | null = null;
@@ -106,13 +108,14 @@ export class Ticker {
     const now = this.clock.now();
     this.#readsSince = Math.min(this.#readsSince, now);
     if (now <= this.#lateAt + this.#restMillis) return false;
+    this.#countBusy(this.#regularAt + this.#restMillis, now);
     this.#tick(now);
     return true;
   }
 
   /** Call it at the end of each turn that has read a socket. */
   endTurn(): void {
-    this.busyMillis += Math.max(0, this.clock.now() - this.#readsSince);
+    this.#countBusy(this.#readsSince, this.clock.now());
     this.#readsSince = NEVER;
   }
 
@@ -123,9 +126,16 @@ export class Ticker {
     if (this.#firedAt > dueAt) return;
     const now = this.clock.now();
     this.#firedAt = now;
+    this.#countBusy(Math.min(dueAt, this.#readsSince), now);
     this.readUntil = Math.min(this.#readsSince, now);
     this.#tick(now);
     this.host.turn();
+  }
+
+  #countBusy(since: Millis, now: Millis): void {
+    if (since >= now) return;
+    this.busyMillis += now - Math.max(since, this.#busyUntil);
+    this.#busyUntil = now;
   }
 
   #tick(now: Millis): void {

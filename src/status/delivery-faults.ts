@@ -6,12 +6,14 @@ import { printableName } from "../lib/printable.ts";
 import type { Hop } from "../monitoring-api/shapes/delivery.ts";
 import { aliveAt } from "../sessions/common/keepalive.ts";
 import type { TunnelConnection } from "../tunnel/connection.ts";
+import type { LastFailover } from "../tunnel/destination.ts";
 import type { DialedSession } from "../tunnel/dialed-session.ts";
 import { type RoundTrips, SILENT_MILLIS, WINDOW_MILLIS } from "../tunnel/round-trips.ts";
-import { isBehindProxy, suspectOf } from "../tunnel/suspect.ts";
+import { isBehindProxy, type Suspect, suspectOf } from "../tunnel/suspect.ts";
 import { fillerText } from "../wan/flows/filler.ts";
 import { LATE_MILLIS } from "../wan/flows/overdue.ts";
-import { type DeliveryFault, faultOfDial, isRefusal } from "./outage-faults.ts";
+import { type DeliveryFault, faultOfDial, isHeardFrom, isRefusal } from "./outage-faults.ts";
+import { SILENT_HANDSHAKE } from "./remote-state.ts";
 import { serverNameOf } from "./tunnel-status.ts";
 
 /** From this share of retransmitted bytes on, TCP mostly waits for its timeouts. A full link loses less. */
@@ -29,7 +31,20 @@ export function faultOfConnection(session: DialedSession, now: Millis): Delivery
   return null;
 }
 
-function secondsText(millis: Millis): string {
+/** A tunnel that is short of processor time reads late, so its peers only seem to be slow or silent. */
+function ownOverload({ connection }: DialedSession, millis: Millis, now: Millis): DeliveryFault | null {
+  if (now - connection!.tunnel.load.overloadedAt >= WINDOW_MILLIS) return null;
+  const reason = `this tunnel lacks processor time, and delays messages by ${secondsText(millis)}`;
+  return { state: "late", hop: "local tunnel", kind: "tunnel overloaded", reason };
+}
+
+/** It still reads each socket now and then, so it explains no long silence. */
+function overloadedInSilence(session: DialedSession, since: Millis, now: Millis): DeliveryFault | null {
+  const isExplained = session.connection!.tunnel.load.overloadedAt > since && now - since < 2 * SILENT_MILLIS;
+  return isExplained ? ownOverload(session, now - since, now) : null;
+}
+
+export function secondsText(millis: Millis): string {
   return `${(millis / 1_000).toFixed(millis < 10_000 ? 1 : 0)} s`;
 }
 
@@ -42,6 +57,16 @@ function thawed({ connection }: DialedSession, now: Millis): DeliveryFault | nul
 export function freezeFault({ millis, endedAt }: { millis: Millis; endedAt: Millis }): DeliveryFault {
   const reason = `this tunnel did not run for ${secondsText(millis)}, and passed no message meanwhile`;
   return { state: "late", hop: "local tunnel", kind: "tunnel was frozen", reason, since: endedAt - millis };
+}
+
+export function failoverFault(
+  region: string,
+  { server, suspect, why, since, endedAt }: LastFailover,
+): DeliveryFault {
+  const about = printableName(server);
+  const pause = `messages to ${region} paused for ${secondsText(endedAt - since)}`;
+  const reason = `${pause}, until their connection had left ${about}: ${why}`;
+  return { state: "late", hop: suspect, kind: "recent failover", about, reason, since };
 }
 
 // ---- our own side ----
@@ -60,24 +85,25 @@ export function localRoundTrips(connection: TunnelConnection): RoundTrips {
   return witnessOf(connection).relay!.toDialer.roundTrips;
 }
 
-function localSilence({ connection }: DialedSession, now: Millis): DeliveryFault | null {
-  const { accepted, relay } = witnessOf(connection!);
+function localSilence(session: DialedSession, now: Millis): DeliveryFault | null {
+  const { accepted, relay } = witnessOf(session.connection!);
   const since = Math.max(relay!.toDialer.owedSince, aliveAt(accepted, now));
   if (now - since < SILENT_MILLIS) return null;
   const about = serverNameOf(accepted);
   const reason = `the nats-server ${about} has not answered its tunnel for ${secondsText(now - since)}`;
-  return { state: "stopped", hop: "local server", kind: "server not responding", about, reason, since };
+  const fault = { state: "stopped", hop: "local server", kind: "server not responding" } as const;
+  return overloadedInSilence(session, since, now) ?? { ...fault, about, reason, since };
 }
 
 /** Returns how long round trips take if that is too long; otherwise 0. */
 function lateMillis(trips: RoundTrips, now: Millis, limitMillis = LATE_MILLIS): Millis {
-  const [repeated, pending] = [trips.repeatedMillis(now), trips.pendingMillis(now)];
-  if (pending >= SILENT_MILLIS) return Math.max(repeated, pending);
+  const [repeated, latest] = [trips.repeatedMillis(now), trips.latestMillis(now)];
+  if (latest >= SILENT_MILLIS) return Math.max(repeated, latest);
   return repeated >= limitMillis ? repeated : 0;
 }
 
 function localDelay(session: DialedSession, now: Millis): DeliveryFault | null {
-  const { tunnel, region, accepted, queueWatch } = session.connection!;
+  const { region, accepted, queueWatch } = session.connection!;
   const millis = lateMillis(localRoundTrips(session.connection!), now);
   if (millis === 0) return null;
   const server = serverNameOf(accepted);
@@ -86,14 +112,9 @@ function localDelay(session: DialedSession, now: Millis): DeliveryFault | null {
     const reason = `the link to ${region} has filled max_backlog, ${effect}${fillerText([session.egress.queue!])}`;
     return { state: "late", hop: "local tunnel", kind: "backlog full", about: region, reason };
   }
-  if (now - tunnel.load.overloadedAt < WINDOW_MILLIS) return ownOverload(millis);
   const reason = `the nats-server ${server} takes ${secondsText(millis)} to answer its tunnel`;
-  return { state: "late", hop: "local server", kind: "server overloaded", about: server, reason };
-}
-
-function ownOverload(millis: Millis): DeliveryFault {
-  const reason = `this tunnel lacks processor time, and delays messages by ${secondsText(millis)}`;
-  return { state: "late", hop: "local tunnel", kind: "tunnel overloaded", reason };
+  const fault = { state: "late", hop: "local server", kind: "server overloaded" } as const;
+  return ownOverload(session, millis, now) ?? { ...fault, about: server, reason };
 }
 
 // ---- the way to the far server ----
@@ -104,11 +125,17 @@ function farSilence(session: DialedSession, now: Millis): DeliveryFault | null {
   const { heldSince, troubledSince, dialFailure, resumedAt, slowAt } = session.failover!;
   const { owedSince } = relay!.toAcceptor;
   const since = heldSince === NEVER ? owedSince : Math.min(owedSince, troubledSince);
-  const isBroken = heldSince !== NEVER || resumedAt > owedSince || session.progress.tcp?.isStuck === true;
-  if (!isBroken || now - since < SILENT_MILLIS || now - slowAt.tunnel < SILENT_MILLIS) return null;
+  const isStuck = session.progress.tcp?.isStuck === true;
+  if (now - since < SILENT_MILLIS || !(heldSince !== NEVER || resumedAt > owedSince || isStuck)) return null;
   const suspect = suspectOf(session);
+  if (!isStuck && !session.failover!.isServerAtFault) {
+    const effect = `its server has not answered for ${secondsText(now - since)}`;
+    if (now - slowAt.tunnel < SILENT_MILLIS) return farOverload(session, "tunnel", effect);
+    const overload = overloadedInSilence(session, since, now);
+    if (overload !== null) return overload;
+  }
   if (suspect !== "far server" && dialFailure !== null && isRefusal(dialFailure))
-    return { ...faultOfDial(destination, dialFailure), since };
+    return { ...faultOfDial(destination, dialFailure, suspect), since };
   const server = serverNameOf(session);
   const stopped = { state: "stopped", since, about: region } as const;
   const fact = `no message has reached ${region} for ${secondsText(now - since)}`;
@@ -120,26 +147,31 @@ function farSilence(session: DialedSession, now: Millis): DeliveryFault | null {
     const reason = `${fact}: the host of ${server} acknowledges packets, but its tunnel does not answer`;
     return { ...stopped, hop: suspect, kind: "tunnel not responding", about: server, reason };
   }
-  const cause =
-    suspect === "mtu" ? "small packets pass, but large ones do not" : "the network passes nothing";
-  return { ...stopped, hop: "WAN", kind: "no progress", reason: `${fact}: ${cause}` };
+  return { ...stopped, hop: "WAN", kind: "no progress", reason: `${fact}: ${symptomOf(session, suspect)}` };
+}
+
+function symptomOf({ failover, progress, connection }: DialedSession, suspect: Suspect): string {
+  const isHandshakeLost = SILENT_HANDSHAKE.test(failover!.dialFailure?.why ?? "") && progress.tcp?.isStuck;
+  if (suspect === "mtu" || isHandshakeLost) return "small packets pass, but large ones do not";
+  if (!isHeardFrom(connection!.destination)) return "the network passes nothing";
+  return "its own connections work, so a firewall may have closed its gateway port";
 }
 
 function farDelay(session: DialedSession, now: Millis): DeliveryFault | null {
-  const { region, relay, tunnel } = session.connection!;
-  const { retransmitted = 0, rttMillis = 0 } = session.progress.tcp ?? {};
+  const { region, relay } = session.connection!;
+  const { retransmitted = 0, rttMillis = 0, isStuck = false } = session.progress.tcp ?? {};
   // A longer delay causes retransmissions too. Loss delays few heartbeats by as much as some messages.
   const isLossy = retransmitted >= HEAVY_LOSS_SHARE && rttMillis < LATE_MILLIS / 2;
   const millis = lateMillis(relay!.toAcceptor.roundTrips, now, isLossy ? LATE_MILLIS / 2 : LATE_MILLIS);
   if (millis === 0) return null;
   const effect = `a round trip to ${region} takes ${secondsText(millis)}`;
-  const cause = causeOfDelay(session, effect, isLossy, now);
-  if (cause !== null) return cause;
-  if (now - tunnel.load.overloadedAt < WINDOW_MILLIS) return ownOverload(millis);
-  if (session.peerTunnel === null && !isBehindProxy(session) && rttMillis < millis / 4)
-    return farOverload(session, "server", effect);
   const reason = `${effect}, so requests time out`;
-  return { state: "late", hop: "WAN", kind: "slow round trip", about: region, reason };
+  const ofNetwork = { state: "late", hop: "WAN", kind: "slow round trip", about: region, reason } as const;
+  if (rttMillis >= millis / 3) return ofNetwork;
+  const cause = causeOfDelay(session, effect, isLossy, now) ?? ownOverload(session, millis, now);
+  // A nats-server without a tunnel sends no notice, but its kernel answers in time.
+  const isServer = session.peerTunnel === null && !isStuck && !isBehindProxy(session);
+  return cause ?? (isServer ? farOverload(session, "server", effect) : ofNetwork);
 }
 
 function queueDelay(session: DialedSession, now: Millis): DeliveryFault | null {
@@ -166,14 +198,15 @@ function causeOfDelay(
   now: Millis,
 ): DeliveryFault | null {
   const { region } = session.connection!;
-  for (const part of ["tunnel", "server"] as const)
-    if (now - session.failover!.slowAt[part] < WINDOW_MILLIS) return farOverload(session, part, effect);
   const { bytesPerSecond = 0, retransmitted = 0 } = session.progress.tcp ?? {};
   const { rateMax } = session.egress.queue!;
   if (rateMax > 0 && bytesPerSecond >= RATE_SHARE * rateMax) {
     const limit = `link.max_rate limits the link to ${region} to ${Math.round(rateMax / 1_000)} kB/s`;
     return tooSlow(region, "local tunnel", `${limit}: ${effect}`);
   }
+  const { slowAt } = session.failover!;
+  const part = slowAt.tunnel > slowAt.server ? "tunnel" : "server";
+  if (now - slowAt[part] < WINDOW_MILLIS) return farOverload(session, part, effect);
   if (!isLossy) return null;
   const reason = `the link to ${region} loses ${Math.round(100 * retransmitted)} % of its packets: ${effect}`;
   return { state: "late", hop: "WAN", kind: "heavy packet loss", about: region, reason };

@@ -2,6 +2,7 @@
 
 import type { Change } from "../config/plan.ts";
 import type { RefusedLogin } from "./login-probes.ts";
+import type { RouteFault } from "./route-watch.ts";
 import type { TrafficStop } from "./stopped-traffic.ts";
 
 export interface SelfCheckResults {
@@ -10,6 +11,7 @@ export interface SelfCheckResults {
   /** What a reload would change. */
   readonly pendingChanges: readonly Change[];
   readonly refusedLogins: readonly RefusedLogin[];
+  readonly routeFaults: readonly RouteFault[];
   readonly stoppedTraffic: readonly TrafficStop[];
   /** How often this server's certificates or CAs have changed since its start. */
   readonly certificateChanges: number;

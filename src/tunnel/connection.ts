@@ -217,8 +217,8 @@ export class TunnelConnection {
   confirmed(now: Millis): void {
     const { accepted, direction, region } = this;
     const dialed = this.dialed!;
-    this.destination.refusal = null;
     this.destination.provenLogin = accepted.login!.asked;
+    this.destination.refusal = this.destination.suspect = null;
     if (dialed.failover?.state === "Joining") return dialed.failover.on("Confirmed", now);
     if (accepted.resumable !== null && accepted.login!.purpose === "connect") {
       this.farEnd = new FarEnd(accepted, dialed, this.relay!.toAcceptor);

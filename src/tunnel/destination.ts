@@ -37,6 +37,15 @@ const ABSENT_ATTEMPTS = 300;
 
 const HOST_NAME = /^[\w.-]{1,253}$/;
 
+/** A connection has left a peer that failed. Its messages waited from `since` to `endedAt`. */
+export interface LastFailover {
+  readonly server: string;
+  readonly suspect: "far tunnel" | "far server";
+  readonly why: string;
+  readonly since: Millis;
+  readonly endedAt: Millis;
+}
+
 /** `state` is "connected" if the last dial reached the destination, even if no connection is open now. */
 export class Destination extends ResumableRemote<never> {
   /** Why the last login at the destination was refused; null if it was accepted. */
@@ -47,6 +56,7 @@ export class Destination extends ResumableRemote<never> {
    *  silence, if it was silent. */
   lastArrivalAt: Millis | null = null;
   suspect: Suspect | null = null;
+  lastFailover: LastFailover | null = null;
   /** Whether a tunnel has answered the last dial that was answered. */
   hasTunnel = false;
   /** The host names in the URLs, sorted. */
@@ -188,8 +198,9 @@ export class Destination extends ResumableRemote<never> {
 
   /** They flow again. `movedFor`: why the connection has moved; null if it has kept its peer. */
   continued(session: DialedSession, movedFor: string | null, now: Millis): void {
-    if (movedFor === null) return this.resumed(session, this.#linkWords, now);
-    const seconds = ((now - session.disconnectedAt) / 1_000).toFixed(1);
+    const { troubledSince } = session.failover!;
+    if (movedFor === null) return this.resumed(session, this.#linkWords, now, troubledSince);
+    const seconds = ((now - troubledSince) / 1_000).toFixed(1);
     const text = `${this.#linkWords.connection} continues at "${session.serverName}" after ${seconds} s`;
     session.log.info(`${session.name} - ${text}: ${movedFor}`, { ...session.fields, peer: this.name });
     this.history.pushOver({ at: now, what: "moved", why: movedFor });

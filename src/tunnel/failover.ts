@@ -6,6 +6,7 @@ import { type Millis, NEVER } from "../lib/clock.ts";
 import { flag, number } from "../protocol/documents.ts";
 import type { CloseReason, DialFailure } from "../sessions/common/close.ts";
 import { DOUBT_MILLIS } from "../wan/resumable/timeouts.ts";
+import type { LastFailover } from "./destination.ts";
 import type { DialedSession } from "./dialed-session.ts";
 import { type Notice, noticeLine } from "./greeting.ts";
 import type { Relay } from "./relay.ts";
@@ -65,6 +66,7 @@ export const FAILOVER: Readonly<
 
 /** Messages wait in all other states. */
 const FLOWING: ReadonlySet<FailoverState> = new Set(["Connected", "Leaving"]);
+const FAILING: ReadonlySet<FailoverState> = new Set(["Stalled", "Doubted", "Broken"]);
 const NOT_SEARCHING: ReadonlySet<FailoverState> = new Set(["Connected", "Joining", "Settling"]);
 
 /** The time for each step of a move. Meanwhile requests time out, where gateways answer "no responders". */
@@ -116,6 +118,8 @@ export class TunnelFailover {
   #isPeerLeaving = false;
   /** Why the connection has left the state Connected. */
   #cause = "";
+  /** The peer that it is leaving, if that has failed without announcing a stop. */
+  #failed: Pick<LastFailover, "server" | "suspect"> | null = null;
   #search: Search | null = null;
   #enteredAt: Millis = 0;
   #goneAt: Millis = NEVER;
@@ -163,6 +167,10 @@ export class TunnelFailover {
     const { session } = this;
     const before = this.state;
     this.state = state;
+    if ((state === "Gone" || state === "Draining") && FAILING.has(before)) {
+      const suspect = session.peerTunnel === null || this.isServerAtFault ? "far server" : "far tunnel";
+      this.#failed ??= { server: session.serverName || session.serverId, suspect };
+    }
     if (state !== "Settling") this.#enteredAt = now;
     this.#hold(!FLOWING.has(state), before, now);
     if (NOT_SEARCHING.has(state)) this.stop();
@@ -182,6 +190,14 @@ export class TunnelFailover {
     const { session } = this;
     const { destination } = session.dial;
     if (!isHeld) destination.continued(session, before === "Settling" ? this.#cause : null, now);
+    if (this.#failed !== null)
+      destination.lastFailover = {
+        ...this.#failed,
+        why: this.#cause,
+        since: this.troubledSince,
+        endedAt: now,
+      };
+    this.#failed = null;
     this.heldSince = isHeld ? now : NEVER;
     const noticedMillis = this.state === "Doubted" ? DOUBT_MILLIS : 0;
     this.troubledSince = isHeld ? Math.min(now - noticedMillis, this.relay.toAcceptor.owedSince) : NEVER;

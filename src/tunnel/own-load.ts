@@ -3,31 +3,31 @@
 import type { Millis } from "../lib/clock.ts";
 import { SILENT_MILLIS } from "./round-trips.ts";
 
-/** At rest, ticks are a second apart. A longer gap than this is a freeze. */
-const GAP_MILLIS: Millis = 1_800;
-
-/** The event loop is saturated if it was busy for this share of a sample. */
-const SATURATED_SHARE = 0.8;
-const SAMPLE_MILLIS: Millis = 1_000;
+/** The busy share of the event loop is averaged over about this time, so that one hiccup does not count. */
+const AVERAGED_MILLIS: Millis = 4_000;
+const SAMPLE_MILLIS: Millis = 500;
+const SATURATED_SHARE = 0.7;
 
 export class OwnLoad {
-  /** When the event loop was last found saturated, or to have been frozen. */
+  /** When the event loop was last found saturated. */
   overloadedAt: Millis = Number.NEGATIVE_INFINITY;
   /** The last freeze that was more than a hiccup; null if there was none. */
   freeze: { readonly millis: Millis; readonly endedAt: Millis } | null = null;
+  #share = 0;
   #tickedAt: Millis | null = null;
   #sample: { readonly at: Millis; readonly busyMillis: Millis } | null = null;
 
-  /** `busyMillis`: see Ticker.busyMillis. */
+  /** Call it at least once a second. `busyMillis`: see Ticker.busyMillis. */
   tick(now: Millis, busyMillis: Millis): void {
     const gapMillis = now - (this.#tickedAt ?? now);
     this.#tickedAt = now;
-    if (gapMillis >= GAP_MILLIS) this.overloadedAt = now;
     if (gapMillis >= SILENT_MILLIS) this.freeze = { millis: gapMillis, endedAt: now };
     this.#sample ??= { at: now, busyMillis };
-    const sample = this.#sample;
-    if (now - sample.at < SAMPLE_MILLIS) return;
-    if (busyMillis - sample.busyMillis >= SATURATED_SHARE * (now - sample.at)) this.overloadedAt = now;
+    const millis = now - this.#sample.at;
+    if (millis < SAMPLE_MILLIS) return;
+    const share = Math.min(1, (busyMillis - this.#sample.busyMillis) / millis);
+    this.#share += (share - this.#share) * (1 - Math.exp(-millis / AVERAGED_MILLIS));
+    if (this.#share >= SATURATED_SHARE) this.overloadedAt = now;
     this.#sample = { at: now, busyMillis };
   }
 }

@@ -19,6 +19,8 @@ export class QueueWatch {
   fullAt: Millis = Number.NEGATIVE_INFINITY;
   #overdue: (Overdue & { readonly since: Millis; readonly lastAt: Millis }) | null = null;
   #checksAt: Millis = 0;
+  /** A wait for a peer is not the fault of the queue. */
+  #heldAt: Millis = 0;
 
   /** The messages that have been overdue for a while; null if there are none. */
   get overdue(): (Overdue & { readonly since: Millis }) | null {
@@ -27,11 +29,12 @@ export class QueueWatch {
   }
 
   tick(queue: FlowQueue, now: Millis): void {
+    if (queue.isHeld) this.#heldAt = now;
     if (now - (this.#overdue?.lastAt ?? now) >= KEPT_MILLIS) this.#overdue = null;
     if (queue.bytes === 0 || now < this.#checksAt) return;
     this.#checksAt = now + CHECK_MILLIS;
     if (queue.heldBytes >= FULL_SHARE * queue.host.backlogBound.linkBytesMax()) this.fullAt = now;
-    const found = overdueIn(queue);
+    const found = overdueIn(queue, this.#heldAt, now);
     if (found !== null) this.#overdue = { ...found, since: this.#overdue?.since ?? now, lastAt: now };
   }
 }

@@ -12,6 +12,8 @@ export const SILENT_MILLIS: Millis = 5_000;
 /** Shorter samples are not kept, which also bounds their number. */
 const KEPT_MILLIS: Millis = 500;
 
+const FRESH_MILLIS: Millis = 3_500;
+
 export class RoundTrips {
   /** The last sample and the shortest one; NEVER before the first. */
   lastMillis: Millis = NEVER;
@@ -39,6 +41,15 @@ export class RoundTrips {
   /** How long the timed PING has been unanswered; 0 without one. */
   pendingMillis(now: Millis): Millis {
     return now - (this.#timed?.at ?? now);
+  }
+
+  /** The same, or the time of a PING that has just been answered. While a delay grows, the next one needs
+   *  some seconds to show it again. */
+  latestMillis(now: Millis): Millis {
+    const last = this.#long.at(-1);
+    const isFresh =
+      last !== undefined && now - last.endedAt < FRESH_MILLIS && last.millis === this.lastMillis;
+    return Math.max(this.pendingMillis(now), isFresh ? last.millis : 0);
   }
 
   /** The longest time that two PINGs of the window have taken, the pending one included; 0 if it is short. */

@@ -6,8 +6,8 @@ import type { DialedSession } from "./dialed-session.ts";
 /** mtu: new connections are greeted, and then fall silent too. */
 export type Suspect = "network" | "mtu" | "far tunnel" | "far server";
 
-/** A heartbeat that always took this much longer than TCP's round trip has gone on behind a proxy. */
-const PROXY_MILLIS = 10;
+/** TCP ends at a proxy if its round trip is that of a LAN, and that of each heartbeat was not. */
+const LAN_MILLIS = { tcp: 2, heartbeat: 10 } as const;
 
 /** The kernel of a frozen process still acknowledges what it is sent. */
 export function suspectOf(session: DialedSession): Suspect {
@@ -17,12 +17,16 @@ export function suspectOf(session: DialedSession): Suspect {
     return "mtu";
   // If only this process were frozen, the connection would have moved to another one.
   const hasOthers = realUrlsIn(greeting!).length > 1;
-  if (progress.tcp?.isStuck !== false || hasOthers || isBehindProxy(session)) return "network";
+  // A host that runs accepts or refuses a new connection.
+  const isUnreachable = failover!.dialFailure?.why.endsWith("i/o timeout") === true;
+  if (progress.tcp?.isStuck !== false || isUnreachable || hasOthers || isBehindProxy(session))
+    return "network";
   return peerTunnel === null ? "far server" : "far tunnel";
 }
 
 /** Whether TCP's statistics describe only a part of the way. */
 export function isBehindProxy({ progress, connection }: DialedSession): boolean {
   const { shortestMillis } = connection!.relay!.toAcceptor.roundTrips;
-  return progress.tcp === null || shortestMillis > 2 * progress.tcp.shortestRttMillis + PROXY_MILLIS;
+  if (progress.tcp === null) return true;
+  return progress.tcp.shortestRttMillis < LAN_MILLIS.tcp && shortestMillis > LAN_MILLIS.heartbeat;
 }

@@ -29,7 +29,7 @@ export interface Bottleneck {
 
 /** What the kernel says of a TCP connection. Rates and shares are averages of the last few seconds. */
 export interface TcpSample {
-  /** Segments have been in flight for a second, and none was acknowledged. */
+  /** Nothing was acknowledged for a second, although the peer's window let bytes go. */
   readonly isStuck: boolean;
   readonly rttMillis: Millis;
   readonly shortestRttMillis: Millis;

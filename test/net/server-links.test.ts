@@ -21,6 +21,7 @@ function linksWith(algorithm: string, isLongDistance = true) {
     unacknowledgedSegments: 1,
     rttMillis: 100,
     smoothedRttMillis: 100,
+    unsentBytes: 0,
     windowLimitedMillis: 0,
     bufferBytes: 4e6,
   };

@@ -182,5 +182,7 @@ export function buildTunnel({ name, tunnel }: TunnelSettings, entries: readonly 
     /** `isthmus tunnel run` sets both: the addresses and the TLS between the tunnel and its nats-server. */
     hop: null as LoopbackHop | null,
     hopTls: null as TlsConfiguration | null,
+    /** The ports of the routes of that nats-server. */
+    routePorts: [] as readonly number[],
   };
 }

@@ -36,6 +36,9 @@ export interface TunnelFiles {
   readonly loopbackPort: number;
 }
 
+/** The servers of a cluster usually share one port. */
+const ROUTE_PORTS_MAX = 64;
+
 /**
  * Throws ConfigurationError with all diagnostics if one of them is an error. As in a nats-server, a reload
  * changes only the `tls` blocks of the gateway. Other changes wait for a restart, so that an edit which is
@@ -75,9 +78,10 @@ export function readTunnel(files: TunnelFiles, source: ConfigurationSource): Loa
       severity: "warning",
     });
   }
+  const tunnel = { ...built.tunnel!, hop, routePorts: routePortsOf(root.get("cluster")) };
   return {
     ...loaded,
-    configuration: { ...loaded.configuration, gateway: { ...built, tunnel: { ...built.tunnel!, hop } } },
+    configuration: { ...loaded.configuration, gateway: { ...built, tunnel } },
     warnings: [...current.diagnostics, ...advice],
   };
 }
@@ -127,6 +131,13 @@ function checkStapling(ocsp: ConfKey): void {
   const why = "a tunnel staples no OCSP response, and checks none";
   if (mode === "always" || mode === "must") ocsp.refuse(`${why}; write mode: auto in all regions first`);
   else if (ocsp.isOn && mode !== "never") ocsp.warn(`${why}; gateway certificates must not have Must-Staple`);
+}
+
+/** The ports on which the server accepts routes, and those at which it dials the configured ones. */
+function routePortsOf(cluster: ConfKey): number[] {
+  const dialed = cluster.get("routes").items.map(({ text }) => Number(/:(\d+)\/?$/.exec(text)?.[1]));
+  const ports = [listenOf(cluster).port, ...dialed].filter((port) => port > 0 && port < 2 ** 16);
+  return [...new Set(ports)].slice(0, ROUTE_PORTS_MAX);
 }
 
 function listenOf(gateway: ConfKey): { host: string; port: number } {

@@ -53,17 +53,19 @@ export class TcpConnection {
     this.#last = info;
     this.#sentBytes = sentBytes;
     session.progress.bottleneck = this.#finder.sample(info, (session.egress.queue?.bytes ?? 0) > 0, now);
-    const isStuck = before.unacknowledgedSegments > 0 && info.acknowledgedBytes === before.acknowledgedBytes;
-    if (session.isLongDistance) session.progress.tcp = this.#sample(before, info, isStuck);
-    return isStuck;
+    if (session.isLongDistance) session.progress.tcp = this.#sample(before, info);
+    return before.unacknowledgedSegments > 0 && info.acknowledgedBytes === before.acknowledgedBytes;
   }
 
-  #sample(before: TcpInfo, info: TcpInfo, isStuck: boolean): TcpSample {
+  #sample(before: TcpInfo, info: TcpInfo): TcpSample {
+    // What a firewall or a route of this host drops is never in flight.
+    const isRefused = before.unsentBytes > 0 && info.windowLimitedMillis === before.windowLimitedMillis;
+    const isOwed = before.unacknowledgedSegments > 0 || isRefused;
     const rates = this.#perSecond;
     for (const count of ["acknowledgedBytes", "sentBytes", "retransmittedBytes"] as const)
       rates[count] += WEIGHT * (info[count] - before[count] - rates[count]);
     return {
-      isStuck,
+      isStuck: isOwed && info.acknowledgedBytes === before.acknowledgedBytes,
       rttMillis: info.smoothedRttMillis,
       shortestRttMillis: info.rttMillis,
       bytesPerSecond: rates.acknowledgedBytes,

@@ -28,6 +28,7 @@ const UNLIMITED_RATE = 0xffff_ffff;
 export interface TcpInfo {
   /** Segments that were sent and are not acknowledged yet. */
   readonly unacknowledgedSegments: number;
+  readonly unsentBytes: number;
   readonly acknowledgedBytes: number;
   readonly sentBytes: number;
   readonly retransmittedBytes: number;
@@ -90,6 +91,7 @@ export class SocketOptions {
     const u64 = (offset: number): number => u32(offset) + u32(offset + 4) * 2 ** 32;
     return {
       unacknowledgedSegments: u32(24),
+      unsentBytes: u32(144),
       acknowledgedBytes: u64(120),
       sentBytes: u64(200),
       retransmittedBytes: u64(208),

@@ -73,8 +73,9 @@ export abstract class ResumableRemote<S, More extends string = never> extends Re
     { name, fields, log, disconnectedAt }: Session,
     { connection, peer }: LinkWords,
     now: Millis,
+    since = disconnectedAt,
   ): void {
-    const seconds = ((now - disconnectedAt) / 1_000).toFixed(1);
+    const seconds = ((now - since) / 1_000).toFixed(1);
     const what = disconnectedAt === NEVER ? "logged in again" : `resumed after ${seconds} s`;
     log.info(`${name} - ${connection} ${what}`, { ...fields, peer });
     this.resumptions++;

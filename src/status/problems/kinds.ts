@@ -29,6 +29,10 @@ export const REMEDIES = {
   "tunnel was frozen":
     "check if its host was paused, swapped or out of processor time; this entry ends after a minute",
   "recent failover": "check that server, its tunnel and their host; this entry ends after a minute",
+  "route stalled":
+    "check that the nats-server there responds, and the network and firewalls inside the cluster",
+  "route too slow":
+    "check the bandwidth and the packet loss inside the cluster, and the load of the nats-server there",
   "heavy packet loss": "find where the network between the regions drops packets, for example with mtr",
   "backlog full": "let that account send less, give the link more bandwidth, or raise max_backlog",
   "server missing":
@@ -133,7 +137,7 @@ const CONNECTION_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
  *  match counts. */
 export const CAUSE_REMEDIES: readonly (readonly [RegExp, string])[] = [
   [/^Cluster Partitioned/, REMEDIES["cluster partitioned"]],
-  [/^Port Closed/, "let the firewalls on the way pass the gateway port of that region"],
+  [/^Dial Failed.*own gateway port/, "let the firewalls on the way pass the gateway port of that region"],
   [/^Account Mismatch/, "give the remote a login of its own account, or correct the name of the account"],
   [/^(Wrong Gateway|Incorrect Port)/, "the URL leads to another server or another kind of port: correct it"],
   [

@@ -7,6 +7,7 @@ import type { AnyCore } from "../../server/any-core.ts";
 import { EXPIRY_WARNING_MILLIS } from "../../server/auth/credentials-problems.ts";
 import type { SelfCheckResults } from "../self-check-results.ts";
 import type { Found } from "./kinds.ts";
+import { routeProblems } from "./tunnel.ts";
 
 /** `date`: the current time in milliseconds since 1970. */
 export function* processProblems({ reloadFailed, notAfter }: Running, date: Millis): Iterable<Found> {
@@ -20,10 +21,11 @@ export function* processProblems({ reloadFailed, notAfter }: Running, date: Mill
 }
 
 export function* selfCheckProblems(
-  { unusableFiles, pendingChanges, refusedLogins, stoppedTraffic }: SelfCheckResults,
+  { unusableFiles, pendingChanges, refusedLogins, stoppedTraffic, routeFaults }: SelfCheckResults,
   { core, running }: { readonly core: AnyCore; running(): Running },
 ): Iterable<Found> {
   const { clock } = core.world;
+  yield* routeProblems(routeFaults);
   for (const { peer: about, code, why, since } of refusedLogins) {
     const reason = `the connection to ${about} works, but a new one is refused: ${why}`;
     yield { kind: "next login fails", about, code, reason, since: timeText(clock, since) };

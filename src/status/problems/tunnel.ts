@@ -6,9 +6,10 @@ import { namesText } from "../../monitoring-api/format.ts";
 import type { TunnelCore } from "../../server/tunnel-core.ts";
 import { outageAt, recentRefusal, socketsTo } from "../../tunnel/outages.ts";
 import { judgementsOf } from "../delivery.ts";
-import { freezeFault } from "../delivery-faults.ts";
+import { failoverFault, freezeFault, secondsText } from "../delivery-faults.ts";
 import { faultOfCluster } from "../outage-faults.ts";
 import { outageText } from "../remote-state.ts";
+import type { RouteFault } from "../route-watch.ts";
 import type { Found } from "./kinds.ts";
 
 export const TUNNEL_CHECKS = [
@@ -36,6 +37,9 @@ function deliveryFaults(core: TunnelCore): Iterable<Found> {
     faultOfCluster(tunnel),
     ...judgementsOf(core).map(({ fault }) => fault),
     freeze !== null && core.now() - freeze.endedAt < RECENT_MILLIS ? freezeFault(freeze) : null,
+    ...Array.from(tunnel.regions.values(), ({ name, lastFailover: last }) =>
+      last !== null && core.now() - last.endedAt < RECENT_MILLIS ? failoverFault(name, last) : null,
+    ),
   ];
   const found = new Map<string, Found>();
   for (const { state: _, since, ...fault } of faults.filter((each) => each !== null)) {
@@ -59,6 +63,21 @@ function* serversDown({ tunnel, world }: TunnelCore): Iterable<Found> {
     const reason = outageText(`a server of ${about}`, outage);
     const hop = isCluster ? "local server" : "far server";
     yield { kind: "server down", about, hop, reason, code: outage.reason, since };
+  }
+}
+
+/** One entry for each address, by its worst route. */
+export function* routeProblems(faults: readonly RouteFault[]): Iterable<Found> {
+  for (const [about, [worst]] of Map.groupBy(faults, ({ remoteIp }) => remoteIp)) {
+    const { delayMillis, waitingBytes } = worst!;
+    const waiting = `${Math.ceil(waitingBytes / 1_000)} kB wait`;
+    if (delayMillis === null) {
+      const reason = `a route of the nats-server to ${about} is open, but delivers nothing: ${waiting}`;
+      yield { kind: "route stalled", hop: "routes", about, reason };
+    } else {
+      const reason = `messages on a route of the nats-server to ${about} take ${secondsText(delayMillis)}: ${waiting}`;
+      yield { kind: "route too slow", hop: "routes", about, reason };
+    }
   }
 }
 

@@ -22,10 +22,10 @@ export interface Overdue {
   readonly waitedMillis: Millis;
 }
 
-/** Returns the overdue flow of a gateway's queue that has waited longest while the link was sending; null if
- *  there is none. */
-export function overdueIn(queue: FlowQueue): Overdue | null {
-  const waitOf = ({ nextSince }: Flow): Millis => queue.waitedMillis(nextSince);
+/** Returns the overdue flow of a gateway's queue that has waited longest; null if there is none. The time
+ *  before `since` does not count. */
+export function overdueIn(queue: FlowQueue, since: Millis, now: Millis): Overdue | null {
+  const waitOf = ({ nextSince }: Flow): Millis => now - Math.max(nextSince, since);
   const flows = queue.lanes.flatMap(({ backlogs }) => [...backlogs].flatMap((backlog) => backlog.flows));
   const late = flows.filter((flow) => waitOf(flow) >= LATE_MILLIS).sort((a, b) => waitOf(b) - waitOf(a));
   if (late.length === 0) return null;

@@ -124,7 +124,8 @@ export class Tunnels implements Setup {
     const isRecovered = async (): Promise<boolean> => {
       await Bun.sleep(POLL_MILLIS);
       await this.#traceConnections(isCalm);
-      const ignored = [...IGNORED_PROBLEMS, "account fills link"];
+      // The last two are listed for a minute after their cause.
+      const ignored = [...IGNORED_PROBLEMS, "account fills link", "recent failover", "tunnel was frozen"];
       for (const tunnel of isCalm ? this.isthmuses : []) {
         const problems = (await problemsAt(tunnel)).filter(({ kind }) => !ignored.includes(kind));
         if (problems.length > 0) throw new Error(`${tunnel.name}: ${JSON.stringify(problems)}`);

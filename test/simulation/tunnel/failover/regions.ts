@@ -24,6 +24,8 @@ export interface Layout {
   readonly delayMillis: Millis;
   /** Added to the gateway block of each tunnel. */
   readonly gateway: object;
+  /** Added to the top level of the near tunnel. */
+  readonly top?: Readonly<Record<string, unknown>>;
 }
 
 const SERVER_FAULTS = ["lame duck", "stop", "kill", "freeze", "busy"] as const;
@@ -72,7 +74,10 @@ export class Regions extends World {
       { name: "west", urls, tunnel_port: TUNNEL_PORT },
       { name: "north", urls: [urlOf("north1")], tunnel_port: TUNNEL_PORT + 1 },
     ];
-    this.near = new SimulatedTunnel(this, "gw.east", { gateway: { gateways, ...layout.gateway } });
+    this.near = new SimulatedTunnel(this, "gw.east", {
+      gateway: { gateways, ...layout.gateway },
+      top: { ...layout.top },
+    });
     for (const tunnel of [...this.far, this.near]) tunnel.start();
     const { tunnel } = this.near;
     const identified = tunnel.identified.bind(tunnel);
