@@ -3,7 +3,7 @@
 
 import { LOOPBACK_PORT } from "../../../src/tunnel/loopback.ts";
 import type { Member } from "../member.ts";
-import type { Conditions } from "../wan/uplink.ts";
+import type { Conditions, Direction } from "../wan/uplink.ts";
 import type { Site } from "../wan/wan.ts";
 import type { Repair } from "./faults.ts";
 
@@ -20,6 +20,29 @@ export function narrow(site: Site, bytesPerSecond: number, bufferMillis: number)
 /** All packets vanish. */
 export function blackHole(site: Site): Repair {
   return changed(site, { loss: 1 });
+}
+
+/** The packets to the site, or those from it, vanish. */
+export function oneWay(site: Site, mute: Direction): Repair {
+  return changed(site, { mute });
+}
+
+/** Adds this time to each round trip. */
+export function lengthen(site: Site, millis: number): Repair {
+  return changed(site, { delayMillis: millis / 2 });
+}
+
+/** Inside the site, packets from and to these ports pass at this rate. With 0, none arrives. */
+export function narrowPorts(site: Site, ports: readonly number[], bytesPerSecond: number): Repair {
+  const tc = (command: string): string => site.run("tc", ...command.split(" "));
+  tc("qdisc add dev lo root handle 1: htb");
+  tc(`class add dev lo parent 1: classid 1:1 htb rate ${bytesPerSecond || 1}bps quantum 65536`);
+  // TCP learns of a drop in its own host, as it would not in a network.
+  tc("qdisc add dev lo parent 1:1 pfifo limit 100000");
+  for (const port of ports)
+    for (const end of ["sport", "dport"])
+      tc(`filter add dev lo parent 1: protocol ip u32 match ip ${end} ${port} 0xffff flowid 1:1`);
+  return () => tc("qdisc del dev lo root");
 }
 
 /** Packets over this size vanish, as in a tunnel whose ICMP is filtered. The sites have an MTU of 1,500. */

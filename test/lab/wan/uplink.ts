@@ -3,11 +3,14 @@
 
 import { INNER_HOST, type Packet } from "./packet.ts";
 
-/** Each holds in both directions. */
+/** Each holds in both directions, except `mute`. */
 export interface Conditions {
   /** The share of packets that are lost, from 0 to 1. The seed decides which. */
   readonly loss: number;
   readonly seed: number;
+  /** All packets in this direction vanish. */
+  readonly mute: Direction | null;
+  readonly delayMillis: number;
   /** Packets wait for this rate in a buffer, which drops new ones when it is full. Null: no limit. */
   readonly rate: { readonly bytesPerSecond: number; readonly bufferBytes: number } | null;
   /** Larger packets vanish, and no ICMP says so. Null: no limit. */
@@ -23,6 +26,8 @@ export interface Conditions {
 export const SOUND: Conditions = {
   loss: 0,
   seed: 1,
+  mute: null,
+  delayMillis: 0,
   rate: null,
   mtuBytes: null,
   forgotten: null,
@@ -53,7 +58,9 @@ export class Uplink {
 
   /** Adds the packet's wait in the buffer to its time. */
   pass(packet: Packet, direction: Direction): "pass" | "drop" | "reset" {
-    const { loss, rate, mtuBytes, forgotten, dialsOnly } = this.conditions;
+    const { loss, rate, mtuBytes, forgotten, dialsOnly, mute, delayMillis } = this.conditions;
+    if (direction === mute) return "drop";
+    packet.dueMillis += delayMillis;
     if (mtuBytes !== null && packet.ipBytes > mtuBytes) return "drop";
     if (loss > 0 && this.#next(direction) < loss) return "drop";
     if (packet.opensConnection) {

@@ -1,0 +1,219 @@
+// The faults of the tour, each with the hop that the tunnel of east-1 must name.
+
+import type { Hop } from "../../../../src/monitoring-api/shapes/delivery.ts";
+import { limitCpu } from "../../faults/cpu-limit.ts";
+import { during, freeze, type Repair } from "../../faults/faults.ts";
+import * as packets from "../../faults/packet-faults.ts";
+import type { JsonObject, Member } from "../../member.ts";
+import type { Ports } from "../../ports.ts";
+import type { SuperClusterLayout } from "../../topology/super-cluster.ts";
+import type { Estate } from "./estate.ts";
+
+export interface DeliveryCase {
+  readonly title: string;
+  /** null: it does no harm, and must raise no problem. */
+  readonly hop: Hop | null;
+  readonly layout?: SuperClusterLayout;
+  /** No message is published, unless the fault does so. */
+  readonly isIdle?: true;
+  /** May return a repair, which runs before the servers are stopped. */
+  cause(estate: Estate): unknown;
+}
+
+const TWO: SuperClusterLayout = { servers: 2 };
+const MB = 1e6;
+
+/** Lets the process run for a tenth of a second in every four. */
+function stutter(member: Member): Repair {
+  let thaw = freeze(member);
+  const timer = setInterval(() => {
+    thaw();
+    setTimeout(() => {
+      if (!isOver) thaw = freeze(member);
+    }, 100);
+  }, 4_000);
+  let isOver = false;
+  return () => {
+    isOver = true;
+    clearInterval(timer);
+    thaw();
+  };
+}
+
+function starve(estate: Estate, member: Member): Repair {
+  estate.publish("far", 2 * MB, 1_000);
+  return limitCpu(member, 0.01);
+}
+
+function fill(estate: Estate, bytesPerSecond: number): void {
+  packets.narrow(estate.sites.west, MB, 50);
+  estate.publish("far", bytesPerSecond, 2_000);
+}
+
+function narrowRoutes(estate: Estate, bytesPerSecond: number): Repair {
+  estate.publish("near", bytesPerSecond * 2 || 10_000, 2_000);
+  const ports = estate.cluster.servers("east").map(({ ports }) => (ports as Ports).route);
+  return packets.narrowPorts(estate.sites.east, ports, bytesPerSecond);
+}
+
+/** Changes the far server's gateway block, and restarts it with its tunnel. */
+async function restartFar(estate: Estate, change: (gateway: JsonObject) => JsonObject): Promise<void> {
+  const far = await estate.far();
+  await far.server.edit((config) => ({ ...config, gateway: change(config["gateway"] as JsonObject) }));
+  await far.enable();
+}
+
+const OF_WAN: readonly Omit<DeliveryCase, "hop">[] = [
+  { title: "a round trip of 3 s", cause: ({ sites }) => packets.lengthen(sites.west, 3_000) },
+  {
+    title: "a round trip of 3 s, idle",
+    isIdle: true,
+    cause: ({ sites }) => packets.lengthen(sites.west, 3_000),
+  },
+  { title: "a round trip of 14 s", cause: ({ sites }) => packets.lengthen(sites.west, 14_000) },
+  { title: "a total cut", layout: TWO, cause: ({ sites }) => packets.blackHole(sites.west) },
+  { title: "a total cut, idle", isIdle: true, cause: ({ sites }) => packets.blackHole(sites.west) },
+  { title: "no packet gets there", cause: ({ sites }) => packets.oneWay(sites.west, "in") },
+  { title: "no packet comes back", cause: ({ sites }) => packets.oneWay(sites.west, "out") },
+  { title: "30 % of the packets are lost", cause: ({ sites }) => packets.lose(sites.west, 0.3) },
+  {
+    title: "an MTU black hole",
+    cause(estate) {
+      estate.publish("far", 20_000, 4_000);
+      return packets.mtuBlackHole(estate.sites.west);
+    },
+  },
+  { title: "clients send twice what the link takes", cause: (estate) => fill(estate, 2 * MB) },
+  {
+    title: "a firewall closes the far gateway port",
+    cause({ sites }) {
+      packets.dialOutOnly(sites.west);
+      packets.forget(sites.west, "reset");
+    },
+  },
+];
+
+export const DELIVERY_CASES: readonly DeliveryCase[] = [
+  { title: "the local server is frozen", hop: "local server", cause: ({ near }) => freeze(near.server) },
+  {
+    title: "the local server is frozen, idle",
+    hop: "local server",
+    isIdle: true,
+    cause: ({ near }) => freeze(near.server),
+  },
+  { title: "the local server is killed", hop: "local server", cause: ({ near }) => near.server.kill() },
+  { title: "the local server stutters", hop: "local server", cause: ({ near }) => stutter(near.server) },
+  {
+    title: "the local tunnel has 1 % of a core",
+    hop: "local tunnel",
+    cause: (e) => starve(e, e.near.tunnel),
+  },
+  {
+    title: "the local tunnel was frozen for 8 s",
+    hop: "local tunnel",
+    cause: ({ near }) => during(freeze(near.tunnel), 8_000),
+  },
+  {
+    title: "max_backlog is full",
+    hop: "local tunnel",
+    layout: { tunnelTop: { max_backlog: "16MB" } },
+    cause: (estate) => fill(estate, 5 * MB),
+  },
+  {
+    title: "max_rate is too low",
+    hop: "local tunnel",
+    layout: { gateway: { link: { max_rate: "100KB" } } },
+    cause: (estate) => estate.publish("far", 300_000, 2_000),
+  },
+  ...OF_WAN.map((each) => ({ ...each, hop: "WAN" as const })),
+  {
+    title: "the only far tunnel is frozen",
+    hop: "far tunnel",
+    cause: async (e) => freeze((await e.far()).tunnel),
+  },
+  {
+    title: "one of two far tunnels is frozen",
+    hop: "far tunnel",
+    layout: TWO,
+    cause: async (e) => freeze((await e.far()).tunnel),
+  },
+  {
+    title: "one of two far tunnels is killed",
+    hop: "far tunnel",
+    layout: TWO,
+    cause: async (e) => (await e.far()).tunnel.kill(),
+  },
+  {
+    title: "the far tunnel has 1 % of a core",
+    hop: "far tunnel",
+    cause: async (e) => starve(e, (await e.far()).tunnel),
+  },
+  {
+    title: "the far tunnel refuses the login",
+    hop: "far tunnel",
+    cause: (estate) =>
+      restartFar(estate, (gateway) => ({
+        ...gateway,
+        authorization: { user: "gateway", password: "another" },
+      })),
+  },
+  {
+    title: "the far certificate has expired",
+    hop: "far tunnel",
+    cause(estate) {
+      const tls = estate.cluster.authority!.tls("expired", { names: "DNS:west.test", days: -1 });
+      return restartFar(estate, (gateway) => ({ ...gateway, tls }));
+    },
+  },
+  {
+    title: "the only far server is frozen",
+    hop: "far server",
+    cause: async (e) => freeze((await e.far()).server),
+  },
+  {
+    title: "one of two far servers is frozen",
+    hop: "far server",
+    layout: TWO,
+    cause: async (e) => freeze((await e.far()).server),
+  },
+  {
+    title: "the only far server is killed",
+    hop: "far server",
+    cause: async (e) => (await e.far()).server.kill(),
+  },
+  {
+    title: "the far server stutters",
+    hop: "far server",
+    cause: async (e) => stutter((await e.far()).server),
+  },
+  {
+    title: "the routes drop all packets",
+    hop: "routes",
+    layout: TWO,
+    cause: (estate) => narrowRoutes(estate, 0),
+  },
+  {
+    title: "the routes are congested",
+    hop: "routes",
+    layout: TWO,
+    cause: (estate) => narrowRoutes(estate, 500_000),
+  },
+  { title: "nothing happens", hop: null, layout: TWO, cause() {} },
+  {
+    title: "the WAN is cut for 3 s",
+    hop: null,
+    cause: ({ sites }) => during(packets.blackHole(sites.west), 3_000),
+  },
+  {
+    title: "the local tunnel pauses for 2 s",
+    hop: null,
+    cause: ({ near }) => during(freeze(near.tunnel), 2_000),
+  },
+  { title: "1 % of the packets are lost", hop: null, cause: ({ sites }) => packets.lose(sites.west, 0.01) },
+  {
+    title: "one of two far servers stops",
+    hop: null,
+    layout: TWO,
+    cause: async (e) => (await e.far()).server.stop(),
+  },
+];
