@@ -249,6 +249,11 @@ export class TunnelFailover {
     return this.#notice !== null;
   }
 
+  /** Whether the socket has failed for another reason than silence. */
+  get wasReset(): boolean {
+    return this.state === "Broken" && this.#cause !== CAUSES.Silent;
+  }
+
   /** See Search.failure. */
   get dialFailure(): DialFailure | null {
     return this.#search?.failure ?? null;

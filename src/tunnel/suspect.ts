@@ -17,8 +17,9 @@ export function suspectOf(session: DialedSession): Suspect {
     return "mtu";
   // If only this process were frozen, the connection would have moved to another one.
   const hasOthers = realUrlsIn(greeting!).length > 1;
-  // A host that runs accepts or refuses a new connection.
-  const isUnreachable = failover!.dialFailure?.why.endsWith("i/o timeout") === true;
+  // A frozen process resets no socket, and the host of a dead one refuses the next dial.
+  const isRefused = (failover!.dialFailure?.why ?? session.lastError).includes("connection refused");
+  const isUnreachable = failover!.wasReset && !isRefused;
   if (progress.tcp?.isStuck !== false || isUnreachable || hasOthers || isBehindProxy(session))
     return "network";
   return peerTunnel === null ? "far server" : "far tunnel";
