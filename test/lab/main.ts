@@ -2,6 +2,7 @@
 
 import { styleText } from "node:util";
 import { busyCommand } from "./scenarios/busy/command.ts";
+import { calmCommand } from "./scenarios/delivery/calm.ts";
 import { deliveryCommand } from "./scenarios/delivery/command.ts";
 import { failuresCommand } from "./scenarios/failures/command.ts";
 import { pairCommand } from "./scenarios/pair/command.ts";
@@ -14,6 +15,7 @@ const USAGE = `bun run lab SCENARIO [options]
   busy      changes the roles of a pair with 1,000 accounts and a fifth of a core
   failures  causes failures between regions, and prints where an operator sees each
   delivery  causes faults at each hop of a super-cluster, and prints when and how a tunnel names each
+  calm      runs tunnels without a fault for an hour, and fails if the view of the estate has an alarm
   quiet     runs sidecars and tunnels without a fault for half an hour, and fails if status shows a problem
   soak      causes random faults among sidecars, or with --tunnels in a super-cluster, for an hour
   machines  boots Debian machines with systemd, one for each argument, until Ctrl-C`;
@@ -24,6 +26,7 @@ const SCENARIOS = new Map<string, (args: string[]) => Promise<boolean>>([
   ["busy", busyCommand],
   ["failures", failuresCommand],
   ["delivery", deliveryCommand],
+  ["calm", calmCommand],
   ["quiet", quietCommand],
   ["soak", soakCommand],
   ["machines", machinesCommand],
