@@ -19,6 +19,8 @@ export interface TunnelOptions extends GatewayOptions {
   readonly ports: ReadonlyMap<string, number>;
   /** The name of the system account, as it appears in the gateway protocol. */
   readonly systemAccount: string;
+  /** The accounts of nats.conf; null with an operator, and on a host of its own. */
+  readonly accountNames: readonly string[] | null;
   /** Maximum time a write may block before the connection is closed. */
   readonly writeDeadlineMillis: Millis;
 }

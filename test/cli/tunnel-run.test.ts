@@ -97,6 +97,24 @@ describeUnless(whyNoLinux(), "tunnel run", () => {
     expect(loaded.links.others.rateMax).toBe(1 << 20);
   });
 
+  test.each([
+    ["a map", "accounts { SHOP {}, SYS {} }\nsystem_account: SYS", 4],
+    ["a list", "accounts: [SHOP, SYS]", 4],
+    ["an unset variable", "accounts: $NOT_SET", 0],
+  ])(
+    "warns of misspelled accounts in rules, weights and lanes, if nats.conf has %s",
+    async (_, top, count) => {
+      const link = '{ weights: { SHOPP: 2, SYS: 2 }, lanes: [{ name: a, accounts: ["$G", SHOPP] }] }';
+      const entry = "{ name: west, accounts: { SHOP: {}, SHOPP: {} }, link: { weights: { SHOPP: 3 } } }";
+      const yaml = `gateway: { link: ${link}, gateways: [${entry}] }`;
+      const { exitCode, stderr } = await check({ "nats.conf": `${top}\n${gateway()}`, "tunnel.yaml": yaml });
+      const warning =
+        /^tunnel.yaml:1:\d+ gateway\S+: warning: nats.conf has no account SHOPP; did you mean SHOP\?$/;
+      expect(stderr.split("\n").slice(0, -1)).toEqual(Array(count).fill(expect.stringMatching(warning)));
+      expect(exitCode).toBe(0);
+    },
+  );
+
   describe("refuses before it writes", () => {
     test.each([
       ["port: 4222", "nats.conf gateway: is missing: a tunnel carries the gateways"],

@@ -6,6 +6,7 @@ import { isAccountKey } from "../../protocol/account-identity.ts";
 import type { LoopbackHop } from "../../tunnel/loopback.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { host, name } from "../schema/kinds.ts";
+import { nearest } from "../schema/nearest.ts";
 import { block, key, listOrOne, type ValueOf } from "../schema/schema.ts";
 import type { AUTHORIZATION } from "./gateway-login.ts";
 import {
@@ -63,6 +64,9 @@ type TunnelSettings = GatewayEntries &
 
 const HERE: Path = ["gateway"];
 
+const ONLY_BY_KEY =
+  "with an operator, gateways know an account only by its public key; see nsc list accounts";
+
 export function checkTunnel(settings: Settings, gateway: TunnelSettings, locations: Locations): void {
   const entries = [...(gateway.gateways ?? []).entries()];
   if (gateway.tunnel === undefined) {
@@ -89,24 +93,53 @@ export function checkTunnel(settings: Settings, gateway: TunnelSettings, locatio
  * In operator mode, reports accounts that are given by name instead of by public key. Messages carry only the
  * key, so a name never matches. If a region's `accounts` had only names, no account could cross.
  */
-function checkAccountKeys({ tunnel, link, gateways = [] }: TunnelSettings, locations: Locations): void {
-  if (!isAccountKey(tunnel?.system_account ?? "")) return;
-  const why = "with an operator, gateways know an account only by its public key; see nsc list accounts";
-  const checkKeys = (table: object | undefined, path: Path): void => {
-    for (const account of Object.keys(table ?? {}))
-      if (!isAccountKey(account)) locations.onKey([...path, account], why);
-  };
-  const checkLink = ({ weights, lanes = [] }: Partial<LinkSettings> = {}, path: Path): void => {
-    checkKeys(weights, [...path, "weights"]);
-    for (const [at, { accounts = [] }] of lanes.entries())
-      for (const [index, account] of accounts.entries())
-        if (!isAccountKey(account)) locations.onValue([...path, "lanes", at, "accounts", index], why);
-  };
-  checkLink(link, [...HERE, "link"]);
-  for (const [at, entry] of gateways.entries()) {
-    checkKeys(entry.accounts, [...HERE, "gateways", at, "accounts"]);
-    checkLink(entry.link, [...HERE, "gateways", at, "link"]);
+function checkAccountKeys(gateway: TunnelSettings, locations: Locations): void {
+  if (!isAccountKey(gateway.tunnel?.system_account ?? "")) return;
+  for (const { account, path, on } of namedAccounts(gateway))
+    if (!isAccountKey(account)) locations[on](path, ONLY_BY_KEY);
+}
+
+/**
+ * Warns of each account that the nats-server does not have. It is no error, because a tunnel must still start
+ * after an account was removed from nats.conf.
+ */
+export function checkAccountNames(
+  gateway: TunnelSettings,
+  known: readonly string[],
+  locations: Locations,
+): void {
+  for (const { account, path, on } of namedAccounts(gateway)) {
+    if (known.includes(account)) continue;
+    const near = nearest(account, known);
+    const remedy = near === null ? "correct or remove it" : `did you mean ${near}?`;
+    locations[on](path, `nats.conf has no account ${account}; ${remedy}`, "warning");
   }
+}
+
+interface NamedAccount {
+  readonly account: string;
+  readonly path: Path;
+  /** Whether the name is a key or a value of the file. */
+  readonly on: "onKey" | "onValue";
+}
+
+/** The accounts in rules, weights and lanes. */
+function namedAccounts({ link, gateways = [] }: TunnelSettings): NamedAccount[] {
+  const ofTable = (table: object | undefined, path: Path): NamedAccount[] =>
+    Object.keys(table ?? {}).map((account) => ({ account, path: [...path, account], on: "onKey" }));
+  const ofList = (list: readonly string[] | undefined, path: Path): NamedAccount[] =>
+    (list ?? []).map((account, at) => ({ account, path: [...path, at], on: "onValue" }));
+  const ofLink = ({ weights, lanes = [] }: Partial<LinkSettings> = {}, path: Path): NamedAccount[] => [
+    ...ofTable(weights, [...path, "weights"]),
+    ...lanes.flatMap(({ accounts }, at) => ofList(accounts, [...path, "lanes", at, "accounts"])),
+  ];
+  return [
+    ...ofLink(link, [...HERE, "link"]),
+    ...gateways.flatMap((entry, at) => [
+      ...ofTable(entry.accounts, [...HERE, "gateways", at, "accounts"]),
+      ...ofLink(entry.link, [...HERE, "gateways", at, "link"]),
+    ]),
+  ];
 }
 
 /**
@@ -179,6 +212,8 @@ export function buildTunnel({ name, tunnel }: TunnelSettings, entries: readonly 
       ),
     ),
     systemAccount: tunnel.system_account,
+    /** `isthmus tunnel run` sets them, unless there is an operator. */
+    accountNames: null as readonly string[] | null,
     /** `isthmus tunnel run` sets both: the addresses and the TLS between the tunnel and its nats-server. */
     hop: null as LoopbackHop | null,
     hopTls: null as TlsConfiguration | null,

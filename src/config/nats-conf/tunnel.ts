@@ -6,8 +6,10 @@ import { isRefusal } from "../../accounts/jwt/refusal.ts";
 import { operatorOf } from "../../accounts/jwt/trust.ts";
 import { SERVER_LINE_BYTES, SERVER_PAYLOAD_BYTES } from "../../lib/limits.ts";
 import { hopAddress, type LoopbackHop } from "../../tunnel/loopback.ts";
+import { checkAccountNames } from "../blocks/gateway-tunnel.ts";
 import { isLoopback } from "../blocks/listeners.ts";
 import { JWT_PREFIX } from "../blocks/operator.ts";
+import { GLOBAL_ACCOUNT } from "../blocks/users.ts";
 import { type ConfigurationSource, type Loaded, readWritten } from "../read/read.ts";
 import { formatAddress, parseListen } from "../schema/address.ts";
 import type { Locations } from "../schema/diagnostic.ts";
@@ -59,14 +61,10 @@ export function readTunnel(files: TunnelFiles, source: ConfigurationSource): Loa
       .warn("has changes besides tls; they take effect when the nats-server restarts");
   const settings = settingsOf(started, gateway, hop);
   started.requireNoError();
-  const parse = (locations: Locations): WrittenValue | null => {
-    const added = writtenYaml(additions, locations, source.environment);
-    return added && withAdditions(writtenConf(settings, locations, withoutClients), added, locations);
-  };
-  const loaded = readWritten(parse, source);
+  const accountNames = accountNamesOf(current.root);
+  const loaded = readWithAdditions(settings, additions, accountNames, source);
   const built = loaded.configuration.gateway!;
-  // The nats-server has run with its file as it is, so advice about that file would be noise.
-  const advice = loaded.warnings.filter(({ file, line }) => file === source.file && line > 0);
+  const advice = [...loaded.warnings];
   for (const { name } of built.remotes.filter(({ urls }) => urls.length === 0)) {
     const message = `nats.conf lists no region "${name}"; this entry applies only if gossip announces one`;
     advice.push({
@@ -78,12 +76,42 @@ export function readTunnel(files: TunnelFiles, source: ConfigurationSource): Loa
       severity: "warning",
     });
   }
-  const tunnel = { ...built.tunnel!, hop, routePorts: routePortsOf(root.get("cluster")) };
+  const tunnel = { ...built.tunnel!, hop, accountNames, routePorts: routePortsOf(root.get("cluster")) };
   return {
     ...loaded,
     configuration: { ...loaded.configuration, gateway: { ...built, tunnel } },
     warnings: [...current.diagnostics, ...advice],
   };
+}
+
+function readWithAdditions(
+  conf: ConfMap,
+  additions: string,
+  accountNames: readonly string[] | null,
+  source: ConfigurationSource,
+): Loaded {
+  const parse = (locations: Locations): WrittenValue | null => {
+    const added = writtenYaml(additions, locations, source.environment);
+    return added && withAdditions(writtenConf(conf, locations, withoutClients), added, locations);
+  };
+  const loaded = readWritten(parse, source, ({ gateway }, locations) => {
+    if (gateway !== undefined && accountNames !== null) checkAccountNames(gateway, accountNames, locations);
+  });
+  // The nats-server has run with its file as it is, so advice about that file would be noise.
+  const warnings = loaded.warnings.filter(({ file, line }) => file === source.file && line > 0);
+  return { ...loaded, warnings };
+}
+
+/** Returns null if an operator or an unset variable hides the accounts. Source: opts.go, parseAccounts. */
+function accountNamesOf(root: ConfKey): string[] | null {
+  const accounts = root.get("accounts");
+  const { value } = accounts;
+  const written = value?.is === "list" ? value.items.map((item) => item.value) : [value];
+  if (hasOperator(root) || written.some((each) => each?.is === "text" && each.value === "")) return null;
+  const names = accounts.isMap
+    ? accounts.keys.map(({ name }) => name)
+    : accounts.items.map(({ text }) => text);
+  return [...new Set([...names, GLOBAL_ACCOUNT, systemAccountOf(root)])];
 }
 
 /** Leaves out the default address for clients, which a tunnel does not have. */

@@ -57,11 +57,12 @@ export function readConfiguration(text: string, source: ConfigurationSource): Lo
 
 /**
  * Reads a configuration in any syntax, and throws as readConfiguration does. `parse` returns null after it
- * has recorded why the text cannot be read.
+ * has recorded why the text cannot be read. `checkMore` adds diagnostics of its own.
  */
 export function readWritten(
   parse: (locations: Locations) => WrittenValue | null,
   source: ConfigurationSource,
+  checkMore?: (settings: Settings, locations: Locations) => void,
 ): Loaded {
   const { readFile = noFile, environment, overrides = {} } = source;
   const locations = new Locations(source.file);
@@ -71,6 +72,7 @@ export function readWritten(
   const ofFile = reader.read(SETTINGS, written);
   const settings = withOwnServer(override(ofFile, overrides, locations), locations, readFile);
   checkRules(settings, locations);
+  checkMore?.(settings, locations);
   const operator = checkOperator(settings, locations, readFile);
   for (const { path, file } of namedFiles(settings)) {
     const problem = source.unreadable?.(file) ?? null;
