@@ -5,6 +5,7 @@
 import { rulesOf } from "../../border/rules.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { ExplainedRegion, ExplainedSubject, Explainz } from "../../monitoring-api/shapes/explainz.ts";
+import { isAccountKey } from "../../protocol/account-identity.ts";
 import { behindPrefixes, isRaftSubject } from "../../protocol/subject/reserved.ts";
 import type { TunnelCore } from "../../server/tunnel-core.ts";
 import { shownMode } from "../../sessions/gateway/outbound-account.ts";
@@ -24,8 +25,7 @@ interface Asked extends Pick<Explainz, "account" | "subject" | "from" | "size"> 
   readonly reply: string;
 }
 
-/** Accepts any account name, because a tunnel has no list of accounts. Throws QueryError for a kind of sender
- *  that a tunnel does not have. */
+/** Throws QueryError for an unknown account, and for a kind of sender that a tunnel does not have. */
 export function explainTunnel(
   core: TunnelCore,
   asked: Asked,
@@ -34,6 +34,8 @@ export function explainTunnel(
     throw new QueryError(
       "a tunnel gets messages from its cluster (client), or from another region (gateway)",
     );
+  const unknown = whyUnknown(core, asked.account);
+  if (unknown !== null) throw new QueryError(`Account ${asked.account} ${unknown}`);
   const regions = [...core.tunnel.regions.values()];
   if (asked.from === "gateway") {
     const denied = regions.flatMap(({ name }) => {
@@ -48,6 +50,20 @@ export function explainTunnel(
   const cost = new Cost();
   const gateways = regions.map((region) => explainRegion(core, region, asked, cost));
   return { gateways, receivers: cost.receivers, bytes: cost.bytes };
+}
+
+/** Returns null if the account exists, or if the tunnel cannot know. */
+function whyUnknown({ tunnel, accounts }: TunnelCore, account: string): string | null {
+  const { accountNames, systemAccount } = tunnel.options;
+  if (accountNames !== null) return accountNames.includes(account) ? null : "does not exist";
+  // With an operator, a nats-server loads an account only when it is used.
+  if (isAccountKey(systemAccount))
+    return isAccountKey(account) ? null : "is no public key; with an operator, see nsc list accounts";
+  // Since 2.9, a nats-server names each of its accounts when a gateway connects.
+  const ready = [...tunnel.connections].filter((connection) => connection.ready);
+  const id = accounts.idOf(account);
+  if (ready.length === 0 || (id !== 0 && ready.some(({ relay }) => relay!.accounts.all.has(id)))) return null;
+  return "is unknown: no nats-server has named it to this tunnel";
 }
 
 function explainRegion(core: TunnelCore, region: Destination, asked: Asked, cost: Cost): ExplainedRegion {

@@ -129,6 +129,7 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
     expect((await commandAt(east, "explain", "APP", "bulk.1")).out).toMatch(
       /west +sends +Interest-Only .*lane bulk/,
     );
+    expect((await commandAt(east, "explain", "APPP", "bulk.1")).err).toContain("Account APPP is unknown");
     const explained = async (query: string) => JSON.stringify(await monitor(east, `explainz?${query}`));
     expect(await explained("acc=APP&subject=secret.1")).toContain('"rule":"gateway.gateways[west].export"');
     expect(await explained("acc=SYS&subject=secret.1")).toContain('"lane":"default"');
