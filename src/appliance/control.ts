@@ -2,7 +2,7 @@
 // applied completely or not at all, and its result is logged.
 
 import type { LoadRequest } from "../config/load-worker.ts";
-import { type AppliedPlan, type Change, planLine, switchoverLine } from "../config/plan.ts";
+import { type AppliedPlan, type Change, newWarnings, planLine, switchoverLine } from "../config/plan.ts";
 import type { Loaded } from "../config/read/read.ts";
 import { ConfigurationError, type Diagnostic, formatDiagnostic } from "../config/schema/diagnostic.ts";
 import type { Estate } from "../estate/estate.ts";
@@ -66,6 +66,7 @@ export class Control {
   readonly #failed = { file: false, secrets: false };
   /** The texts of the files from which the configuration in use was loaded. */
   #texts: Loaded["texts"] = new Map();
+  #warnings: Loaded["warnings"] = [];
   #lastLoad: Promise<unknown> = Promise.resolve();
   #lastReload: Promise<unknown> = Promise.resolve();
   /** The reload that has not begun yet. */
@@ -90,8 +91,9 @@ export class Control {
    * Watches the password and token files of the configuration in use. `before`: the result of
    * `SecretWatch.states()` from before the load.
    */
-  watchSecrets({ secretFiles, texts }: Loaded, before?: ReadonlyMap<string, string>): void {
+  watchSecrets({ secretFiles, texts, warnings }: Loaded, before?: ReadonlyMap<string, string>): void {
     this.#texts = texts;
+    this.#warnings = warnings;
     this.#secrets.watch(secretFiles, before);
   }
 
@@ -137,7 +139,7 @@ export class Control {
       const before = this.#secrets.states();
       const kept = { texts: this.#texts, hasServerRestarted: what === "restart" };
       const next = await this.#loadInTurn(what === "file" ? {} : kept);
-      const applied = await this.server.reload(next);
+      const applied = { ...(await this.server.reload(next)), ...newWarnings(this.#warnings, next) };
       this.watchSecrets(next, before);
       this.#failed.secrets = false;
       return applied;
@@ -172,7 +174,7 @@ export class Control {
         this.#trials.run(() => trafficOf(core, this.history!.subjects, { period: "hour" })));
       const traffic = hour && (await this.#trials.run(() => ruleTrialOf(core, hour, gateway)));
       if (traffic === null) throw new Error("too many requests");
-      return { changes, traffic };
+      return { changes, traffic, ...newWarnings(this.#warnings, next) };
     });
   }
 

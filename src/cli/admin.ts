@@ -2,6 +2,7 @@
 // `log-level` and `yield`. Their requests are described in docs/operate/admin.md.
 
 import { type AppliedPlan, planLine, switchoverLine } from "../config/plan.ts";
+import { formatDiagnostic } from "../config/schema/diagnostic.ts";
 import { EXIT_REFUSED, type Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 import type { ServerClient } from "./server-client.ts";
@@ -16,9 +17,10 @@ interface Reloaded extends Partial<AppliedPlan> {
 
 export const reload = adminCommand<Reloaded>(
   () => ["POST", "/-/reload"],
-  ({ changes = [], diagnostics, switched_over_to: active, warning }) =>
+  ({ changes = [], diagnostics, switched_over_to: active, warning, new_warnings = [] }) =>
     diagnostics?.map(({ file, line, path, message }) => `${file}:${line}: ${path}: ${message}`) ?? [
       ...(changes.length === 0 ? ["nothing changed"] : changes.map(planLine)),
+      ...new_warnings.map(formatDiagnostic),
       ...(active === undefined ? [] : [switchoverLine(active)]),
       ...(warning === undefined ? [] : [`warning: ${warning}`]),
     ],

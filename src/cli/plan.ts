@@ -1,17 +1,16 @@
 // `isthmus plan`: shows what a reload would change. It asks the running server, because only the server knows
 // the configuration in use, its flags and its environment.
 
-import { isNatsConf, loadConfiguration, readText } from "../config/load.ts";
-import { type Change, planLine, planOf } from "../config/plan.ts";
-import { ConfigurationError, type Diagnostic } from "../config/schema/diagnostic.ts";
+import { isNatsConf, loadConfiguration, REQUEST_FILE, readText } from "../config/load.ts";
+import { type AppliedPlan, newWarnings, planLine, planOf } from "../config/plan.ts";
+import { ConfigurationError, type Diagnostic, formatDiagnostic } from "../config/schema/diagnostic.ts";
 import type { RuleTrial } from "../monitoring-api/shapes/rule-trial.ts";
 import { EXIT_REFUSED, type Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 import { trialLines } from "./rule-trial.ts";
 import { ServerClient } from "./server-client.ts";
 
-interface Planned {
-  readonly changes: readonly Change[];
+interface Planned extends Pick<AppliedPlan, "changes" | "new_warnings"> {
   /** Present only if a running server made the plan, and only if rules change. */
   readonly traffic?: RuleTrial;
 }
@@ -22,12 +21,14 @@ type PlanAnswer = Planned | { diagnostics: Diagnostic[] } | { error: string };
 /** Exits with 0 if a reload can apply the changes, 1 if a file is invalid or a restart is needed. */
 export async function plan(invocation: Invocation, out: Out): Promise<number> {
   const { from, json } = invocation.flags;
-  const { changes, traffic } =
+  const { changes, traffic, new_warnings } =
     from === undefined ? await askServer(invocation) : compareFiles(from, invocation);
   const needsRestart = changes.some(({ effect }) => effect === "restart");
-  if (json === "true") out.line(JSON.stringify({ changes, needs_restart: needsRestart, traffic }));
+  if (json === "true")
+    out.line(JSON.stringify({ changes, needs_restart: needsRestart, traffic, new_warnings }));
   else {
     out.lines(changes.length === 0 ? ["no changes"] : changes.map(planLine), false);
+    out.lines(new_warnings?.map(formatDiagnostic) ?? [], false);
     if (traffic !== undefined) out.lines(trialLines(traffic), false);
     if (needsRestart) out.line("A reload would reject this configuration; restart the server to apply it.");
   }
@@ -45,16 +46,17 @@ async function askServer({ flags }: Invocation): Promise<Planned> {
   // Append a newline, so that the server can distinguish an empty file from a request without a file.
   const body = file === undefined ? null : `${readText(file)}\n`;
   const answer = (await server.request("/-/plan", { method: "POST", body })).body as PlanAnswer;
-  if ("changes" in answer) return answer;
+  const inFile = (one: Diagnostic): Diagnostic => (one.file === REQUEST_FILE ? { ...one, file: file! } : one);
+  if ("changes" in answer)
+    return { ...answer, ...(answer.new_warnings && { new_warnings: answer.new_warnings.map(inFile) }) };
   if ("error" in answer) throw new Error(answer.error);
-  throw new ConfigurationError(answer.diagnostics.map((one) => ({ ...one, file: file ?? one.file })));
+  throw new ConfigurationError(answer.diagnostics.map(inFile));
 }
 
 function compareFiles(from: string, { flags, environment }: Invocation): Planned {
   const { config: to, admin } = flags;
   if (to === undefined) throw new Error("--from needs the new configuration; write -c <file>");
   if (admin !== undefined) throw new Error("--from and --admin cannot be combined");
-  return {
-    changes: planOf(loadConfiguration(from, { environment }), loadConfiguration(to, { environment })),
-  };
+  const [before, after] = [loadConfiguration(from, { environment }), loadConfiguration(to, { environment })];
+  return { changes: planOf(before, after), ...newWarnings(before.warnings, after) };
 }

@@ -1,6 +1,6 @@
 // The thread of load-in-worker.ts: loads one configuration, and sends the result.
 
-import { type LoadOptions, loadConfiguration, loadText } from "./load.ts";
+import { type LoadOptions, loadConfiguration, loadText, REQUEST_FILE } from "./load.ts";
 import type { Loaded } from "./read/read.ts";
 import { ConfigurationError, type Diagnostic } from "./schema/diagnostic.ts";
 
@@ -18,7 +18,7 @@ addEventListener("message", ({ data }) => postMessage(load(data)));
 function load({ file, text, ...options }: LoadRequest): LoadResult {
   try {
     return {
-      loaded: text === undefined ? loadConfiguration(file, options) : loadText(text, "request", options),
+      loaded: text === undefined ? loadConfiguration(file, options) : loadText(text, REQUEST_FILE, options),
     };
   } catch (error) {
     if (error instanceof ConfigurationError) return { diagnostics: error.diagnostics };

@@ -21,6 +21,9 @@ export const FILE_BYTES_MAX = 16 * 1024 * 1024;
  */
 const NO_FILE = "defaults";
 
+/** Name used in diagnostics for a text that was sent to the admin socket. */
+export const REQUEST_FILE = "request";
+
 export interface LoadOptions {
   readonly environment: EnvironmentVariables;
   readonly overrides?: Overrides;

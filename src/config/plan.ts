@@ -4,6 +4,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { type Configuration, SETTINGS } from "./blocks/config.ts";
 import type { Loaded } from "./read/read.ts";
+import type { Diagnostic } from "./schema/diagnostic.ts";
 import { alternativeOf, type BlockKind, defaultOf, type Key, type ValueKind } from "./schema/schema.ts";
 
 /** now: applied at once. later: applied to new connections. restart: cannot be changed by a reload. */
@@ -27,6 +28,8 @@ export interface AppliedPlan {
   readonly message_loss?: string;
   /** Present only if the reload interrupted messages because no standby took over. It says why. */
   readonly warning?: string;
+  /** The warnings about the file that the configuration in use did not have; absent if there are none. */
+  readonly new_warnings?: readonly Diagnostic[];
 }
 
 /**
@@ -60,6 +63,13 @@ export function planOf(before: Loaded, after: Loaded): Change[] {
     keys.some(({ key }) => key === "gateway.name") &&
     [before, after].every(({ settings }) => settings.cluster?.name === undefined);
   return [...inUse.filter(({ key }) => key !== "cluster.name" || !followsGateway), ...keys, ...files];
+}
+
+/** Paths are not compared, because they change when an entry of a list moves. */
+export function newWarnings(before: readonly Diagnostic[], after: Loaded): Pick<AppliedPlan, "new_warnings"> {
+  const known = new Set(before.map(({ message }) => message));
+  const added = after.warnings.filter(({ message }) => !known.has(message));
+  return added.length === 0 ? {} : { new_warnings: added };
 }
 
 /** Throws an Error that names the keys, if a reload cannot make these changes. */

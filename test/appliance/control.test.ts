@@ -38,7 +38,7 @@ test("a reload for a changed password is repeated until it succeeds", async () =
       return { changes: [] };
     },
   };
-  const loaded = { secretFiles } as unknown as Loaded;
+  const loaded = { secretFiles, warnings: [] } as unknown as Loaded;
   const control = new Control(server, async () => loaded);
   control.watchSecrets(loaded);
   writeFileSync(secretFiles[0]!, "a new one");
@@ -53,7 +53,7 @@ test("a password that changes during a load causes another reload", async () => 
   writeFileSync(file, "old");
   const log = new Log({ write: () => {} }, { now: () => 0 });
   const server = { ...IDLE, log, reload: async () => ({ changes: [] }) };
-  const loaded = { secretFiles: [file] } as unknown as Loaded;
+  const loaded = { secretFiles: [file], warnings: [] } as unknown as Loaded;
   let loads = 0;
   const control = new Control(server, async () => {
     if (++loads === 1) writeFileSync(file, "a new one");
@@ -94,7 +94,7 @@ test("edits of the configuration are not applied with a changed password, nor in
 test("a renewed password does not hide that the last reload has failed", async () => {
   const file = join(dir, "password");
   writeFileSync(file, "old");
-  const loaded = { secretFiles: [file], texts: new Map() } as unknown as Loaded;
+  const loaded = { secretFiles: [file], texts: new Map(), warnings: [] } as unknown as Loaded;
   let reloads = 0;
   const reload = async () => {
     if (++reloads === 1) throw new Error("server_name cannot be changed by a reload");
