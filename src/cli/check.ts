@@ -8,7 +8,7 @@ import {
 import { readCredentials } from "../appliance/secrets/credentials.ts";
 import { TlsContexts } from "../appliance/secrets/tls-contexts.ts";
 import type { Configuration } from "../config/blocks/config.ts";
-import { loadConfiguration } from "../config/load.ts";
+import { loadAnyFile, loadConfiguration } from "../config/load.ts";
 import type { Overrides } from "../config/read/overrides.ts";
 import type { Loaded } from "../config/read/read.ts";
 import { ConfigurationError, type Diagnostic, formatDiagnostic } from "../config/schema/diagnostic.ts";
@@ -21,15 +21,25 @@ import type { Out } from "./output.ts";
 /** The configuration file of commands that name none. */
 export const DEFAULT_FILE = "appliance.yaml";
 
-type Checked = { readonly digest: string | null; readonly diagnostics: readonly Diagnostic[] };
+interface Checked {
+  readonly digest: string | null;
+  readonly diagnostics: readonly Diagnostic[];
+  /** Whether it is the file that a tunnel adds to its nats.conf. */
+  readonly isAdditions?: boolean | undefined;
+}
 
 /**
  * Prints all diagnostics to standard error, and the digest of a valid file. With --json, prints an array of
- * the diagnostics to standard output instead. Exits with 0 if the file is valid, else with 1.
+ * the diagnostics to standard output instead. Exits with 0 if the file is valid, else with 1. `overrides`:
+ * the flags beside `-t`, which asks whether a server starts with the file.
  */
-export function check({ flags, environment }: Invocation, out: Out, overrides: Overrides = {}): number {
+export function check({ flags, environment }: Invocation, out: Out, overrides?: Overrides): number {
   const file = flags["config"] ?? DEFAULT_FILE;
-  const checked = checkFile(file, () => loadConfiguration(file, { environment, overrides }));
+  const checked = checkFile(file, () =>
+    overrides === undefined
+      ? loadAnyFile(file, environment)
+      : loadConfiguration(file, { environment, overrides }),
+  );
   if (flags["json"] !== "true") out.write("stderr", report(file, checked));
   else out.write("stdout", `${JSON.stringify(checked.diagnostics.map(plainDiagnostic), null, 2)}\n`);
   return checked.digest === null ? 1 : 0;
@@ -42,11 +52,11 @@ export function errorReport(error: ConfigurationError): string {
 }
 
 /** Returns a null digest if the file is invalid, or the server could not start with its other files. */
-function checkFile(file: string, load: () => Loaded): Checked {
+function checkFile(file: string, load: () => Loaded & Pick<Checked, "isAdditions">): Checked {
   try {
-    const { digest, warnings, configuration } = load();
+    const { digest, warnings, configuration, isAdditions } = load();
     const diagnostics = [...warnings, ...fileDiagnostics(file, configuration)];
-    return { digest: diagnostics.some(isError) ? null : digest, diagnostics };
+    return { digest: diagnostics.some(isError) ? null : digest, diagnostics, isAdditions };
   } catch (error) {
     if (!(error instanceof ConfigurationError)) throw error;
     return { digest: null, diagnostics: error.diagnostics };
@@ -85,10 +95,14 @@ function credentialsWarnings(configuration: Configuration): string[] {
   return [...[...credentialsProblems(statuses, Date.now())].map(({ reason }) => reason), ...mismatches];
 }
 
-function report(file: string, { digest, diagnostics }: Checked): string {
+function report(file: string, { digest, diagnostics, isAdditions }: Checked): string {
   if (digest === null) return errorReport(new ConfigurationError(diagnostics));
   const warnings = diagnostics.length === 0 ? "" : `, with ${counted(diagnostics.length, "warning")}`;
-  const valid = `isthmus: configuration file ${file} is valid (${digest})${warnings}\n`;
+  const valid = isAdditions
+    ? `isthmus: ${file} is valid as a tunnel's addition to nats.conf${warnings}\n` +
+      `To check its regions and accounts too, run isthmus plan -c ${file} beside the tunnel, or isthmus ` +
+      `tunnel enable --dry-run -c ${file}\n`
+    : `isthmus: configuration file ${file} is valid (${digest})${warnings}\n`;
   return diagnosticLines(diagnostics) + valid;
 }
 

@@ -1,7 +1,7 @@
 // `isthmus plan`: shows what a reload would change. It asks the running server, because only the server knows
 // the configuration in use, its flags and its environment.
 
-import { isNatsConf, loadConfiguration, REQUEST_FILE, readText } from "../config/load.ts";
+import { isNatsConf, loadAnyFile, REQUEST_FILE, readText } from "../config/load.ts";
 import { type AppliedPlan, newWarnings, planLine, planOf } from "../config/plan.ts";
 import { ConfigurationError, type Diagnostic, formatDiagnostic } from "../config/schema/diagnostic.ts";
 import type { RuleTrial } from "../monitoring-api/shapes/rule-trial.ts";
@@ -57,6 +57,6 @@ function compareFiles(from: string, { flags, environment }: Invocation): Planned
   const { config: to, admin } = flags;
   if (to === undefined) throw new Error("--from needs the new configuration; write -c <file>");
   if (admin !== undefined) throw new Error("--from and --admin cannot be combined");
-  const [before, after] = [loadConfiguration(from, { environment }), loadConfiguration(to, { environment })];
+  const [before, after] = [loadAnyFile(from, environment), loadAnyFile(to, environment)];
   return { changes: planOf(before, after), ...newWarnings(before.warnings, after) };
 }

@@ -5,7 +5,8 @@ import { closeSync, fstatSync, mkdirSync, openSync, readSync, statSync, writeFil
 import { dirname } from "node:path";
 import { ClusterFile } from "./nats-conf/cluster-file.ts";
 import { type Imported, importNatsConf } from "./nats-conf/import.ts";
-import { readTunnel } from "./nats-conf/tunnel.ts";
+import { readAdditions, readTunnel } from "./nats-conf/tunnel.ts";
+import { isAdditions } from "./nats-conf/tunnel-additions.ts";
 import { readNatsConf } from "./nats-conf/written.ts";
 import type { Overrides } from "./read/overrides.ts";
 import { type ConfigurationSource, type Loaded, readConfiguration } from "./read/read.ts";
@@ -50,6 +51,24 @@ export function loadConfiguration(file: string | null, { texts, ...options }: Lo
       ? withFiles(texts, (disk) => readNatsConf(text, { file: name, ...disk, ...options }))
       : loadText(text, name, { texts, ...options });
   return { ...loaded, texts: new Map([...loaded.texts, [name, text]]) };
+}
+
+/**
+ * For commands that start no server: loads a configuration, or the file that a tunnel adds to its nats.conf.
+ * Throws only ConfigurationError.
+ */
+export function loadAnyFile(
+  file: string,
+  environment: EnvironmentVariables,
+): Loaded & { isAdditions: boolean } {
+  const text = readText(file);
+  if (isNatsConf(file) || !isAdditions(text))
+    return {
+      ...loadConfiguration(file, { environment, texts: new Map([[file, text]]) }),
+      isAdditions: false,
+    };
+  const loaded = withFiles(undefined, (disk) => readAdditions(text, { file, environment, ...disk }));
+  return { ...loaded, isAdditions: true };
 }
 
 /** Loads a configuration from text; diagnostics use `name` as the file name. Throws ConfigurationError. */

@@ -226,3 +226,40 @@ describe("credentials", () => {
     expect(await exitCodeOf("account: B", "accounts: [A]")).toBe(1);
   });
 });
+
+describe("the file that a tunnel adds to nats.conf", () => {
+  const RULES = "http: 127.0.0.1:8221\ngateway:\n  gateways:\n    - { name: west, accounts: { SHOP: {} } }\n";
+
+  function write(name: string, text: string): string {
+    writeFileSync(join(folder, name), text);
+    return join(folder, name);
+  }
+
+  test("is valid for check, which says what it cannot know, and not for a server", async () => {
+    expect(await commandLine(["check", "-c", write("tunnel.yaml", RULES)])).toMatchObject({
+      exitCode: 0,
+      stderr: expect.stringMatching(/^isthmus: \S+ is valid as a tunnel's addition to nats.conf\n.*plan -c /),
+    });
+    expect((await check(RULES)).exitCode).toBe(1);
+  });
+
+  test("has only its own errors", async () => {
+    const file = write("tunnel.yaml", RULES.replace("accounts", "acounts"));
+    const { exitCode, stderr } = await commandLine(["check", "-c", file]);
+    expect(stderr).toMatch(/^\S+:4:21 gateway.gateways\[0\].acounts: .*\nisthmus: 1 error in /);
+    expect(exitCode).toBe(1);
+  });
+
+  test("can be compared with another one", async () => {
+    const [from, to] = [write("old.yaml", RULES), write("new.yaml", RULES.replace("{} }", "{} }, deny: a"))];
+    expect(await commandLine(["plan", "--from", from, "-c", to])).toMatchObject({
+      exitCode: 0,
+      stdout: expect.stringMatching(/^added +gateway.gateways\[west\].deny/),
+    });
+  });
+
+  test("is not confused with a server's file that lacks its name", async () => {
+    const file = write("server.yaml", "gateway: { gateways: [{ name: west, url: nats://w:7222 }] }");
+    expect((await commandLine(["check", "-c", file])).stderr).toContain("gateway.name");
+  });
+});

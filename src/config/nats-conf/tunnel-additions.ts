@@ -1,6 +1,7 @@
 // Adds the YAML file of `isthmus tunnel run -c` to the configuration from nats.conf. The file may have only
 // the keys that nats.conf cannot have, so that there is one source for each setting.
 
+import { isMap, isSeq, parseDocument } from "yaml";
 import { RULES } from "../blocks/gateway-subjects.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { alternative, type ValueKind } from "../schema/schema.ts";
@@ -14,6 +15,16 @@ const NOTHING: WrittenValue = {
   open: (kind) =>
     alternative(kind, "list").is === "list" ? { is: "list", items: [] } : { is: "map", entries: [] },
 };
+
+/** Whether a YAML text is such a file: it has a `gateway`, but no name or address that a server needs. */
+export function isAdditions(text: string): boolean {
+  const gateway = parseDocument(text).get("gateway");
+  if (!isMap(gateway) || gateway.items.length === 0) return false;
+  const entries = gateway.get("gateways");
+  const has = (value: unknown, keys: readonly string[]) => isMap(value) && keys.some((key) => value.has(key));
+  if (has(gateway, ["name", "listen", "host", "port", "tunnel"])) return false;
+  return !(isSeq(entries) && entries.items.some((entry) => has(entry, ["url", "urls"])));
+}
 
 /** Returns the value of nats.conf with the additions. The reader reports an addition of a wrong type. */
 export function withAdditions(conf: WrittenValue, added: WrittenValue, locations: Locations): WrittenValue {

@@ -5,17 +5,17 @@ import { isDeepStrictEqual } from "node:util";
 import { isRefusal } from "../../accounts/jwt/refusal.ts";
 import { operatorOf } from "../../accounts/jwt/trust.ts";
 import { SERVER_LINE_BYTES, SERVER_PAYLOAD_BYTES } from "../../lib/limits.ts";
-import { hopAddress, type LoopbackHop } from "../../tunnel/loopback.ts";
+import { hopAddress, LOOPBACK_PORT, type LoopbackHop } from "../../tunnel/loopback.ts";
 import { checkAccountNames } from "../blocks/gateway-tunnel.ts";
 import { isLoopback } from "../blocks/listeners.ts";
 import { JWT_PREFIX } from "../blocks/operator.ts";
 import { GLOBAL_ACCOUNT } from "../blocks/users.ts";
 import { type ConfigurationSource, type Loaded, readWritten } from "../read/read.ts";
 import { formatAddress, parseListen } from "../schema/address.ts";
-import type { Locations } from "../schema/diagnostic.ts";
+import { ConfigurationError, type Diagnostic, type Locations } from "../schema/diagnostic.ts";
 import type { WrittenValue } from "../schema/written.ts";
 import { writtenYaml } from "../schema/yaml.ts";
-import type { ClusterFile, ConfKey } from "./cluster-file.ts";
+import { ClusterFile, type ConfKey } from "./cluster-file.ts";
 import { hasOperator, operatorKeyOf, systemAccountOf, systemKeyOf } from "./sidecar-logins.ts";
 import type { ConfEntry, ConfMap, ConfValue } from "./tree.ts";
 import { withAdditions } from "./tunnel-additions.ts";
@@ -84,6 +84,15 @@ export function readTunnel(files: TunnelFiles, source: ConfigurationSource): Loa
   };
 }
 
+/** Reads the YAML file without a nats.conf, so that its regions and accounts are not checked. */
+export function readAdditions(additions: string, source: ConfigurationSource): Loaded {
+  const text = "gateway { name: this-region, port: 7222 }";
+  const conf = new ClusterFile(text, { file: "nats.conf", environment: {}, readFile: () => ({ text: "" }) });
+  const gateway = conf.root.get("gateway");
+  const settings = settingsOf(conf, gateway.value as ConfMap, hopOf(gateway, LOOPBACK_PORT));
+  return readWithAdditions(settings, additions, null, source);
+}
+
 function readWithAdditions(
   conf: ConfMap,
   additions: string,
@@ -94,12 +103,19 @@ function readWithAdditions(
     const added = writtenYaml(additions, locations, source.environment);
     return added && withAdditions(writtenConf(conf, locations, withoutClients), added, locations);
   };
-  const loaded = readWritten(parse, source, ({ gateway }, locations) => {
-    if (gateway !== undefined && accountNames !== null) checkAccountNames(gateway, accountNames, locations);
-  });
   // The nats-server has run with its file as it is, so advice about that file would be noise.
-  const warnings = loaded.warnings.filter(({ file, line }) => file === source.file && line > 0);
-  return { ...loaded, warnings };
+  const isShown = ({ severity, file, line }: Diagnostic): boolean =>
+    severity === "error" || (file === source.file && line > 0);
+  try {
+    const loaded = readWritten(parse, source, ({ gateway }, locations) => {
+      if (gateway !== undefined && accountNames !== null) checkAccountNames(gateway, accountNames, locations);
+    });
+    return { ...loaded, warnings: loaded.warnings.filter(isShown) };
+  } catch (error) {
+    throw error instanceof ConfigurationError
+      ? new ConfigurationError(error.diagnostics.filter(isShown))
+      : error;
+  }
 }
 
 /** Returns null if an operator or an unset variable hides the accounts. Source: opts.go, parseAccounts. */
