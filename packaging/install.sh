@@ -27,7 +27,7 @@
 #   can change, the script reads and writes as the user nats.
 #
 #   Write these options before the word apply:
-#   --dry-run   Only check the hosts and list the files that differ.
+#   --dry-run   Only check the hosts, list the files that differ, and try changed rules on the last hour.
 #   --restart   Restart Isthmus instead of reloading it. Without this option, a change that needs a restart
 #               is refused.
 #
@@ -393,8 +393,20 @@ prepare() {
     $may_restart || fail 'nothing was changed; to restart the servers, write --restart' ;;
   esac
   status=$(there 'systemctl show --value --property StatusText isthmus')
-  case $status in active*) active="$active $host" ;; *) first="$first $host" ;; esac
+  case $status in active*) active="$active $host"; try_rules ;; *) first="$first $host" ;; esac
   case $status in *'not ready'*) ;; *) was_ready=true ;; esac
+}
+
+# Shows what changed rules would do to the traffic of the last hour, which only the active server has seen.
+try_rules() {
+  case $keys in *gateway.gateways*) ;; *) return 0 ;; esac
+  # The trial follows the first empty line. The server reads the other files from its present folder.
+  if said=$(admin plan -c ${isthmus_folder}.new/appliance.yaml 2>/dev/null) || [ -n "$said" ]; then
+    said=$(printf '%s\n' "$said" | sed '1,/^$/d' | grep .) || return 0
+    say "$said"
+  else
+    say 'no rule was tried: the running server cannot read the new appliance.yaml without its other files'
+  fi
 }
 
 # require_others HOST...: fails unless these hosts are ready, apart from $host.

@@ -85,6 +85,7 @@ describeUnless(whyNoFleet, "sidecars:", () => {
     const before = await filesOf("gw-1");
     const shown = await run(INSTALL_EAST.replace(" ", " --dry-run "));
     expect(shown).toMatch(/gw-1: changed appliance\.yaml\ngw-1: \w+ +gateway\.gateways\[\*\]\.deny/);
+    expect(shown).toMatch(/^gw-1: They would stop .*\n.*\ngw-1: +to west +APP +west\.secret /m);
     expect(await filesOf("gw-1")).toBe(before);
     const said = await losesNothing(() => run(INSTALL_EAST));
     expect(said.match(/^gw-\d(?=.*deny)/gm)).toEqual(["gw-1", "gw-2", "gw-2", "gw-1"]);
