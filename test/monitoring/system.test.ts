@@ -19,6 +19,7 @@ const SYS = { user: "s", pass: "s" };
 class Speaking {
   readonly server = new TestServer();
   readonly client: Peer<ClientSession>;
+  readonly service: SystemService;
   works = 0;
   /** Work that is delayed until there is time. */
   readonly waiting: (() => void)[] = [];
@@ -27,7 +28,7 @@ class Speaking {
 
   constructor() {
     const { source } = new MonitoredInstance();
-    new SystemService({
+    this.service = new SystemService({
       source: { ...source, core: this.server.core, running: () => this.#running(source.running()) },
       listener: () => ({ host: "", port: 0, basePath: "", requests: new Map() }),
       defer: (work) => {
@@ -100,6 +101,23 @@ describe("events", () => {
     // No connections are left for events.
     for (let i = 0; i < 400; i++) isthmus.wait(100);
     expect(speaking.hears()).toEqual([]);
+  });
+
+  test("of connections say 0 in lame duck mode, before any client has moved", () => {
+    const speaking = new Speaking();
+    const { server: isthmus, client } = speaking;
+    const counts = () => speaking.hears().map(({ conns }) => conns);
+    client.send("SUB $SYS.ACCOUNT.ACC.SERVER.CONNS 2");
+    const peers = [1, 2, 3].map(() => isthmus.client({ user: "a", pass: "a" }));
+    isthmus.wait(100);
+    expect(counts()).toEqual([3]);
+    speaking.service.lameDuck();
+    isthmus.settle();
+    expect(counts()).toEqual([0]);
+    peers[0]!.disconnect();
+    for (let i = 0; i < 400; i++) isthmus.wait(100);
+    expect(new Set(counts())).toEqual(new Set([0]));
+    expect(speaking.asks("$SYS.REQ.ACCOUNT.ACC.CONNS")).toEqual([]);
   });
 
   test("of connections are repeated each half minute while there are any", () => {

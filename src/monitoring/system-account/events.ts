@@ -51,6 +51,7 @@ export class ConnectionEvents {
   /** The count that was published last, by account. */
   readonly #published = new Map<string, AccountStat>();
   #notBefore: Millis = 0;
+  #isLame = false;
 
   constructor(
     private readonly wiring: SystemOptions,
@@ -83,6 +84,16 @@ export class ConnectionEvents {
   }
 
   /**
+   * From now on each count is 0, so that other servers have room for all clients that move. A count that fell
+   * with each client would race with that client's next login. nats-server forgets the counts of a server in
+   * lame duck mode too, until it gets the next one. Source: remoteServerShutdown.
+   */
+  lameDuck(): void {
+    this.#isLame = true;
+    for (const account of this.#published.keys()) this.#countChanged(account);
+  }
+
+  /**
    * Publishes a changed connection count at once, with the traffic figures of the last full count. The count
    * must not wait, because other servers check the account's connection limit against the sum of all servers'
    * counts. With a stale count, they could refuse a client that has just disconnected here.
@@ -95,6 +106,7 @@ export class ConnectionEvents {
   }
 
   #connections(account: string) {
+    if (this.#isLame) return { conns: 0, leafnodes: 0, total_conns: 0 };
     const core = this.#core;
     const conns = core.logins.members.clientCount(account);
     const leafnodes = core.leafs?.linkedCount(core.accounts.idOf(account)) ?? 0;
@@ -141,7 +153,7 @@ export class ConnectionEvents {
   /** Answers with the connection count of the account; no answer if it has none. */
   *answerCount(account: string, reply: Uint8Array): Sliced<void> {
     const count = (yield* this.#counts()).get(account);
-    if (reply.length === 0 || count === undefined || count.total_conns === 0) return;
+    if (reply.length === 0 || count === undefined || count.total_conns === 0 || this.#isLame) return;
     this.#core.system.publish(
       reply,
       JSON.stringify({ ...this.server.event("account_connections"), ...count }),

@@ -66,6 +66,7 @@ export class SystemService {
 
   /** Announces that the server enters lame duck mode. */
   lameDuck(): void {
+    this.#events.lameDuck();
     this.#announce("LAMEDUCK");
   }
 
