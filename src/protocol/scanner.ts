@@ -33,6 +33,9 @@ export abstract class Scanner {
   /** When set, a message or interest line over `lineMax` or `payloadMax` is skipped and reported to this
    *  callback, instead of being a fault. The line must still fit into the window. */
   onSkipped: ((isMessage: boolean) => void) | null = null;
+  /** When set, a payload over `payloadMax` is cut to that size, and the rest is discarded as it arrives. This
+   *  callback gets the original size, just before the message is returned. */
+  onTruncated: ((size: number) => void) | null = null;
   /** When set, this is called after each part of an incomplete message arrives; returning false discards the
    *  message. During the call, `frame` holds the parsed control line. `bytes` is the size of line and
    *  payload. */
@@ -245,7 +248,7 @@ export abstract class Scanner {
   protected payload(from: number): Op {
     const frame = this.frame;
     if (this.messageFault !== null) return this.broken(this.messageFault, this.at);
-    if (frame.size > this.payloadMax) return this.skip("payload-too-large", frame.size);
+    if (frame.size > this.payloadMax) return this.#largePayload(from);
     const to = from + frame.size;
     const end = to + CRLF_BYTES;
     if (end > this.end) {
@@ -258,6 +261,22 @@ export abstract class Scanner {
     frame.payloadFrom = from;
     frame.end = end;
     this.at = end;
+    return Op.Message;
+  }
+
+  #largePayload(from: number): Op {
+    const { frame, payloadMax } = this;
+    if (this.onTruncated === null) return this.skip("payload-too-large", frame.size);
+    if (from + payloadMax > this.end) {
+      this.#need = from + payloadMax - this.at;
+      return Op.Starved;
+    }
+    this.onTruncated(frame.size);
+    this.discard(frame.size);
+    frame.size = payloadMax;
+    frame.setHeaderBytes(Math.min(frame.headerBytes, payloadMax));
+    frame.payloadFrom = from;
+    frame.end = from + payloadMax;
     return Op.Message;
   }
 

@@ -185,3 +185,18 @@ test("the reader can parse another protocol with another table of verbs", () => 
     { accountText: "ACC", subject: "a", queue: "q", weight: 3 },
   ]);
 });
+
+test("a truncated message has the start of its payload, and the rest is never read as lines", () => {
+  const stream = bytes("LMSG a 14\r\n0123\r\nPING\r\n45\r\nHMSG b 6 6\r\nheader\r\nLMSG c 4\r\nlast\r\n");
+  for (const chunks of [byteByByte(stream), ...everyCut(stream)]) {
+    const reader = new Desk().leaf(4);
+    const sizes: number[] = [];
+    reader.onTruncated = (size) => void sizes.push(size);
+    expect(readAll(reader, takeServer, chunks)).toMatchObject([
+      { subject: "a", payload: "0123" },
+      { subject: "b", payload: "head", headerBytes: 4 },
+      { subject: "c", payload: "last" },
+    ]);
+    expect(sizes).toEqual([14, 6]);
+  }
+});

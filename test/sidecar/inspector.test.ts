@@ -174,11 +174,19 @@ test.each([
 
 test("messages flow without any response, and a problem is listed", () => {
   const cluster = new Cluster();
-  cluster.server.wait(4_100);
+  for (let i = 0; i < 151; i++) cluster.server.wait(100);
   expect(cluster.entering).toEqual(["svc.x", "own.x"]);
   expect(cluster.problems).toEqual([
     "imports unknown: its imports cannot be read: the cluster does not respond",
   ]);
+});
+
+test("an account waits for a first result that is late", () => {
+  const cluster = new Cluster();
+  for (let i = 0; i < 100; i++) cluster.server.wait(100);
+  expect(cluster.entering).toEqual([]);
+  cluster.respond(responseOf(SERVICE));
+  expect([cluster.entering, cluster.problems]).toEqual([["own.x"], []]);
 });
 
 test("a frozen hub is left after seconds, and the last result holds", () => {
@@ -217,6 +225,27 @@ test("megabytes of open requests are left out, and make the next request later",
   expect(cluster.inspector!.receivedRaw()).not.toContain("ACCOUNTZ");
   cluster.server.wait(3_000);
   cluster.respond(responseOf());
+});
+
+test("a response over the limit of a message is read in part, and makes the next request later", () => {
+  const cluster = new Cluster();
+  const { inspector, server } = cluster;
+  const reply = inspector!
+    .received()
+    .findLast((line) => line.includes(".ACCOUNTZ "))!
+    .split(" ")[2];
+  const head = responseOf(SERVICE).replace(/}}}$/, ',"responses":{"a":');
+  const line = "x".repeat(1_000_000 - 2);
+  inspector!.send(`LMSG ${reply} ${head.length + 70_000_000}`, head);
+  for (let i = 0; i < 70; i++) {
+    inspector!.send(line);
+    expect(inspector!.session.reader.heldBytes).toBeLessThan(3_000_000);
+  }
+  inspector!.send("PING");
+  expect(inspector!.received()).toEqual(["PONG"]);
+  for (let i = 0; i < 60; i++) server.wait(1_000);
+  expect(inspector!.receivedRaw()).not.toContain("ACCOUNTZ");
+  expect([cluster.entering, cluster.problems]).toEqual([["own.x"], []]);
 });
 
 test.each([

@@ -11,7 +11,7 @@ import { isValidSubject } from "../../protocol/subject/subject.ts";
 import type { ClusterImport } from "../../sessions/leaf/import-rule.ts";
 
 /** A larger response is not read: parsing it would delay messages. Usual ones have a few kilobytes. */
-const RESPONSE_BYTES_MAX = 2 * 1024 * 1024;
+export const RESPONSE_BYTES_MAX = 2 * 1024 * 1024;
 const ERROR_CHARACTERS_MAX = 200;
 const MAPPINGS_MAX = 1_000;
 /** The last JSON member of the details lists every request that may still get a response, at 200 bytes each.

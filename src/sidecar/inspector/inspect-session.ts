@@ -7,7 +7,7 @@ import { base62 } from "../../lib/random.ts";
 import { aliveAt } from "../../sessions/common/keepalive.ts";
 import { ClusterGateways, GATEWAYS_REQUEST } from "../../sessions/leaf/cluster-gateways.ts";
 import { LeafSolicited } from "../../sessions/leaf/solicited.ts";
-import { type AccountDetails, readAccountDetails } from "./account-details.ts";
+import { type AccountDetails, RESPONSE_BYTES_MAX, readAccountDetails } from "./account-details.ts";
 
 /** The prefix of our reply subjects. It is not `_INBOX`, because a user that may subscribe there would also
  *  see the responses to administrators' requests. */
@@ -35,12 +35,20 @@ export class InspectSession extends LeafSolicited {
   /** The pending requests, by the caller's key, which is also the last token of their reply subject. */
   readonly #pending = new Map<string, Inspection>();
   #checkedAt: Millis = 0;
+  /** The original size of the message that is being read, if it was truncated; else 0. */
+  #truncatedBytes = 0;
   readonly clusterGateways = new ClusterGateways();
 
   override joined(now: Millis): void {
     this.host.remotes.ready(this, now);
     this.snapshotAt = now;
     this.reader.messageFault = null;
+    // A tenant can make a response as large as it likes, but all that we need comes first. The extra byte
+    // shows that a response is over the limit.
+    this.reader.payloadMax = RESPONSE_BYTES_MAX + 1;
+    this.reader.onTruncated = (size) => {
+      this.#truncatedBytes = size;
+    };
     this.startPings(now, this.limits.pingMillis);
     const inbox = bytesOf(`${this.#inbox}*`);
     this.interestSender.write(inbox, 0, inbox.length, 0, 1);
@@ -87,6 +95,8 @@ export class InspectSession extends LeafSolicited {
 
   protected override onMessage(): void {
     const { buf, subjectFrom, subjectTo, payloadFrom, headerBytes, size } = this.core.frame;
+    const bytes = this.#truncatedBytes || size;
+    this.#truncatedBytes = 0;
     const subject = textOf(buf, subjectFrom, subjectTo);
     const key = subject.startsWith(this.#inbox) ? subject.slice(this.#inbox.length) : "";
     const from = payloadFrom + Math.max(0, headerBytes);
@@ -95,7 +105,7 @@ export class InspectSession extends LeafSolicited {
     if (inspection === undefined) return;
     this.#pending.delete(key);
     const names = { account: inspection.account, system: this.remoteAccount };
-    inspection.done(readAccountDetails(buf, from, payloadFrom + size, names), size);
+    inspection.done(readAccountDetails(buf, from, payloadFrom + size, names), bytes);
   }
 
   override takesInterest(): boolean {

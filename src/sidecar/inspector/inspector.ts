@@ -22,6 +22,9 @@ const ROUND_REQUESTS_MAX = 10;
 const POLL_MILLIS_PER_BYTE = 0.01;
 /** After its first login, an account waits this long for a result, and then forwards without one. */
 const FIRST_RESULT_MILLIS: Millis = 3_000;
+/** It waits this long while the cluster has its request. A nats-server answers in order, so the response may
+ *  be behind a large one that another tenant has caused. */
+const PENDING_RESULT_MILLIS: Millis = 15_000;
 
 const NO_RESPONSE = "the cluster does not respond";
 
@@ -38,7 +41,8 @@ export interface InspectedAccount {
   error: string | null;
   pollsAt: Millis;
   isPending: boolean;
-  readonly waitsUntil: Millis;
+  /** The time of its first login; -Infinity if no remote inspected the cluster then. */
+  readonly waitsSince: Millis;
 }
 
 interface InspectorContext {
@@ -123,8 +127,8 @@ export class Inspector {
     const clusterName = session.remoteAccount || name;
     const known = this.#accounts.get(keyOf(session));
     const state = { details: known?.details ?? null, error: null, pollsAt: now, isPending: false };
-    const waitsUntil = known?.waitsUntil ?? (isInspected ? now + FIRST_RESULT_MILLIS : 0);
-    const account = { name, clusterName, session, waitsUntil, ...state };
+    const waitsSince = known?.waitsSince ?? (isInspected ? now : Number.NEGATIVE_INFINITY);
+    const account = { name, clusterName, session, waitsSince, ...state };
     this.#accounts.set(keyOf(session), account);
     this.#apply(account);
     if (known === undefined) this.#added(account, now);
@@ -158,7 +162,11 @@ export class Inspector {
   /** Call it before a connection begins to forward. Returns true if it must wait for its first result. */
   isAwaited(session: HubSession, now: Millis): boolean {
     const account = this.#accounts.get(keyOf(session));
-    if (account?.details === null && account.error === null && now < account.waitsUntil) return true;
+    if (account?.details === null) {
+      const { isPending, error, waitsSince } = account;
+      const millis = isPending && this.isConnected ? PENDING_RESULT_MILLIS : FIRST_RESULT_MILLIS;
+      if ((error === null || isPending) && now < waitsSince + millis) return true;
+    }
     // This account may be an exporter. Update its importers' rules first: the importers must stop forwarding
     // their imported copies before this account begins to forward the original messages.
     this.#applyOutdated();

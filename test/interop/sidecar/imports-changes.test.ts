@@ -163,17 +163,19 @@ describeWith("an account whose JWT has a lower max_payload in one region", ["2.1
   }, 60_000);
 });
 
-describeWith("a service with 15,000 open requests", ["2.15"], () => {
+describeWith("a service whose open requests make its details larger than any message", ["2.15"], () => {
   test("does not keep a new sidecar from reading its account", async () => {
     const regions = await Regions.start([shapeNamed("service, three responses")]);
     try {
       const [provider, requester] = [await regions.client("east", "A0"), await regions.client("east", "B0")];
       const subscription = provider.subscribe("svc.x", { callback: () => {} });
       await provider.flush();
-      for (let i = 0; i < 15_000; i++) requester.publish("svc.x", "", { reply: `open.${i}` });
-      await until("all have arrived", () => subscription.getReceived() === 15_000);
+      // The server's JSON has six bytes for each of these characters.
+      const token = "<".repeat(3_900);
+      for (let i = 0; i < 3_000; i++) requester.publish("svc.x", "", { reply: `open.${i}.${token}` });
+      await until("all have arrived", () => subscription.getReceived() === 3_000);
       const response = await fetch(`${regions.world.member("east").monitorUrl}/accountz?acc=A0`);
-      expect(JSON.stringify(await response.json()).length).toBeGreaterThan(2_200_000);
+      expect((await response.bytes()).length).toBeGreaterThan(64 * 1024 * 1024);
       const sidecar = regions.sidecars("east")[0]!;
       await sidecar.restart();
       await interestIsKnown(regions);
