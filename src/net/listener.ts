@@ -125,26 +125,29 @@ export class Listener implements PortOwner {
     const { context } = this.settings;
     // A WebSocket gets its session after the HTTP request.
     if (context === null && this.kind === "websocket") return this.begin(link, address, CLEAR);
-    if (context === null) return this.#beginInTurn(link, socket, address);
+    if (context === null) return this.#inTurn(link, socket, () => this.begin(link, address, CLEAR), false);
     const acceptor = new TlsAcceptor(this.driver, socket, context, {
       begin: (transport) => this.begin(link, address, transport),
       explainsRefusal: this.#isForServers,
       failed: (why, isEncrypted = false) => this.#handshakeFailed(link, address, why, isEncrypted),
       mayHandshake: () => this.#mayHandshake(link, socket),
     });
-    acceptor.accept(this.settings);
+    const { settings } = this;
+    const needsTls = settings.allowClear !== true || settings.handshakeFirst === true;
+    this.#inTurn(link, socket, () => acceptor.accept(settings), needsTls);
   }
 
-  /** Begins the session within the output budget, because Bun accepts all waiting connections at once. If the
-   *  budget is used up, the connection gets its session and its INFO in a later turn. */
-  #beginInTurn(link: Link, socket: Socket<Link>, address: Address): void {
+  /** Runs `start` within the output budget, because Bun accepts all waiting connections at once. If the
+   *  budget is used up, the connection gets its session, its INFO and its TLS in a later turn. */
+  #inTurn(link: Link, socket: Socket<Link>, start: () => void, needsTls: boolean): void {
     const { outputBudget } = this.driver;
+    const { input } = link;
     const begin = (): void =>
       this.#guarded(socket, () => {
         if (link.isClosed) return;
-        if (link.input !== null) socket.resume();
-        link.input = null;
-        this.begin(link, address, CLEAR);
+        if (link.input !== input) socket.resume();
+        link.input = input;
+        start();
         // Flush inside the job, so that the write is charged to the output budget too.
         link.flush();
       });
@@ -153,8 +156,9 @@ export class Listener implements PortOwner {
     if (!outputBudget.isQueued(begin)) return;
     socket.pause();
     // Even a paused socket may deliver input, if its peer has closed the connection. That input needs a
-    // session, so begin the session at once.
+    // session, so begin the session at once. A peer that has closed cannot finish a TLS handshake.
     link.input = (chunk) => {
+      if (needsTls) return link.close("Client Closed");
       outputBudget.run(begin, true);
       link.data(chunk);
     };
