@@ -242,8 +242,10 @@ export const WAITING_LOGINS_MAX = 4_096;
 /** Timeout in milliseconds for fetching an account. */
 export const FETCH_MILLIS_MAX = 5_000;
 
-/** Maximum silence in milliseconds while a hub makes and sends its snapshot of interest after CONNECT. */
+/** Maximum silence in milliseconds while a hub makes and sends its snapshot of interest after CONNECT. It
+ *  grows to HUB_STALL_MILLIS_MAX if the hub has needed longer before. */
 export const HUB_SNAPSHOT_MILLIS = 10_000;
+export const HUB_STALL_MILLIS_MAX = 160_000;
 
 /** Maximum bytes of one hub's interest that a standby keeps. Further interest is refused. */
 export const KEPT_INTEREST_BYTES_MAX = 512 * MIB;

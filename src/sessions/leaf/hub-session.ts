@@ -45,6 +45,8 @@ export abstract class HubSession extends LeafSession {
   readonly entry: LeafRemote;
   readonly options: LeafRemoteOptions;
   readonly url: LeafUrl;
+  /** The time limit for the hub's silence between CONNECT and the end of its snapshot of interest. */
+  readonly snapshotMillis: Millis;
   /** The session has logged in as a standby. Never true without gateways, or if we are the hub. */
   #isJoined = false;
   /** The hub restricts our login. */
@@ -72,6 +74,7 @@ export abstract class HubSession extends LeafSession {
     this.entry = remote;
     this.options = remote.options;
     this.url = url;
+    this.snapshotMillis = Math.max(HUB_SNAPSHOT_MILLIS, remote.stallMillis);
   }
 
   /** The cluster name in our CONNECT. */
@@ -118,6 +121,11 @@ export abstract class HubSession extends LeafSession {
     this.startPings(now, this.limits.pingMillis);
     this.host.inspector.add(this, now);
     this.host.failover.loggedIn(this, now);
+  }
+
+  /** Call it when the hub has answered the login, has sent its snapshot, or is late with either. */
+  timeLogin(now: Millis): void {
+    this.entry.loginMillis = now - this.startedAt;
   }
 
   /** Adds or removes a presence subscription at the hub. */
@@ -268,12 +276,13 @@ export abstract class HubSession extends LeafSession {
     super.pong(now);
     if (this.#check === 0 || this.keepalive.pongs < this.#check) return;
     this.#check = 0;
+    if (this.snapshotAt === NEVER) this.timeLogin(now);
     this.snapshotAt = Math.min(this.snapshotAt, now);
     this.host.failover.checked(this, now);
   }
 
   protected get handshakeDeadline(): Millis {
-    return this.isStandby ? this.keepalive.deadline : aliveAt(this, this.core.now()) + HUB_SNAPSHOT_MILLIS;
+    return this.isStandby ? this.keepalive.deadline : aliveAt(this, this.core.now()) + this.snapshotMillis;
   }
 
   protected override onClosing(): void {

@@ -1,6 +1,7 @@
 // The configured hubs, and when to dial each of them. One attempt tries one URL. Source: leafnode.md §10.
 
 import type { Millis } from "../../lib/clock.ts";
+import { HUB_STALL_MILLIS_MAX } from "../../lib/limits.ts";
 import type { Random } from "../../lib/random.ts";
 import type { CloseReason, DialFailure } from "../common/close.ts";
 import type { Session } from "../common/session.ts";
@@ -34,6 +35,9 @@ const PAUSE_MILLIS_MIN: Millis = 10;
  *  The pause keeps many leaf nodes from dialing that server at once. */
 const OTHER_HUB_MILLIS: Millis = 50;
 
+/** A standby's snapshot is twice that of the active server, and the hub may make two at once. */
+const STALL_PER_LOGIN = 4;
+
 const NAMED_URLS_MAX = 3;
 
 /** One entry of `leafnodes.remotes`. */
@@ -50,6 +54,8 @@ export class LeafRemote extends ResumableRemote<LeafSolicited, "disabled"> {
   loopsInRow = 0;
   /** When a reload added the first remote for this account; -Infinity if the account had a remote before. */
   addedAt: Millis = Number.NEGATIVE_INFINITY;
+  /** How long the last login took with the hub's snapshot of interest, or was awaited in vain. */
+  loginMillis: Millis = 0;
 
   constructor(
     public options: LeafRemoteOptions,
@@ -60,6 +66,15 @@ export class LeafRemote extends ResumableRemote<LeafSolicited, "disabled"> {
     if (!options.disabled && options.urls.length > 0) return;
     this.enter("disabled");
     this.reason = "Disabled";
+  }
+
+  /**
+   * How long a healthy hub may be silent. While nats-server lists an account's interest for a leaf node, it
+   * stalls that account, for seconds with a million subscriptions. It finishes the list even if the leaf node
+   * has gone, so each new login adds to the stall. Source: initLeafNodeSmapAndSendSubs in leafnode.go.
+   */
+  get stallMillis(): Millis {
+    return Math.min(HUB_STALL_MILLIS_MAX, STALL_PER_LOGIN * this.loginMillis);
   }
 
   /** Its URLs as `host:port`, or its position in the configuration if it has none. */

@@ -4,7 +4,7 @@
 import { publicKeyOf, signNonce } from "../../accounts/jwt/nkey.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
-import { FENCE_LOGIN_MILLIS, HUB_SNAPSHOT_MILLIS } from "../../lib/limits.ts";
+import { FENCE_LOGIN_MILLIS } from "../../lib/limits.ts";
 import { makeLinkId } from "../../lib/random.ts";
 import { type LeafInfo, leafInfo } from "../../protocol/leaf-documents.ts";
 import { leafCompressionInfoLine, leafConnectLine, NO_JETSTREAM } from "../../protocol/leaf-writer.ts";
@@ -163,7 +163,7 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
     this.#discover(info, true);
     // nats-server answers only after it has built its snapshot of interest. Giving up earlier would only make
     // it build another one.
-    const millis = session.fence === null ? HUB_SNAPSHOT_MILLIS : FENCE_LOGIN_MILLIS;
+    const millis = session.fence === null ? session.snapshotMillis : FENCE_LOGIN_MILLIS;
     this.#waitUntil(now + millis, "no INFO from the hub after CONNECT");
     if (!info.infoOnConnect) this.on("Welcomed", now);
   }
@@ -229,6 +229,7 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
     if (session.fence !== null) return session.close("Client Closed");
     const mismatch = session.host.checkAccount(session);
     if (mismatch !== null) return session.fail("Account Mismatch", mismatch);
+    session.timeLogin(now);
     session.joined(now);
   }
 
@@ -236,7 +237,8 @@ export class SolicitedHandshake extends Handshake<LeafSolicited, SolicitedStep, 
     this.session.fail("Stale Connection", this.#whyLate);
   }
 
-  giveUp(): void {
+  giveUp(now: Millis): void {
+    if (this.session.fence === null) this.session.timeLogin(now);
     this.session.fail("Stale Connection", this.#whyLate, "Stale Leaf Node Connection - Closing");
   }
 

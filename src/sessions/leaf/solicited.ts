@@ -61,7 +61,10 @@ export class LeafSolicited extends HubSession {
   protected onHandshakeDue(now: Millis): void {
     if (!this.handshake.isDone) this.handshake.on("Late", now);
     else if (this.isStandby) this.checkHeartbeat(now);
-    else this.fail("Stale Connection", "no PONG from the hub after its subscriptions");
+    else {
+      this.timeLogin(now);
+      this.fail("Stale Connection", "no PONG from the hub after its subscriptions");
+    }
   }
 
   override tlsEstablished(_certificate: CertificateNames | null, now: Millis): void {

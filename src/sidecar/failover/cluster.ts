@@ -18,7 +18,8 @@ import { DOUBT_MILLIS, HEARTBEAT_MILLIS, SCAN_MILLIS_PER_HUB } from "./times.ts"
 const WITNESSES = 4;
 /** A hub that sends data, but has read none of ours for this time, counts as unresponsive. */
 const UNREAD_MILLIS: Millis = 3_000;
-/** If a hub has read nothing for this time, a standby closes the connection and tries another server. */
+/** If a hub has read nothing for this time, a standby closes the connection and tries another server. It
+ *  waits longer for a hub that the peer's login can stall for longer. */
 const ABANDON_MILLIS: Millis = 5_000;
 /** A heartbeat confirms this many of the peer's latest probes. */
 const CONFIRMED_MAX = 8;
@@ -179,7 +180,8 @@ export class Cluster {
       if (session.awaitsRoom || !canConfirm) check.waitedMillis = check.quietMillis;
       else if (session.deferredAt < now - awakeMillis) check.waitedMillis += awakeMillis;
       const isStuck = check.isWithdrawing && check.mayHoldMessages && !isAlive(check);
-      if (isStuck || (!session.ready && check.waitedMillis >= ABANDON_MILLIS))
+      const abandonMillis = Math.max(ABANDON_MILLIS, session.entry.stallMillis);
+      if (isStuck || (!session.ready && check.waitedMillis >= abandonMillis))
         session.close("Stale Connection", null, true);
       else if (check.waitedMillis >= DOUBT_MILLIS && check.quietMillis < DOUBT_MILLIS) late.push(check);
     }

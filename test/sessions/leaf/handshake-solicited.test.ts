@@ -306,6 +306,19 @@ describe("timeouts", () => {
     expect(hub.ended).toBe("Stale Connection");
   });
 
+  test("such a hub gets four times as long at each further attempt, up to 160 s", () => {
+    const server = serverOf();
+    for (const seconds of [10, 40, 160, 160]) {
+      const hub = server.rawHub();
+      hub.send(leafInfoOf("east"));
+      server.wait(seconds * 1_000 - 1);
+      expect(hub.ended).toBeNull();
+      server.wait(1);
+      expect(hub.ended).toBe("Stale Connection");
+      server.wait(5_000);
+    }
+  });
+
   test("a hub is pinged within 1.2 s after login, and disconnected after two unanswered PINGs", () => {
     const limits = {
       pingMillis: 10_000,

@@ -6,6 +6,7 @@ import type { Millis } from "../../../src/lib/clock.ts";
 import { LOGINS_MAX } from "../../../src/sessions/leaf/login-queue.ts";
 import { heartbeatLine } from "../../../src/sidecar/failover/heartbeat.ts";
 import { BEGUN_MAX } from "../../../src/sidecar/failover/hub.ts";
+import { leafInfoOf } from "../../support/test-server.ts";
 import { presenceOf, presencesIn, Scene } from "./scene.ts";
 
 /** The hub sends, but no PONG. `confirms`: it reads, and passes probes on to the peer. */
@@ -214,4 +215,34 @@ test("if the other server fails meanwhile, each connection still gets our intere
   expect([scene.pass(2_000).role, scene.logins()]).toEqual(["active", []]);
   const counts = hubs.map((hub) => hub.received().filter((line) => line === "LS+ _GR_.>").length);
   expect(new Set(counts)).toEqual(new Set([1]));
+});
+
+/** Logs in again at a hub that sends its snapshot of interest after `millis`. */
+function logInSlowly(scene: Scene, millis: Millis): Scene {
+  if (scene.hub.ended === null) scene.hub.disconnect();
+  const hub = scene.pass(1_000).server.rawHub(scene.server.leafDials.shift()!);
+  scene.hub = hub;
+  hub.answersPings = false;
+  hub.send(leafInfoOf("east"), leafInfoOf("east", { connect_info: true }));
+  scene.pass(millis);
+  hub.answersPings = true;
+  const pongs = hub.received().flatMap((line) => (line === "PING" ? ["PONG"] : []));
+  if (hub.ended === null) hub.send(`LS+ ${presenceOf()}`, ...pongs);
+  return scene.pass(300);
+}
+
+test("a hub whose snapshot took too long gets more time at the next login", () => {
+  const scene = Scene.standby();
+  expect(logInSlowly(scene, 25_000).hub.ended).toBe("Stale Connection");
+  expect(logInSlowly(scene, 25_000).hub.ended).toBeNull();
+  expect(scene.heartbeat?.accountsUp).toBe(1);
+  logInSlowly(scene, 0);
+  expect(logInSlowly(scene, 11_000).hub.ended).toBe("Stale Connection");
+});
+
+test("a standby whose login was slow waits while the peer's login stalls the hub, but not for ever", () => {
+  const scene = logInSlowly(Scene.standby(), 6_000);
+  scene.hub.answersPings = false;
+  expect(scene.pass(20_000).hub.ended).toBeNull();
+  expect(scene.pass(6_000).hub.ended).toBe("Stale Connection");
 });

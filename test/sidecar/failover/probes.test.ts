@@ -11,9 +11,10 @@ test("few PINGs are sent while all are answered, and a lost hub is noticed in al
   const cluster = new Cluster(election, () => {});
   let [now, pings, lost] = [0, 0, ""];
   const egress = { sentBytes: 0, bytesBeforeLines: 0, pendingBytes: 0 };
+  const entry = { stallMillis: 0 };
   for (let i = 0; i < 1_000; i++) {
     const remoteServerId = i < 500 ? "one" : "two";
-    const session = { remoteServerId, ready: true, lastActivity: 0, isChecking: false, egress, check };
+    const session = { remoteServerId, ready: true, lastActivity: 0, isChecking: false, egress, entry, check };
     function check(): void {
       pings++;
       session.isChecking = remoteServerId === lost;
