@@ -15,6 +15,7 @@ import { Descriptors } from "./descriptors.ts";
 import { DueSessions } from "./due-sessions.ts";
 import { dialGateway } from "./gateway-dialer.ts";
 import { LeafDialer } from "./leaf-dialer.ts";
+import { BatchWindow } from "./link/batch-window.ts";
 import { InputBudget } from "./link/input-budget.ts";
 import type { Link } from "./link/link.ts";
 import { OutputBudget } from "./link/output-budget.ts";
@@ -287,7 +288,7 @@ export class Driver implements TickerHost {
       egress.dirty = false;
       const isSlow = count > QUICK_LINKS_MAX || (i > 0 && this.clock.now() - begun > QUICK_MILLIS);
       const link = this.#links.get(egress);
-      link?.flush(isSlow);
+      if (!link?.batchWindow?.gathers(begun)) link?.flush(isSlow);
       if (link?.session) this.#dueSessions.add(link.session);
       // A reload can leave a session with unfinished work although no input has arrived. Queue that work like
       // deferred input, so that later turns continue it.
@@ -373,6 +374,7 @@ export class Driver implements TickerHost {
     link.moves = this.#moves;
     link.inputBudget = this.inputBudget;
     link.outputBudget = this.outputBudget;
+    link.batchWindow = session.isLongDistance ? new BatchWindow(this.clock, session, this) : null;
     session.isOutOfTime = this.inputBudget.isOver;
     session.source.canPause = () => link.transport.pause !== undefined;
     session.linkBytes = () => link.heldBytes;

@@ -8,6 +8,7 @@ import type { Session } from "../../sessions/common/session.ts";
 import type { CertificateNames } from "../../sessions/common/transport.ts";
 import type { TlsDetails } from "../tls/context.ts";
 import type { TlsPolicy } from "../tls/settings.ts";
+import type { BatchWindow } from "./batch-window.ts";
 import { LinkInput } from "./link-input.ts";
 import type { OutputBudget } from "./output-budget.ts";
 import type { TcpConnection } from "./tcp-connection.ts";
@@ -37,6 +38,8 @@ const TLS_RECORD = { bytesMax: 16_384, overheadBytes: 22 } as const;
 export class Link extends LinkInput {
   /** Shared by all links of a driver; null: slow output never waits. */
   outputBudget: OutputBudget | null = null;
+  /** Set if the peer may be in another region. */
+  batchWindow: BatchWindow | null = null;
   /** Keeps the socket's kernel send queue short; null: the system's default applies. */
   unsentLimit: UnsentLimit | null = null;
   /** Set for the socket of a gateway or leaf node, on Linux. */

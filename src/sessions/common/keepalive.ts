@@ -45,6 +45,8 @@ export class Keepalive {
    *  that the PING waited behind other output. */
   #pingSentAt: Millis = NEVER;
   readonly #samples: Millis[] = [];
+  /** The shortest round trip of this connection in milliseconds; 0 before the first. */
+  shortestMillis: Millis = 0;
   /** The number of PINGs sent on this connection, and the number of PONGs received. */
   pings = 0;
   pongs = 0;
@@ -147,7 +149,9 @@ export class Keepalive {
     }
     const measured = this.#unanswered === 1 && this.#pingSentAt !== NEVER;
     if (measured) {
-      this.#samples.push(Math.max(0, now - this.#pingSentAt));
+      const millis = Math.max(0, now - this.#pingSentAt);
+      this.shortestMillis = this.#samples.length === 0 ? millis : Math.min(this.shortestMillis, millis);
+      this.#samples.push(millis);
       if (this.#samples.length > SAMPLES) this.#samples.shift();
     }
     this.#unanswered = 0;
