@@ -13,7 +13,8 @@ export interface SuiteOptions {
   readonly isthmus: readonly string[];
   /** NAME=VALUE, for the processes of Isthmus. */
   readonly env: readonly string[];
-  // The rest is for the sidecar suite, as written on the command line. The tunnel suite reads `seconds`.
+  // The rest is for the sidecar suite, as written on the command line. The tunnel suite reads `rounds`
+  // and `seconds`.
   readonly mix?: string;
   readonly variant?: string;
   readonly system?: string;

@@ -21,7 +21,7 @@ export interface Figures extends Faults {
   /** Messages that crossed, in both directions, responses included. */
   readonly perSecond: number;
   readonly bytesPerSecond: number;
-  /** CPU time of both servers in the middle for one message. Null without messages, like the next four. */
+  /** CPU time of the servers in the middle for one message. Null without messages, like the next four. */
   readonly cpuMicros: Spread | null;
   readonly latency: Latency | null;
   readonly p99Micros: Spread | null;
@@ -89,7 +89,7 @@ function limitOf(median: (of: (sample: Sample) => number) => number): Figures["l
 }
 
 function cpuMicros({ middleMicros, messages }: Sample): number {
-  return (middleMicros[0]! + middleMicros[1]!) / Math.max(1, messages);
+  return middleMicros.reduce((sum, micros) => sum + micros) / Math.max(1, messages);
 }
 
 function coreShare({ middleMicros, millis }: Sample): number {

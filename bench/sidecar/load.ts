@@ -29,7 +29,7 @@ interface Counters {
   readonly bytes: number;
   /** Events that have arrived, and requests that have their response. */
   readonly completed: number;
-  /** CPU time of each of the two servers in the middle, of this process, and of the whole machine. */
+  /** CPU time of each server in the middle, of this process, and of the whole machine. */
   readonly middleMicros: readonly number[];
   readonly loadMicros: number;
   readonly machineMicros: number;

@@ -31,6 +31,7 @@ export interface Plan {
 }
 
 export interface Path {
+  /** The servers whose CPU time counts. Memory is that of the first two. */
   readonly middles: readonly Member[];
   readonly clusters: readonly Member[];
 }

@@ -88,6 +88,18 @@ export class Rounds {
     return samples;
   }
 
+  /** In the order of `middles`. */
+  get paths(): Path[] {
+    return this.#sides.map(({ path }) => path);
+  }
+
+  /** One round of each system, without a warm-up. */
+  async once({ traffic }: Mix, millis: number): Promise<Round[]> {
+    const rounds: Round[] = [];
+    for (const side of this.#sides) rounds.push(await this.#round(side, traffic, 0, millis));
+    return rounds;
+  }
+
   async stop(): Promise<void> {
     await Promise.all(this.#started.map((one) => one[Symbol.asyncDispose]()));
     await this.network.close();
@@ -114,7 +126,7 @@ export class Rounds {
   }
 
   async #sample(side: Side, { traffic, overload }: Mix, millis: number): Promise<Sample> {
-    const pids = side.path.middles.map(({ process }) => process.pid);
+    const pids = side.path.middles.slice(0, 2).map(({ process }) => process.pid);
     for (const pid of pids) resetPeak(pid);
     const earlier = overload && (await this.#round(side, overload, 0, Math.min(OVERLOAD_MILLIS, millis)));
     const [before, wanBefore] = [await received(side), this.network.bytes()];

@@ -1,125 +1,107 @@
-// What tunnels cost on a link that is not full: delay beside nats-server's own gateways, and CPU time beside
-// sidecars. Load, network and rounds are those of the sidecar suite; each region has one server of a kind.
+// What tunnels cost on a link that is not full: the CPU time of all servers and the delay, beside the same
+// two nats-servers with plain gateways. Messages and rounds are those of the sidecar suite.
 
-import type { JsonObject } from "../../test/lab/member.ts";
-import { SuperCluster } from "../../test/lab/topology/super-cluster.ts";
+import { progress } from "../lib/progress.ts";
 import { figureText, spreadText } from "../lib/ratios.ts";
 import type { SuiteOptions } from "../lib/report.ts";
+import { spread } from "../lib/stats.ts";
 import { isthmus, natsServer } from "../lib/systems.ts";
 import { grouped } from "../lib/table.ts";
 import { type Figures, figuresOf } from "../sidecar/figures.ts";
-import { MIXES, type Mix, VARIANTS } from "../sidecar/mixes.ts";
-import { type Middle, type Path, type Plan, startPath } from "../sidecar/path.ts";
-import { otherOf, PASSWORD, type Region } from "../sidecar/regions.ts";
-import { Rounds } from "../sidecar/rounds.ts";
+import type { Mix } from "../sidecar/mixes.ts";
+import type { Sample } from "../sidecar/rounds.ts";
 import { type Case, memoryRow, type Outcome, type Row } from "./case.ts";
+import { LOADS, PAIR, startPairs } from "./pairs.ts";
 
-const METHOD = { rounds: 7, millis: 1_000 };
-const ADDED_MILLIS_MAX = 1;
-const ELECTION_MILLIS = 60_000;
+const ROUNDS = 7;
+const ROUND_SECONDS = 2;
+
+interface Goals {
+  /** CPU time of all servers, with tunnels ÷ with gateways. */
+  readonly cpuMax?: number;
+  /** Messages a second, with tunnels ÷ with gateways. */
+  readonly rateMin?: number;
+  readonly addedMillisMax?: { readonly p50?: number; readonly p99?: number };
+}
+
+const GOALS: readonly (readonly [Mix, Goals])[] = [
+  [LOADS.flatOut, { cpuMax: 1.3, rateMin: 3 }],
+  [LOADS.fast, { cpuMax: 1.15, addedMillisMax: { p50: 4, p99: 8 } }],
+  [LOADS.slow, { cpuMax: 1.25, addedMillisMax: { p50: 4, p99: 8 } }],
+  [LOADS.requests, { addedMillisMax: { p50: 1 } }],
+];
 
 export const COST_CASE: Case = {
   name: "cost",
-  says: `Events between single servers, at ${VARIANTS.default.roundTripMillis} ms without a limit`,
+  says: `One server and its tunnel in each region, at ${PAIR.roundTripMillis} ms without a limit`,
   measure,
 };
 
-type Compared = Readonly<Record<"gateways" | "sidecars" | "tunnels", Figures>>;
+interface Measured extends Figures {
+  readonly samples: readonly Sample[];
+}
 
-async function measure({ isthmus: [path], env }: SuiteOptions): Promise<Outcome> {
-  const sidecars: Middle = { ...isthmus(path, env), importer: isthmus(path).command, keys: {} };
-  const middles = [{ ...sidecars, ...natsServer() }, sidecars, { ...sidecars, title: "tunnels" }];
+async function measure(options: SuiteOptions): Promise<Outcome> {
+  const paths = options.isthmus.length === 0 ? [undefined] : options.isthmus;
+  const method = {
+    rounds: Number(options.rounds ?? ROUNDS),
+    millis: 1_000 * Number(options.seconds ?? ROUND_SECONDS),
+  };
   await using stack = new AsyncDisposableStack();
-  const pathOf = (plan: Plan) =>
-    plan.middle === sidecars ? startPath(plan) : startSuperCluster(stack, plan);
-  const rounds = await Rounds.start(VARIANTS.default, middles, pathOf);
-  stack.defer(() => rounds.stop());
-  await rounds.warmUp(METHOD);
-  const compared = async (mix: Mix): Promise<Compared> => {
-    const samples = await rounds.measure(mix, METHOD);
-    // So the ratio of the tunnels is the sidecars' CPU time ÷ theirs, round by round.
-    const figures = (at: number): Figures => figuresOf(mix, middles[at]!, samples[at]!, samples[1]);
-    return { gateways: figures(0), sidecars: figures(1), tunnels: figures(2) };
-  };
-  const [flatOut, paced] = [await compared(MIXES.events), await compared(MIXES["events-2k"])];
-  const faulty = [flatOut.tunnels, paced.tunnels].filter(
-    (one) => one.lost + one.duplicated + one.changed > 0,
-  );
-  return {
-    rows: rowsOf(paced, flatOut),
-    failures: faulty.map(
-      ({ lost, duplicated, changed }) =>
-        `the tunnels lost ${lost}, duplicated ${duplicated} and changed ${changed} messages`,
-    ),
-  };
+  const systems = [natsServer(), ...paths.map((path) => isthmus(path, options.env))];
+  const { rounds, middles } = await startPairs(stack, systems);
+  await rounds.warmUp(method);
+  const [rows, failures]: [Row[], string[]] = [[], []];
+  let peakBytes = 0;
+  for (const [mix, goals] of GOALS) {
+    progress(`tunnel: cost: ${mix.title}`);
+    const [gateways, ...all] = (await rounds.measure(mix, method)).map(
+      (samples, at): Measured => ({ ...figuresOf(mix, middles[at]!, samples, undefined), samples }),
+    );
+    for (const tunnels of all) {
+      const { system, lost, duplicated, changed } = tunnels;
+      const title = all.length === 1 ? mix.title : `${system}, ${mix.title}`;
+      rows.push(
+        ...rowsOf(gateways!, tunnels, goals).map((row) => ({ ...row, name: `${title}: ${row.name}` })),
+      );
+      if (lost + duplicated + changed > 0)
+        failures.push(`${title}: lost ${lost}, duplicated ${duplicated} and changed ${changed} messages`);
+    }
+    peakBytes = Math.max(peakBytes, all[0]!.peakBytes);
+  }
+  return { rows: [...rows, memoryRow(peakBytes)], failures };
 }
 
-/** Without tunnels, the nats-servers themselves count as the servers in the middle. */
-async function startSuperCluster(stack: AsyncDisposableStack, { network, middle }: Plan): Promise<Path> {
-  const cluster = new SuperCluster({
-    network,
-    tunnels: middle.isNats ? 0 : 1,
-    tunnelCommand: middle.command,
-    isSecure: true,
-    jetstream: true,
-    top: (region) => ({ accounts: accountsIn(region as Region) }),
-  });
-  await stack.use(cluster).start();
-  // The monitoring ports are inside the network.
-  for (const { process } of cluster.servers())
-    await process.logged(/cluster (new (remote )?)?metadata leader/, ELECTION_MILLIS);
-  return { clusters: cluster.servers(), middles: middle.isNats ? cluster.servers() : cluster.tunnels() };
+function rowsOf(gateways: Measured, tunnels: Measured, { cpuMax, rateMin, addedMillisMax }: Goals): Row[] {
+  const rows: Row[] = [];
+  const cells = (text: (figures: Measured) => string) => ({ nats: text(gateways), isthmus: text(tunnels) });
+  if (cpuMax !== undefined) {
+    const ratio = spread(tunnels.samples.map((one, at) => cpuMicros(one) / cpuMicros(gateways.samples[at]!)));
+    const own = spread(tunnels.samples.map((one) => cpuMicros(one, 2))).median;
+    rows.push(
+      { name: "CPU µs a message, in all servers", ...cells((one) => figureText(one.cpuMicros!.median)) },
+      { name: "of that, in the tunnels", nats: "", isthmus: figureText(own) },
+      {
+        name: "÷ gateways, round by round",
+        nats: "",
+        isthmus: spreadText(ratio),
+        goal: { wanted: `≤ ${cpuMax}`, holds: ratio.median <= cpuMax },
+      },
+    );
+  }
+  if (rateMin !== undefined) {
+    const goal = { wanted: `≥ ${rateMin}×`, holds: tunnels.perSecond >= rateMin * gateways.perSecond };
+    rows.push({ name: "messages a second", ...cells((one) => grouped(one.perSecond)), goal });
+  }
+  for (const [percentile, millisMax] of Object.entries(addedMillisMax ?? {})) {
+    const millis = ({ latency }: Measured): number => latency![percentile as "p50" | "p99"] / 1_000;
+    const goal = { wanted: `≤ +${millisMax}`, holds: millis(tunnels) - millis(gateways) <= millisMax };
+    rows.push({ name: `${percentile}, ms`, ...cells((one) => millis(one).toFixed(1)), goal });
+  }
+  return rows;
 }
 
-/** The accounts of the sidecar suite's applications. */
-function accountsIn(region: Region): JsonObject {
-  const users = (user: string) => [{ user, password: PASSWORD }];
-  const other = otherOf(region);
-  return {
-    SHOP: { users: users("shop"), jetstream: "enabled", exports: [{ service: "prices.>" }] },
-    BILLING: { users: users("billing"), imports: [{ service: { account: "SHOP", subject: "prices.>" } }] },
-    LEGACY: { users: users("legacy"), mappings: { [`legacy.${other}.>`]: `orders.${other}.>` } },
-    SYS: { users: users("admin") },
-  };
-}
-
-function rowsOf(paced: Compared, flatOut: Compared): Row[] {
-  const latency = (percentile: "p50" | "p99") => ({
-    nats: (paced.gateways.latency![percentile] / 1e3).toFixed(2),
-    isthmus: (paced.tunnels.latency![percentile] / 1e3).toFixed(2),
-  });
-  const cpuRow = (name: string, { sidecars, tunnels }: Compared): Row => ({
-    name: `${name}: CPU µs a message in both`,
-    nats: `sidecars: ${figureText(sidecars.cpuMicros!.median)}`,
-    isthmus: figureText(tunnels.cpuMicros!.median),
-  });
-  const addedMillis = (paced.tunnels.latency!.p50 - paced.gateways.latency!.p50) / 1e3;
-  const ratio = flatOut.tunnels.ratio!;
-  return [
-    {
-      name: "2,000/s: p50, ms",
-      ...latency("p50"),
-      goal: { wanted: `≤ +${ADDED_MILLIS_MAX}`, holds: addedMillis <= ADDED_MILLIS_MAX },
-    },
-    { name: "2,000/s: p99, ms", ...latency("p99") },
-    cpuRow("2,000/s", paced),
-    {
-      name: "flat out: messages a second",
-      nats: grouped(flatOut.gateways.perSecond),
-      isthmus: grouped(flatOut.tunnels.perSecond),
-    },
-    cpuRow("flat out", flatOut),
-    {
-      name: "flat out: bytes on the WAN, % of the messages",
-      nats: `sidecars: ${figureText(flatOut.sidecars.wanShare! * 100)}`,
-      isthmus: figureText(flatOut.tunnels.wanShare! * 100),
-    },
-    {
-      name: "sidecars ÷ tunnels, round by round",
-      nats: "",
-      isthmus: spreadText(ratio),
-      goal: { wanted: "≥ 1", holds: ratio.median >= 1 },
-    },
-    memoryRow(Math.max(paced.tunnels.peakBytes, flatOut.tunnels.peakBytes)),
-  ];
+/** Of the first `count` servers of the path, by default of all. */
+function cpuMicros({ middleMicros, messages }: Sample, count?: number): number {
+  return middleMicros.slice(0, count).reduce((sum, micros) => sum + micros) / messages;
 }

@@ -9,6 +9,7 @@ import { NATS_LINE } from "../lib/systems.ts";
 import { tableFor } from "../lib/table.ts";
 import type { Case, Outcome } from "./case.ts";
 import { COST_CASE } from "./cost.ts";
+import { COUNTS_CASE } from "./counts.ts";
 import { ESTATE_CASE } from "./estate.ts";
 import { FAILOVER_CASES } from "./failover.ts";
 import { FLOOD_CASES } from "./flood.ts";
@@ -30,6 +31,7 @@ const CASES: readonly Case[] = [
   ...FAILOVER_CASES,
   WAY_IN_CASE,
   COST_CASE,
+  COUNTS_CASE,
   REST_CASE,
   ESTATE_CASE,
 ];
