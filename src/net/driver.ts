@@ -227,6 +227,10 @@ export class Driver implements TickerHost {
     this.turn();
   }
 
+  linkOf({ egress }: Session): Link | undefined {
+    return this.#links.get(egress);
+  }
+
   /** See Ticker.wakeIn(). */
   wakeIn(millis: Millis): void {
     this.ticker.wakeIn(millis);

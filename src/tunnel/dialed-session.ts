@@ -109,6 +109,10 @@ export class DialedSession extends TunnelSession implements Successor {
     return this.connection?.accepted ?? null;
   }
 
+  override get soleSource(): AcceptedSession | null {
+    return this.opposite;
+  }
+
   protected get unknown(): Sightings {
     return this.dial.destination.tunnel.unknown;
   }

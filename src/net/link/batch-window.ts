@@ -4,6 +4,7 @@
 
 import { after, type Clock, type Millis, NEVER } from "../../lib/clock.ts";
 import type { Session } from "../../sessions/common/session.ts";
+import type { LinkInput } from "./link-input.ts";
 
 /** The window is this part of the link's shortest round trip, and at most WINDOW_MILLIS_MAX. */
 const WINDOW_SHARE = 1 / 20;
@@ -15,6 +16,8 @@ const WAIT_MILLIS_MIN: Millis = 1;
 export const BURST_WRITES = 8;
 /** This many bytes are sent at once, because a larger write saves nothing more. */
 export const BATCH_BYTES = 64 * 1024;
+/** A source that has brought this many at once is not paused, because its socket might fill. */
+const UNREAD_BYTES_MAX = 128 * 1024;
 
 export class BatchWindow {
   /** When the token bucket is full again. */
@@ -22,11 +25,14 @@ export class BatchWindow {
   /** When the gathered messages are sent; NEVER while none are gathered. */
   #endsAt: Millis = NEVER;
   #cancel = (): void => {};
+  /** The next messages have waited in the socket of their source. */
+  #hasWaited = false;
+  #isSourcePaused = false;
 
   constructor(
     private readonly clock: Clock,
     private readonly session: Session,
-    private readonly driver: { planTurn(): void },
+    private readonly driver: { planTurn(): void; linkOf(session: Session): LinkInput | undefined },
   ) {}
 
   /** Call it at the end of each turn in which the session has output. Returns true if that output waits for
@@ -35,19 +41,42 @@ export class BatchWindow {
     const { session } = this;
     const windowMillis = windowMillisOf(session);
     if (windowMillis < WAIT_MILLIS_MIN || !hasOnlyMessages(session)) return this.#end();
-    const mayWait = session.egress.pendingBytes < BATCH_BYTES;
+    const mayWait = session.egress.pendingBytes < BATCH_BYTES && !this.#hasWaited;
     if (mayWait && this.#endsAt === NEVER) this.#begin(windowMillis, now);
     if (mayWait && this.#endsAt !== NEVER && now < this.#endsAt) return true;
     // The debt is bounded, so that a link is soon quiet again after a flood of full batches.
     const latest = now + (BURST_WRITES + 1) * windowMillis;
     this.#refilledAt = Math.min(Math.max(this.#refilledAt, now) + windowMillis, latest);
+    this.#hasWaited = false;
+    if (session.egress.pendingBytes < UNREAD_BYTES_MAX)
+      this.#pauseSource(this.#waitMillis(windowMillis, now));
     return this.#end();
+  }
+
+  /** The time until the bucket has a token. */
+  #waitMillis(windowMillis: Millis, now: Millis): Millis {
+    const tokenAt = this.#refilledAt - (BURST_WRITES - 1) * windowMillis;
+    return Math.floor(Math.min(tokenAt - now, windowMillis));
+  }
+
+  /** If all messages come from one socket, the next ones gather there, and this process sleeps meanwhile. */
+  #pauseSource(millis: Millis): void {
+    const { soleSource } = this.session;
+    if (soleSource === null || millis < WAIT_MILLIS_MIN || this.#isSourcePaused) return;
+    const source = this.driver.linkOf(soleSource);
+    if (source === undefined || source.hasDeferredInput) return;
+    source.transport.pause?.();
+    this.#isSourcePaused = true;
+    after(this.clock, millis, () => {
+      this.#isSourcePaused = false;
+      this.#hasWaited = true;
+      if (!source.hasDeferredInput && !source.isClosed) source.transport.resume?.();
+    });
   }
 
   /** Opens the window until the next token, unless the bucket has one. */
   #begin(windowMillis: Millis, now: Millis): void {
-    const tokenAt = this.#refilledAt - (BURST_WRITES - 1) * windowMillis;
-    const millis = Math.floor(Math.min(tokenAt - now, windowMillis));
+    const millis = this.#waitMillis(windowMillis, now);
     if (millis < WAIT_MILLIS_MIN) return;
     this.#endsAt = now + millis;
     this.#cancel = after(this.clock, millis, this.#expired);

@@ -178,6 +178,11 @@ export abstract class Session {
     return this.kind !== Kind.Client && this.kind !== Kind.Route;
   }
 
+  /** The connection from which all of this one's messages come, and which has no other receiver. */
+  get soleSource(): Session | null {
+    return null;
+  }
+
   get prefersBbr(): boolean {
     return this.isLongDistance;
   }
