@@ -36,7 +36,15 @@ export function estateLines(estate: Estatez, columns: number, isWhole: boolean):
   const byLink = isWhole || links.length <= LINKS_MAX;
   return [
     ...wrapped(`${findingsText(estate)} in ${size}, as seen by isthmus ${version} at ${name}`, columns, ""),
-    ...wrapped(totalsText(estate.month, totals), columns, ""),
+    ...wrapped(
+      totalsText(
+        estate.month,
+        totals,
+        links.some(({ uncounted }) => uncounted.length > 0),
+      ),
+      columns,
+      "",
+    ),
     "",
     ...(byLink ? linkTable(estate, columns) : regionTable(estate, columns)),
     ...uncountedLines(links, columns),
@@ -82,12 +90,12 @@ export function oneServerLines({ regions, month }: Estatez, name: string, column
 }
 
 /** Such as "2026-12: 1.2 GB sent, 3.4 GB saved (73 %); cost 0.024, 0.068 saved; no message lost". */
-function totalsText(month: string, totals: EstateTotals): string {
+function totalsText(month: string, totals: EstateTotals, isPart = false): string {
   const { wire_bytes: wire = 0, saved_bytes: saved = 0, cost, saved_cost, lost_messages: lost = 0 } = totals;
   const share = savedText({ wire_bytes: wire, saved_bytes: saved });
   const money = cost === undefined ? "" : `; cost ${costText(cost)}, ${costText(saved_cost)} saved`;
   const losses = lost === 0 ? "no counted loss" : `${lost.toLocaleString("en-US")} lost or in doubt`;
-  return `${month}: ${bytes(wire)} sent, ${bytes(saved)} saved${share && ` (${share})`}${money}; ${losses}`;
+  return `${month}: ${bytes(wire)}${isPart ? "+" : ""} sent, ${bytes(saved)} saved${share && ` (${share})`}${money}; ${losses}`;
 }
 
 function linkTable({ links, totals }: Estatez, columns: number): string[] {
@@ -164,7 +172,7 @@ function serverLines({ name, servers }: EstateRegion, columns: number): string[]
 function uncountedLines(links: readonly EstateLink[], columns: number): string[] {
   const names = [...new Set(links.flatMap(({ uncounted }) => uncounted))];
   if (names.length === 0) return [];
-  return wrapped(`+ no tunnel counts some traffic of ${namesText(names)}`, columns, "");
+  return wrapped(`+ without some traffic of ${namesText(names)}, which is not counted here`, columns, "");
 }
 
 function deliveryCells({ state, hop, delay_ms }: Delivery | EstateLink): string[] {

@@ -2,7 +2,7 @@
 // their gateway addresses, with the gateway login. Between requests, only the tunnels of one region exchange
 // figures. Decision 63 has the reasons, and docs/develop/protocol/estate.md the lines.
 
-import { dateOf, type Millis } from "../lib/clock.ts";
+import { after, dateOf, type Millis } from "../lib/clock.ts";
 import { isSameSecret } from "../lib/digest.ts";
 import { dateText } from "../lib/go-time.ts";
 import { base62 } from "../lib/random.ts";
@@ -13,10 +13,10 @@ import { countOf } from "../protocol/report-fields.ts";
 import type { TrafficQuery } from "../status/traffic/report.ts";
 import type { Destination } from "../tunnel/destination.ts";
 import type { Demand } from "../tunnel/rate-shares.ts";
-import { findingsOfEstate } from "./findings.ts";
-import { type Ledgers, type LedgerTotals, nameOf } from "./ledgers.ts";
+import { encodedResponse } from "./encoding.ts";
+import { findingsOfEstate, isSplit } from "./findings.ts";
+import { type Ledger, type Ledgers, type LedgerTotals, nameOf } from "./ledgers.ts";
 import { type EstateSource, OwnResponses, type Reader } from "./own-responses.ts";
-import { encodedResponse } from "./peer.ts";
 import {
   type Figures,
   oneOf,
@@ -29,7 +29,7 @@ import {
   type Traffic,
 } from "./responses.ts";
 import { type Member, Roster } from "./roster.ts";
-import { type PriceOf, totalsOfEstate } from "./totals.ts";
+import { type Members, type PriceOf, totalsOfEstate } from "./totals.ts";
 import { addedTraffic, type EstateTrafficQuery, flowsOf } from "./traffic.ts";
 
 /** A result is given again for this long, so that requests cannot multiply the traffic on the WAN. */
@@ -44,6 +44,12 @@ const EXCHANGE_MILLIS = { routine: 60_000, soon: 900 } as const;
 /** The rows of traffic of all tunnels together, and the least for each. */
 const ESTATE_ROWS = 8_000;
 const TUNNEL_ROWS_MIN = 50;
+
+/** A server without a tunnel has connected its routes in this time, if it has just started. */
+const SETTLED_MILLIS: Millis = 1_500;
+
+/** The requests of another region that are being relayed. */
+const RELAYS_MAX = 16;
 
 const TOKEN_CHARACTERS = 22;
 const TOKENS_MAX = 256;
@@ -61,6 +67,7 @@ export class Estate {
    *  its own region, and trusts a request that has it. `#tokens`: theirs, by tunnel id. */
   readonly #token: string;
   readonly #tokens = new Map<string, string>();
+  readonly #relays = new Map<string, number>();
   readonly #cached = new Map<string, { until: Millis; readonly result: Promise<unknown> }>();
   #exchange = { at: Number.NEGATIVE_INFINITY, isRunning: false, isDue: false, state: "" };
 
@@ -76,7 +83,7 @@ export class Estate {
     this.#token = base62(random, TOKEN_CHARACTERS);
     tunnel.requests.flush = flush;
     tunnel.requests.responder = (request, region) =>
-      this.#respond(Object(request), region).then(encodedResponse, (error) => {
+      this.#respond(Object(request), region).catch((error) => {
         if (!(error instanceof EstateBusyError)) source.core.world.log.unexpected("estate", error);
         return encodedResponse({
           error: error instanceof EstateBusyError ? "too many requests" : "internal error",
@@ -129,12 +136,18 @@ export class Estate {
     const members = await this.#shared("status", async () => {
       const askedAt = core.now();
       const own = this.#own.status(null);
-      const regions = await this.#askAll({ topic: "status" }, readStatus, own);
+      const regions = await this.#askAll({ topic: "status" }, readStatus, own, async (destination, all) => {
+        // The greetings of nats-servers differ in age, so a missing route must be seen again in new ones.
+        if (!all.some((member) => "plain" in member) || !isSplit(all)) return false;
+        await new Promise<void>((resolve) => after(core.world.clock, SETTLED_MILLIS, resolve));
+        this.#roster.forgetPlain(destination);
+        return true;
+      });
       for (const [destination, all] of regions) this.#learn(destination, all, askedAt);
       return new Map([...regions].map(([{ name }, all]): [string, Member<Status>[]] => [name, all]));
     });
     const { month } = this.#own;
-    const ledgers = this.ledgers.all;
+    const ledgers = this.ledgers.with(unverified(members, core.regions.own), month);
     const date = dateOf(core.world.clock);
     return {
       now: dateText(date),
@@ -174,14 +187,18 @@ export class Estate {
     return addedTraffic(await this.#roster.ask<Traffic>(this.source.core.tunnel.home, inquiry));
   }
 
+  /** A region is asked a second time if `isDoubted` says so. */
   async #askAll<T extends ResponseHeader>(
     topic: object,
-    read: (value: unknown, region: string) => T,
+    read: (value: unknown) => T,
     own: T,
+    isDoubted?: (destination: Destination, members: readonly Member<T>[]) => Promise<boolean>,
   ) {
     const inquiry = { request: this.#requestOf(topic), read, own };
     const asked = this.#roster.destinations.map(async (destination) => {
-      return [destination, await this.#roster.ask(destination, inquiry)] as const;
+      const first = await this.#roster.ask(destination, inquiry);
+      const isRepeated = await isDoubted?.(destination, first);
+      return [destination, isRepeated ? await this.#roster.ask(destination, inquiry) : first] as const;
     });
     return new Map(await Promise.all(asked));
   }
@@ -226,14 +243,25 @@ export class Estate {
   #learn(destination: Destination, members: readonly Member<Figures>[], askedAt: Millis): void {
     const { tunnel } = this.source.core;
     const responses = members.flatMap((member) => ("response" in member ? member.response : []));
-    for (const { ledgers } of responses) this.ledgers.learn(ledgers, this.#own.month);
-    if (destination !== tunnel.home) return;
+    const isHome = destination === tunnel.home;
+    for (const member of members) {
+      if (!("response" in member) || (isHome && member.isRelayed)) continue;
+      this.ledgers.learn(
+        member.response.ledgers.filter(({ region }) => region === destination.name),
+        this.#own.month,
+      );
+    }
+    if (!isHome) return;
     const own = this.#own.figures(null);
     const others = responses.filter(({ id }) => id !== own.id);
     // A tunnel that is silent here may still send, so its share stays reserved.
     const silent = members.filter((member) => "failure" in member && member.isSilent);
     const demandsTo = (region: string): Demand[] => [
-      ...others.flatMap(({ demands }) => demands.filter(({ to }) => to === region)),
+      ...members.flatMap((member) => {
+        const all = "response" in member && member.response.id !== own.id ? member.response.demands : [];
+        // A relay could invent connections.
+        return all.filter(({ to }) => to === region).slice(0, member.isRelayed ? 1 : undefined);
+      }),
       ...silent.map(() => ({ bytesPerSecond: 0, isWaiting: true })),
     ];
     tunnel.rateShares.heard(new Map([...tunnel.regions.keys()].map((to) => [to, demandsTo(to)])), askedAt);
@@ -244,7 +272,7 @@ export class Estate {
 
   // ---- answering ----
 
-  async #respond(request: Readonly<Record<string, unknown>>, region: string): Promise<object> {
+  async #respond(request: Readonly<Record<string, unknown>>, region: string): Promise<Uint8Array> {
     const { topic, via, period, account, limit, isOnce } = request;
     const reader = this.#readerOf(request, region);
     const asked: TrafficQuery & { limit: number } = {
@@ -255,19 +283,36 @@ export class Estate {
     };
     if (via !== undefined) return this.#relay(Object(via), { topic: nameOf(topic), ...asked }, region);
     const own = this.#own;
-    return this.#sliced<object>(function* () {
-      if (topic === "traffic") return yield* own.traffic(reader, asked);
-      if (topic === "status") return own.status(reader);
-      return topic === "figures" ? own.figures(reader) : { error: "this version does not know the request" };
+    return this.#sliced(function* () {
+      if (topic === "traffic") return encodedResponse(yield* own.traffic(reader, asked));
+      if (topic === "status") return encodedResponse(own.status(reader));
+      return encodedResponse(
+        topic === "figures" ? own.figures(reader) : { error: "this version does not know the request" },
+      );
     });
   }
 
-  /** Relays a request of another region to one of its servers, or to one of ours. */
-  async #relay({ region, address }: Record<string, unknown>, topic: object, asker: string): Promise<object> {
+  /** Relays a request of another region to one of its servers, or to one of ours. The reason for a failure is
+   *  not told, since it would show our network. */
+  async #relay(
+    { region, address }: Record<string, unknown>,
+    topic: object,
+    asker: string,
+  ): Promise<Uint8Array> {
     const { own } = this.source.core.regions;
-    if (asker === own || (region !== own && region !== asker)) return {};
-    const request = this.#requestOf({ ...topic, reader: asker });
-    return this.#roster.relay(nameOf(region), nameOf(address), request);
+    const open = this.#relays.get(asker) ?? 0;
+    let response: Uint8Array | null = null;
+    if (asker !== own && (region === own || region === asker) && open < RELAYS_MAX) {
+      this.#relays.set(asker, open + 1);
+      response = await this.#roster.relay(
+        nameOf(region),
+        nameOf(address),
+        this.#requestOf({ ...topic, reader: asker }),
+      );
+      if (this.#relays.get(asker) === 1) this.#relays.delete(asker);
+      else this.#relays.set(asker, this.#relays.get(asker)! - 1);
+    }
+    return response ?? encodedResponse({ error: "not relayed" });
   }
 
   #readerOf(
@@ -278,11 +323,22 @@ export class Estate {
     if (region !== regions.own) return region;
     const id = nameOf(from);
     const isNew = !this.#tokens.has(id);
-    if (isNew) for (const peer of this.#roster.peersOf(tunnel.home)) peer.forgetPlain();
+    if (isNew) this.#roster.forgetPlain(tunnel.home);
     if (isNew || isNews === true) this.#exchange.isDue = true;
-    if (this.#tokens.set(id, nameOf(grant)).size > TOKENS_MAX)
-      this.#tokens.delete(this.#tokens.keys().next().value!);
-    if (!isSameSecret(nameOf(token), this.#token)) return region;
+    const isProven = isSameSecret(nameOf(token), this.#token);
+    // Ids are no secret, so only a proven tunnel may replace its token.
+    if (isNew || isProven) this.#tokens.set(id, nameOf(grant));
+    if (this.#tokens.size > TOKENS_MAX) this.#tokens.delete(this.#tokens.keys().next().value!);
+    if (!isProven) return region;
     return reader === undefined ? null : nameOf(reader);
   }
+}
+
+/** The ledgers of our region that other regions have sent. They are shown, which keeps a total from going
+ *  down when our region has lost its state files, but never stored. */
+function unverified(members: Members, own: string): Ledger[] {
+  const all = [...members.values()].flat().filter((member) => member.region !== own || member.isRelayed);
+  return all
+    .flatMap((member) => ("response" in member ? member.response.ledgers : []))
+    .filter(({ region }) => region === own);
 }

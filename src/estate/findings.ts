@@ -13,6 +13,7 @@ import { keyOfGroup } from "../status/problems/own-report.ts";
 import { lossOf } from "../status/problems/region-losses.ts";
 import { SEVERITIES } from "../status/problems/severity.ts";
 import { sumOf } from "../status/tunnel-status.ts";
+import { NO_PASSWORD } from "./peer.ts";
 import type { Finding, Status } from "./responses.ts";
 import type { Member } from "./roster.ts";
 import type { Members } from "./totals.ts";
@@ -85,14 +86,20 @@ function missing(members: readonly Member<Status>[]): Finding[] {
   const groups = Map.groupBy(failed, ({ failure }) => failure);
   return Array.from(groups, ([why, all]) => {
     const about = namesOf(all);
-    if (all[0]!.address === "") return findingOf({ kind: "server not asked", about, reason: why }, "notice");
+    if (all[0]!.address === "" || why === NO_PASSWORD)
+      return findingOf({ kind: "server not asked", about, reason: why }, "notice");
     const kind = all[0]!.isSilent ? "server silent" : "server missing";
     return findingOf({ kind, about, reason: why }, "warning");
   });
 }
 
+export function isSplit(members: readonly Member<Status>[]): boolean {
+  return split(members).length > 0;
+}
+
 /** Finds servers of one cluster that run, but have no route to each other. */
-function split(members: readonly Member<Status>[]): Finding[] {
+function split(all: readonly Member<Status>[]): Finding[] {
+  const members = all.filter((member) => !("failure" in member));
   const pairs = members.flatMap((one) => {
     const others = members.filter((other) => other !== one && lacksRoute(one, other));
     return others.length === 0 ? [] : { one, others };

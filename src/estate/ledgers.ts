@@ -117,6 +117,13 @@ export class Ledgers {
     }
   }
 
+  /** Returns all ledgers as they would be after learning these. */
+  with(ledgers: readonly Ledger[], month: string): Ledger[] {
+    const copy = new Ledgers(this.ownId, this.region);
+    copy.learn([...this.all, ...ledgers], month);
+    return copy.all;
+  }
+
   #keep(ledger: Ledger): void {
     this.#all.set(keyOf(ledger), ledger);
   }
@@ -158,9 +165,9 @@ function sumOfCounts(counts: RegionCounts): number {
 }
 
 /** Reads a list of ledgers, within the bounds and with printable texts. It never fails. */
-export function readLedgers(value: unknown): Ledger[] {
+export function readLedgers(value: unknown, max = LEDGERS_MAX): Ledger[] {
   return listOf(value)
-    .slice(0, LEDGERS_MAX)
+    .slice(0, max)
     .map((each): Ledger => {
       const { id, region, server, month, wire, plain, received, lost } = Object(each);
       const names = { id: nameOf(id), region: nameOf(region), server: nameOf(server), month: nameOf(month) };
@@ -171,7 +178,10 @@ export function readLedgers(value: unknown): Ledger[] {
 }
 
 export function readCounts(value: unknown): RegionCounts {
-  const entries = Object.entries(Object(value)).slice(0, COUNTS_MAX);
+  const entries =
+    typeof value === "object" && !Array.isArray(value)
+      ? Object.entries(value ?? {}).slice(0, COUNTS_MAX)
+      : [];
   return Object.fromEntries(entries.map(([name, count]) => [nameOf(name), countOf(count)]));
 }
 

@@ -114,7 +114,7 @@ export class OwnResponses {
     this.count();
     return {
       ...this.#header(),
-      ledgers: this.ledgers.all.filter(({ region }) => region === regions.own),
+      ledgers: this.ledgers.all.filter(({ region }) => region === regions.own || region === reader),
       demands: [...tunnel.regions.keys()].flatMap((to) =>
         tunnel.demandsOf(to).map((each) => ({ to, ...each })),
       ),

@@ -1,7 +1,6 @@
 // One gateway address of the estate, and the socket on which this tunnel asks the tunnel at that address. A
 // nats-server there is never sent a line: its INFO says all that is needed.
 
-import { zstdCompressSync, zstdDecompressSync } from "node:zlib";
 import { loginFor } from "../accounts/passwords.ts";
 import { latin1TextOf } from "../lib/bytes.ts";
 import { after, type Millis } from "../lib/clock.ts";
@@ -18,9 +17,7 @@ import type { DialedSession } from "../tunnel/dialed-session.ts";
 import { TUNNEL_FIELD } from "../tunnel/greeting.ts";
 import { lineOf } from "../tunnel/known-fields.ts";
 import { REQUEST_FIELD } from "../tunnel/requests.ts";
-
-/** The size of a response, before and after compression. */
-const RESPONSE_BYTES_MAX = 2 * 1024 * 1024;
+import { ENCODED_BYTES_MAX, type Outcome } from "./encoding.ts";
 
 /** A socket is closed after this time without a request. */
 const IDLE_MILLIS: Millis = 90_000;
@@ -29,23 +26,9 @@ const IDLE_MILLIS: Millis = 90_000;
  *  there. */
 const REFUSED_MILLIS: Millis = 60_000;
 
-/** A nats-server without a tunnel. `routed`: the gateway addresses of the servers to which it has routes. */
-export interface PlainServer {
-  readonly name: string;
-  readonly version: string;
-  readonly address: string;
-  readonly routed: readonly string[];
-}
+export const NO_PASSWORD = "it runs a tunnel, but this one has no password for its address";
 
-/** `isSilent`: nothing came in time, as opposed to a refusal. */
-export type Reply =
-  | { readonly response: unknown }
-  | { readonly plain: PlainServer }
-  | { readonly failure: string; readonly isSilent: boolean };
-
-export function encodedResponse(response: object): Uint8Array {
-  return zstdCompressSync(JSON.stringify(response));
-}
+type Reply = Outcome<Uint8Array>;
 
 export class EstatePeer {
   /** The name that the server at this address has last given; "" if it is not known. */
@@ -135,52 +118,58 @@ export class EstatePeer {
 
   /** A known tunnel gets the CONNECT at once, so that it does not dial its nats-server for the greeting. */
   #begin(): Dial {
-    const isKnown = this.tunnelId !== "";
-    const greeted = (session: DialedSession): void => this.#greeted(session, isKnown);
+    const firstLine = this.tunnelId === "" ? null : this.#connectLine;
+    const greeted = (session: DialedSession): void => this.#greeted(session, firstLine !== null);
     const failed = (failure: DialFailure): void => this.#failed(failure);
-    return new Dial(this.destination, this.url, { greeted, failed }, isKnown ? this.#connectLine : null);
+    return new Dial(this.destination, this.url, { greeted, failed }, firstLine);
   }
 
-  get #connectLine(): string {
+  /** null if we have no password for this address: ours is a hash, or the region has another one. */
+  get #connectLine(): string | null {
     const { destination, url } = this;
     const { options, home, cluster } = destination.tunnel;
-    // An announced URL has no login, and ours may be a hash.
+    // Any region can announce an address of another one, so the login of a URL is lent only within our own.
     const withLogin = [url, ...destination.urls].find(({ user }) => user !== null) ?? url;
-    const [user, pass] = loginFor(withLogin, options);
+    if (withLogin !== url && destination !== home) return null;
+    const [ownUser, ownPass] = loginFor(withLogin, options);
     const proven = (destination === home ? cluster : destination).provenLogin;
-    const login = pass === null && proven !== null ? proven : { user: user ?? "", pass: pass ?? "" };
-    const { gateway } = options.identity;
+    const { user, pass } =
+      ownPass === null && proven?.pass ? proven : { user: ownUser ?? "", pass: ownPass ?? "" };
+    if (user !== "" && pass === "" && !options.verifyAndMap) return null;
     return lineOf("CONNECT", new Map(), {
-      gateway,
-      user: login.user,
-      pass: login.pass,
+      gateway: options.identity.gateway,
+      user,
+      pass,
       [TUNNEL_FIELD]: "ask",
     });
   }
 
   #greeted(session: DialedSession, hasLoggedIn: boolean): void {
     const { peerTunnel, greeting, serverName, serverId, version } = session;
+    const connectLine = hasLoggedIn ? "" : this.#connectLine;
     this.#dial = this.#kept = null;
     this.tunnelId = peerTunnel?.id ?? "";
-    if (peerTunnel === null) {
+    // A tunnel on a host of its own greets with the name of a nats-server behind it.
+    const isOwnHost = peerTunnel !== null && this.destination.tunnel.options.hop === null;
+    if (peerTunnel === null || this.name === "")
+      this.name = printableName(isOwnHost ? peerTunnel.name : serverName || serverId);
+    this.aliveAt = this.#now;
+    if (peerTunnel === null || connectLine === null) {
       session.close("Client Closed");
-      const names = { name: printableName(serverName || serverId), version: printableName(version) };
-      return this.#endAll(
-        {
-          plain: {
-            ...names,
-            address: printableName(text(greeting!, "gateway_url")),
-            routed: realUrlsIn(greeting!),
-          },
-        },
-        true,
-      );
+      const address = printableName(text(greeting!, "gateway_url"));
+      const plain = {
+        name: this.name,
+        version: printableName(version),
+        address,
+        routed: realUrlsIn(greeting!),
+      };
+      return this.#endAll(peerTunnel === null ? { plain } : { failure: NO_PASSWORD, isSilent: false }, true);
     }
     this.#session = session;
-    Object.assign(session.reader, { messageFault: null, payloadMax: RESPONSE_BYTES_MAX });
+    Object.assign(session.reader, { messageFault: null, payloadMax: ENCODED_BYTES_MAX });
     session.listener = (op) => this.#heard(session, op);
     session.onClosed = () => this.#closed(session);
-    if (!hasLoggedIn) session.egress.text(this.#connectLine);
+    if (!hasLoggedIn) session.egress.text(connectLine);
     for (const id of this.#open.keys()) this.#send(id);
   }
 
@@ -194,14 +183,8 @@ export class EstatePeer {
     const { buf, subjectFrom, subjectTo, payloadFrom, size } = session.core.frame;
     const open = this.#open.get(Number(latin1TextOf(buf, subjectFrom, subjectTo)));
     if (open === undefined) return;
-    try {
-      const bytes = buf.subarray(payloadFrom, payloadFrom + size);
-      const json = zstdDecompressSync(bytes, { maxOutputLength: RESPONSE_BYTES_MAX }).toString();
-      open.end({ response: JSON.parse(json) });
-      this.respondedAt = this.#now;
-    } catch {
-      open.end({ failure: "its response cannot be read", isSilent: false });
-    }
+    this.respondedAt = this.#now;
+    open.end({ response: Uint8Array.from(buf.subarray(payloadFrom, payloadFrom + size)) });
   }
 
   #closed(session: DialedSession): void {
@@ -214,6 +197,7 @@ export class EstatePeer {
 
   #failed({ reason, why }: DialFailure): void {
     this.#dial = this.#kept = null;
+    this.tunnelId = "";
     const isRefused = reason === "Authentication Failure" || (/^TLS/.test(reason) && !/timeout/.test(why));
     const failure = /connection refused/.test(why)
       ? "its gateway port is closed"

@@ -47,7 +47,7 @@ export interface RosterEntry {
 
 /** The response to "figures", which the tunnels of a region exchange by themselves. */
 export interface Figures extends ResponseHeader {
-  /** Its own ledger, and its copies of those of its region. */
+  /** Its own ledger, and its copies of those of its region and of the reader's. */
   readonly ledgers: readonly Ledger[];
   /** One for each outbound connection. */
   readonly demands: readonly (Demand & { readonly to: string })[];
@@ -102,12 +102,11 @@ function readHeader(value: unknown): ResponseHeader {
   };
 }
 
-/** `region`: that of the address at which the tunnel was dialed. Ledgers of other regions are left out. */
-export function readFigures(value: unknown, region: string): Figures {
+export function readFigures(value: unknown): Figures {
   const { ledgers, demands, rules } = Object(value);
   return {
     ...readHeader(value),
-    ledgers: readLedgers(ledgers).filter((ledger) => ledger.region === region),
+    ledgers: readLedgers(ledgers, LIST_MAX),
     demands: each(demands, ({ to, bytesPerSecond, isWaiting }) => {
       return { to: nameOf(to), bytesPerSecond: countOf(bytesPerSecond), isWaiting: isWaiting === true };
     }),
@@ -115,11 +114,11 @@ export function readFigures(value: unknown, region: string): Figures {
   };
 }
 
-export function readStatus(value: unknown, region: string): Status {
+export function readStatus(value: unknown): Status {
   const { version, serverVersion, serverAgeMs, deliveries, sentRates, receivedRates } = Object(value);
   const { dialers, findings, incidents, denied } = Object(value);
   return {
-    ...readFigures(value, region),
+    ...readFigures(value),
     ...{ version: nameOf(version), serverVersion: nameOf(serverVersion), serverAgeMs: countOf(serverAgeMs) },
     deliveries: each(deliveries, readDelivery),
     sentRates: readCounts(sentRates),

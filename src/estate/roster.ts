@@ -4,12 +4,11 @@
 
 import { after, type Millis } from "../lib/clock.ts";
 import { REGION_URL_MAX } from "../lib/limits.ts";
-import { listOf } from "../protocol/report-fields.ts";
 import { parseGatewayUrl, urlKey } from "../sessions/gateway/options.ts";
 import type { Destination } from "../tunnel/destination.ts";
 import type { Tunnel } from "../tunnel/tunnel.ts";
-import { nameOf } from "./ledgers.ts";
-import { EstatePeer, type PlainServer, type Reply } from "./peer.ts";
+import { encodedResponse, type Outcome, REGION_BYTES_MAX, ResponseDecoder } from "./encoding.ts";
+import { EstatePeer } from "./peer.ts";
 import type { ResponseHeader, RosterEntry } from "./responses.ts";
 
 /** A server that gossip no longer names is forgotten after this time without a response. */
@@ -35,17 +34,20 @@ const SEARCH_MILLIS: Millis = 60_000;
 /** A nats-server without a tunnel is dialed again after this time: for a person, and otherwise. */
 const PLAIN_MILLIS = { asked: 8_000, routine: 600_000 } as const;
 
-/** One server, with what it has answered. */
-export type Member<T> = { readonly region: string; readonly name: string; readonly address: string } & (
-  | { readonly response: T }
-  | { readonly plain: PlainServer }
-  | { readonly failure: string; readonly isSilent: boolean }
-);
+/** One server, with what it has answered. `isRelayed`: the outcome is only the word of another tunnel. */
+export type Member<T> = Outcome<T> & {
+  readonly region: string;
+  readonly name: string;
+  readonly address: string;
+  readonly isRelayed?: boolean;
+};
+
+type Reply = Outcome<unknown> & { readonly isRelayed?: boolean };
 
 export interface Inquiry<T extends ResponseHeader> {
   /** `tunnelId`: the tunnel that gets it directly; "" if it is relayed. */
   request(destination: Destination, tunnelId: string): object;
-  read(value: unknown, region: string): T;
+  read(value: unknown): T;
   /** The response of this tunnel. */
   readonly own: T;
   /** Nobody waits for the result. */
@@ -114,6 +116,7 @@ export class Roster {
     const isHome = destination === this.tunnel.home;
     const replies = new Map<EstatePeer, Member<T>>();
     const asked = new Set<EstatePeer>();
+    const decoder = new ResponseDecoder(REGION_BYTES_MAX);
     const askAll = async (): Promise<void> => {
       const peers = this.peersOf(destination).filter((peer) => !asked.has(peer));
       for (const peer of peers) asked.add(peer);
@@ -121,12 +124,11 @@ export class Roster {
       await Promise.all(others.map(askOne));
     };
     const askOne = async (peer: EstatePeer): Promise<void> => {
-      const askedAt = this.tunnel.host.now();
-      const member = this.#memberOf(peer, await this.#reply(peer, inquiry), inquiry);
+      const member = this.#memberOf(peer, await this.#reply(peer, inquiry, decoder), inquiry);
       replies.set(peer, member);
       // Our login goes to these addresses, so they are trusted like gossip: not from a relay, and not on a
       // host of its own.
-      if (!("response" in member) || peer.respondedAt < askedAt || this.tunnel.options.hop === null) return;
+      if (!("response" in member) || member.isRelayed || this.tunnel.options.hop === null) return;
       this.#learn(destination, member.response.roster);
       await askAll();
     };
@@ -186,10 +188,10 @@ export class Roster {
 
   #memberOf<T extends ResponseHeader>(peer: EstatePeer, reply: Reply, inquiry: Inquiry<T>): Member<T> {
     const region = peer.destination.name;
-    const result = "response" in reply ? { response: inquiry.read(reply.response, region) } : reply;
+    const result = "response" in reply ? { ...reply, response: inquiry.read(reply.response) } : reply;
     if (!("failure" in result)) {
       peer.name = "response" in result ? result.response.name : result.plain.name;
-      if (!peer.isPlain || inquiry.isRoutine !== true) peer.aliveAt = this.tunnel.host.now();
+      if (!peer.isPlain) peer.aliveAt = this.tunnel.host.now();
     }
     return { region, name: peer.name || peer.address, address: peer.address, ...result };
   }
@@ -197,19 +199,25 @@ export class Roster {
   /** Asks the peer directly. Gateways need no path between the servers of one region, nor to each address
    *  that a region announces. So if that fails or takes long, another tunnel is asked to relay the
    *  request. */
-  async #reply(peer: EstatePeer, { request, isRoutine }: Inquiry<ResponseHeader>): Promise<Reply> {
+  async #reply(
+    peer: EstatePeer,
+    { request, isRoutine }: Inquiry<ResponseHeader>,
+    decoder: ResponseDecoder,
+  ): Promise<Reply> {
     const { destination } = peer;
     const waysMillis = ROUND_TRIPS * this.#roundTripMillis(destination);
     const withinMillis = Math.min(RESPONSE_MILLIS + waysMillis, RESPONSE_MILLIS_MAX);
     const plainMillis = PLAIN_MILLIS[isRoutine ? "routine" : "asked"];
     const asking = peer.ask((tunnelId) => request(destination, tunnelId), withinMillis, plainMillis);
-    const direct = asking.then(withoutError);
+    // Our own region is trusted, and sends more rows for the trial of a rule.
+    const own = destination === this.tunnel.home ? new ResponseDecoder(Number.POSITIVE_INFINITY) : decoder;
+    const direct = asking.then((outcome) => own.decode(outcome));
     const isExpected = isExpectedAt(peer, this.tunnel.host.now());
     if (!isExpected || (isRoutine && Number.isFinite(peer.respondedAt))) return direct;
     const late = this.#pause(withinMillis);
     const early = await Promise.race([direct, this.#pause(DETOUR_MILLIS + waysMillis)]);
     if (early !== null && !("failure" in early)) return early;
-    const relayed = Promise.race([this.#relayed(peer, request(destination, "")), late]);
+    const relayed = Promise.race([this.#relayed(peer, request(destination, ""), decoder), late]);
     const first = await Promise.race([direct, relayed]);
     if (first !== null && !("failure" in first)) return first;
     const [one, other] = await Promise.all([direct, relayed]);
@@ -217,7 +225,7 @@ export class Roster {
   }
 
   /** Returns null unless a tunnel has got a reply from the peer. */
-  async #relayed(peer: EstatePeer, request: object): Promise<Reply | null> {
+  async #relayed(peer: EstatePeer, request: object, decoder: ResponseDecoder): Promise<Reply | null> {
     const { home, regions } = this.tunnel;
     const places = peer.destination === home ? [...regions.values()] : [peer.destination];
     const relays = places
@@ -228,25 +236,34 @@ export class Roster {
     for (const relay of relays.slice(0, RELAYS_MAX)) {
       const reply = await relay.ask(() => relayed, RESPONSE_MILLIS, PLAIN_MILLIS.routine);
       if (!("response" in reply)) continue;
-      const { response, plain } = Object(reply.response);
-      if (response !== undefined) return "failure" in withoutError({ response }) ? null : { response };
-      if (plain === undefined) return null;
-      const { name, version, address, routed } = Object(plain);
-      const addresses = listOf(routed).slice(0, REGION_URL_MAX).map(nameOf);
-      return {
-        plain: { name: nameOf(name), version: nameOf(version), address: nameOf(address), routed: addresses },
-      };
+      const outcome = decoder.decode(reply);
+      return "failure" in outcome ? null : { ...outcome, isRelayed: true };
     }
     return null;
   }
 
-  /** Passes a request on, but only to an address that this tunnel would dial by itself. */
-  async relay(region: string, address: string, request: (to: Destination, tunnelId: string) => object) {
+  /** Passes a request on, but only to an address that this tunnel would dial by itself. Returns the response
+   *  unread, or null without one. */
+  async relay(
+    region: string,
+    address: string,
+    request: Inquiry<ResponseHeader>["request"],
+  ): Promise<Uint8Array | null> {
     const destination = this.destinations.find(({ name }) => name === region);
     const peer = destination && this.peersOf(destination).find((known) => known.address === address);
-    if (peer === undefined) return {};
+    if (peer === undefined) return null;
     const withinMillis = RELAYED_MILLIS + ROUND_TRIPS * this.#roundTripMillis(peer.destination);
-    return peer.ask((tunnelId) => request(peer.destination, tunnelId), withinMillis, PLAIN_MILLIS.asked);
+    const reply = await peer.ask(
+      (tunnelId) => request(peer.destination, tunnelId),
+      withinMillis,
+      PLAIN_MILLIS.asked,
+    );
+    return "failure" in reply ? null : "plain" in reply ? encodedResponse(reply) : reply.response;
+  }
+
+  /** The nats-servers of the region are dialed again at the next request. */
+  forgetPlain(destination: Destination): void {
+    for (const peer of this.peersOf(destination)) peer.forgetPlain();
   }
 
   #pause(millis: Millis): Promise<null> {
@@ -267,12 +284,6 @@ function isOwn(own: ResponseHeader, address: string, tunnelId: string): boolean 
 function isExpectedAt({ destination, address, aliveAt }: EstatePeer, now: Millis): boolean {
   const isListed = destination.tunnel.options.hop === null ? destination.urls : destination.announced;
   return now - aliveAt < FORGET_MILLIS || isListed.some((url) => urlKey(url) === address);
-}
-
-/** A tunnel answers with `error` if it cannot answer now. */
-function withoutError(reply: Reply): Reply {
-  const { error } = Object("response" in reply ? reply.response : null);
-  return error === undefined ? reply : { failure: `it answers: ${nameOf(error)}`, isSilent: false };
 }
 
 /** Lists each server once, however many addresses lead to it, and adds those that are only known by name. */
@@ -296,7 +307,7 @@ function distinct<T extends ResponseHeader>(
   }
   const unseen = [...new Set(responses.flatMap(({ routed }) => routed))].filter((name) => !byName.has(name));
   // A silent address without a name is one of the servers that are known only by name.
-  const named = unseen.slice(unnamed.length).map((name) => {
+  const named = unseen.slice(unnamed.length, REGION_URL_MAX).map((name) => {
     return { region, name, address: "", failure: "no address of its region leads to it", isSilent: false };
   });
   return [

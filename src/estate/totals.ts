@@ -56,14 +56,18 @@ export function totalsOfEstate(
   const linkOf = (from: string, to: string): EstateLink[] => {
     const ofLink = (byRegion.get(from) ?? []).filter((part) => part.to === to);
     const judged = deliveriesFrom(from).filter((delivery) => delivery.to === to);
-    const isAbsent = deliveries.has(from) || !members.has(from) || !members.has(to);
+    // Of a region that we cannot ask, we know only who has a gateway to it.
+    const isHidden = !members.has(from) && deliveriesFrom(to).some((delivery) => delivery.to === from);
+    const isAbsent = !isHidden && (deliveries.has(from) || !members.has(from) || !members.has(to));
     if (judged.length === 0 && isAbsent && !ofLink.some(({ wire_bytes }) => wire_bytes)) return [];
     const isCounted = (member: Member<Status>): boolean =>
       "response" in member || ("plain" in member && dialers.has(dialerKey({ name: member.name, from, to })));
     const uncounted = (members.get(from) ?? [])
       .filter((member) => !isCounted(member))
       .map(({ name }) => name);
-    return [{ from, to, ...worstOf(judged), totals: sumOf(ofLink), uncounted }];
+    return [
+      { from, to, ...worstOf(judged), totals: sumOf(ofLink), uncounted: isHidden ? [from] : uncounted },
+    ];
   };
   return {
     regions: names.map((name) => {

@@ -1,14 +1,11 @@
 // Divides `link.max_rate` between all connections of our region to another one. The kernel paces each socket
-// by itself, so each gets a share, and the shares add up to the limit. All tunnels of the region compute the
-// same shares from the same demands, which src/estate exchanges.
+// by itself. Each may always use an equal share, and those that need more borrow what the others leave
+// unused. All tunnels of the region compute that from the same demands, which src/estate exchanges.
 
 import type { Millis } from "../lib/clock.ts";
 import type { Egress } from "../sessions/common/egress.ts";
 
-/** A connection without a backlog keeps at least this fraction of an equal share, so that its next messages
- *  can be sent at once. */
-const RESERVED_PART = 1 / 8;
-/** A connection without a backlog gets this multiple of its recent rate, up to an equal share. */
+/** A connection is expected to need this multiple of its recent rate. */
 const HEADROOM = 1.5;
 /** A connection's recent rate is an average over about this time. */
 const AVERAGE_MILLIS: Millis = 1_000;
@@ -46,16 +43,12 @@ export class RateShares {
     const equal = regionRateMax / (outputs.length + others.length);
     const own = outputs.map((output) => this.demandOf(output, now));
     const demands = now - this.#heardAt < FRESH_MILLIS ? [...own, ...others] : own;
-    const needs = demands.map(({ bytesPerSecond, isWaiting }) =>
-      isWaiting ? equal : Math.min(equal, Math.max(equal * RESERVED_PART, bytesPerSecond * HEADROOM)),
-    );
-    const spare = needs.reduce((left, need) => left - need, equal * demands.length);
-    const waiting = demands.filter(({ isWaiting }) => isWaiting);
-    const takers = waiting.length > 0 ? waiting : demands;
-    for (const [at, output] of outputs.entries()) {
-      const share = needs[at]! + (takers.includes(own[at]!) ? spare / takers.length : 0);
-      output.queue!.rateMax = Math.max(1, Math.floor(share));
-    }
+    const needOf = ({ bytesPerSecond, isWaiting }: Demand): number =>
+      isWaiting ? equal : Math.min(equal, bytesPerSecond * HEADROOM);
+    const spare = demands.reduce((sum, demand) => sum + equal - needOf(demand), 0);
+    const takers = demands.filter((demand) => needOf(demand) === equal);
+    for (const [at, output] of outputs.entries())
+      output.queue!.rateMax = Math.ceil(equal + (takers.includes(own[at]!) ? spare / takers.length : 0));
   }
 
   demandOf(output: Egress, now: Millis): Demand {

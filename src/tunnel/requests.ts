@@ -10,8 +10,8 @@ export const REQUEST_FIELD = "isthmus_request";
 
 /** Each tunnel of the estate needs one socket. Beyond this number, the oldest is closed. */
 const SOCKETS_MAX = 512;
-/** A socket is closed if it asks while more bytes than this wait on all these sockets, and some on its
- *  own. */
+/** A socket is closed instead of a response while more bytes than this wait on all these sockets, and some on
+ *  its own. */
 const UNREAD_BYTES_MAX = 16 * 1024 * 1024;
 /** So is one with more unanswered requests than this. */
 const OPEN_REQUESTS_MAX = 32;
@@ -61,14 +61,15 @@ export class EstateRequests {
   /** Handles an INFO on such a socket. */
   heard(session: AcceptedSession, info: Fields): void {
     const open = this.#sockets.get(session)!;
-    const unread = this.#sockets.keys().reduce((sum, { egress }) => sum + egress.pendingBytes, 0);
-    if (open >= OPEN_REQUESTS_MAX || (unread > UNREAD_BYTES_MAX && session.egress.pendingBytes > 0))
-      return session.close("Slow Consumer (Pending Bytes)", null, true);
+    if (open >= OPEN_REQUESTS_MAX) return session.close("Slow Consumer (Pending Bytes)", null, true);
     const request = info.get(REQUEST_FIELD);
     const { id } = Object(request);
     if (!Number.isSafeInteger(id) || this.responder === null) return session.closeForFault("verb-unknown");
     this.#sockets.set(session, open + 1);
     void this.responder(request, session.login!.asked.gateway).then((response) => {
+      const unread = this.#sockets.keys().reduce((sum, { egress }) => sum + egress.pendingBytes, 0);
+      if (unread > UNREAD_BYTES_MAX && session.egress.pendingBytes > 0)
+        session.close("Slow Consumer (Pending Bytes)", null, true);
       if (session.closing !== null) return;
       this.#sockets.set(session, this.#sockets.get(session)! - 1);
       session.egress.text(`RMSG $SYS ${id} ${response.length}\r\n`);

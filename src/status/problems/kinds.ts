@@ -39,7 +39,8 @@ export const REMEDIES = {
     "start its nats-server and its tunnel; if it was removed for good, this entry ends within 15 minutes",
   "server silent":
     "check if its tunnel or nats-server is frozen, its host is down, or a firewall drops its gateway port",
-  "server not asked": "give it a gateway address of its own in advertise, or run isthmus status on its host",
+  "server not asked":
+    "give it a gateway address of its own, list that with its login in gateways, or run isthmus status on its host",
   "region without entry":
     "add it to gateway.gateways: in nats.conf, or with its tunnel_port at tunnels on hosts of their own",
   "system account unknown":

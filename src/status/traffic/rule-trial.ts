@@ -93,10 +93,11 @@ export function* ruleTrialOf(core: AnyCore, hour: CountedHour, next: NextRules):
 export function isVisibleTo(
   core: AnyCore,
   region: string,
-  { account, pattern, verdict }: TrafficRow,
+  { region: other, direction, account, pattern, verdict }: TrafficRow,
 ): boolean {
   const { options, exemptAccount, own } = core.regions;
-  if (verdict === "denied" || region === own) return false;
+  // Gateways never pass the messages of a third region on.
+  if (verdict === "denied" || region === own || (direction === "inbound" && other !== region)) return false;
   const gateways = new Map([[region, [region]]]);
   const change = {
     before: options!.rules,

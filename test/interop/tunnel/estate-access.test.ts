@@ -90,7 +90,7 @@ describeUnless(whyNoTunnels(), "a request to a tunnel", () => {
     // The password is the same in all regions, so it does not prove that the asker is of east.
     expect(await ask("east", { ...request, from: "x", token: "" })).not.toContain("plans");
     const via = { region: "north", address: loopback(cluster.tunnels("north")[0]!.ports.gateway) };
-    expect(await ask("west", { ...request, via })).toBe("{}");
+    expect(await ask("west", { ...request, via })).toContain("not relayed");
   });
 
   test("learns no text about files", async () => {
@@ -107,7 +107,7 @@ describeUnless(whyNoTunnels(), "a request to a tunnel", () => {
 
   test("a hostile response reaches no terminal, changes no other region's counts, and stops nothing", async () => {
     const text = "\x1b]0;owned\x07\r\nno problems";
-    const ledger = { id: "x", region: "east", server: text, month: "2000-01", lost: { west: 1e9 } };
+    const ledger = { id: "x", region: "west", server: text, month: "2000-01", lost: { west: 1e9 } };
     const deliveries = [{ to: text, to_server: text, state: text, delay_ms: "x" }, null, 7];
     const findings = [{ kind: text, about: text, reason: text, hop: text, accounts: [text] }];
     const responses = [
@@ -115,7 +115,7 @@ describeUnless(whyNoTunnels(), "a request to a tunnel", () => {
         JSON.stringify({ name: text, version: text, ledgers: [ledger], deliveries, findings }),
       ),
       zstdCompressSync(Buffer.alloc(1e8)),
-      Buffer.from("not compressed"),
+      zstdCompressSync(JSON.stringify({ sentRates: "x".repeat(3e6) })),
     ];
     const port = freePort();
     const sockets: Socket[] = [];
