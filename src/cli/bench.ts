@@ -1,29 +1,12 @@
 // `isthmus bench`: loads a running deployment through two NATS endpoints, and reports what arrived.
 
-import type { ClientLogin } from "../load/endpoint.ts";
 import type { Result, Workload } from "../load/load-test.ts";
 import type { Counts } from "../load/tally.ts";
+import { flagOf, LOGIN, loginOf, overridden, TLS_FIRST } from "./client-login.ts";
 import { CommandError, type Flag, type Invocation } from "./command.ts";
 import { type Out, table } from "./output.ts";
 
 const EXIT_NOT_MEASURED = 2;
-
-/** The flags of the `nats` command, with its environment variables. */
-const LOGIN: readonly (readonly [key: keyof ClientLogin, takes: string, variable: string, says: string])[] = [
-  ["user", "name", "NATS_USER", "User"],
-  ["password", "password", "NATS_PASSWORD", "Password"],
-  ["token", "token", "NATS_TOKEN", "Token"],
-  ["creds", "file", "NATS_CREDS", "Credentials"],
-  ["nkey", "file", "NATS_NKEY", "File with an NKey seed"],
-  ["jwt", "jwt", "NATS_JWT", "User JWT"],
-  ["seed", "seed", "NATS_SEED", "NKey seed"],
-  ["tlscert", "file", "NATS_CERT", "Client certificate"],
-  ["tlskey", "file", "NATS_KEY", "Its private key"],
-  ["tlsca", "file", "NATS_CA", "Certificate authority"],
-];
-
-/** The flags, grouped by authentication method. */
-const METHODS = [["user", "password"], ["token"], ["creds"], ["nkey", "jwt", "seed"]];
 
 const DURATION = { takes: "duration", pattern: /^(?=.*[1-9])\d{1,4}(?:\.\d+)?[sm]?$/ };
 const PREFIX = { takes: "prefix", pattern: /^[^\s.*>]+(?:\.[^\s.*>]+)*$/ };
@@ -50,11 +33,11 @@ export const BENCH_FLAGS: readonly Flag[] = [
   { names: ["--inbox-prefix"], ...PREFIX, says: "Prefix of its reply subjects (default: _INBOX)" },
   { names: ["--timeout"], ...DURATION, says: "Time limit for each wait (default: 5s)" },
   { names: ["--json"], says: "Print JSON" },
-  ...LOGIN.flatMap(([key, takes, variable, says]) => [
-    { names: [`--${key}`], takes, says: `${says} (default: $${variable})` },
-    { names: [`--to-${key}`], takes, says: "  for --to, if it differs" },
+  ...LOGIN.flatMap((each) => [
+    flagOf(each),
+    { names: [`--to-${each.key}`], takes: each.takes, says: "  for --to, if it differs" },
   ]),
-  { names: ["--tlsfirst"], says: "Begin with the TLS handshake" },
+  TLS_FIRST,
 ];
 
 /** Exit code: 0 if each message arrived once, in order and at the rate; 1 if not; 2 without a result. */
@@ -70,10 +53,19 @@ export async function bench({ flags, environment }: Invocation, out: Out): Promi
   // Imported here, so that a server never loads the client library.
   const { openEndpoint } = await import("../load/endpoint.ts");
   const { LoadTest } = await import("../load/load-test.ts");
+  const login = loginOf(flags, environment);
+  const use = {
+    name: "isthmus bench",
+    ifDenied: "allow it, or choose other subjects with --subject and --inbox-prefix",
+    // The gap would be counted as the deployment's loss, or another server would be measured.
+    reconnect: false,
+  };
   const endpoints = [];
   try {
-    endpoints.push(await openEndpoint(from, loginOf("", flags, environment), load.timeoutMillis));
-    endpoints.push(await openEndpoint(to, loginOf("to-", flags, environment), load.timeoutMillis));
+    endpoints.push(await openEndpoint(from, login, load.timeoutMillis, use));
+    endpoints.push(
+      await openEndpoint(to, overridden(login, loginOf(flags, {}, "to-")), load.timeoutMillis, use),
+    );
     const test = new LoadTest(endpoints[0]!, endpoints[1]!, load);
     if (flags["json"] !== "true")
       out.line(`${endpoints.map(({ name }) => name).join(" → ")}\n${loadText(load)}`);
@@ -88,27 +80,6 @@ export async function bench({ flags, environment }: Invocation, out: Out): Promi
   } finally {
     for (const { connection } of endpoints) void connection.close();
   }
-}
-
-/**
- * Returns the login for one endpoint. A flag with `prefix`, such as --to-user, overrides the same flag
- * without the prefix, --user. It also disables the unprefixed flags of other authentication methods, such as
- * --creds.
- */
-function loginOf(
-  prefix: string,
-  flags: Invocation["flags"],
-  environment: Invocation["environment"],
-): ClientLogin {
-  const others = METHODS.filter((keys) => keys.every((key) => flags[prefix + key] === undefined));
-  const hidden = prefix === "" || others.length === METHODS.length ? [] : others.flat();
-  return Object.fromEntries([
-    ...LOGIN.filter(([key]) => !hidden.includes(key)).map(([key, , name]) => [
-      key,
-      flags[prefix + key] ?? flags[key] ?? (environment[name] || undefined),
-    ]),
-    ["tlsfirst", flags["tlsfirst"]],
-  ]);
 }
 
 function loadOf(flags: Invocation["flags"]): Workload {

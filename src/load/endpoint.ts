@@ -1,5 +1,4 @@
-// One end of a load test: a client connection to any NATS server, with the login and TLS settings of the
-// `nats` command.
+// A client connection to any NATS server, with the login and TLS settings of the `nats` command.
 
 import { readFileSync } from "node:fs";
 import {
@@ -30,6 +29,17 @@ export interface ClientLogin {
   readonly tlsfirst?: string;
 }
 
+/** What a connection is for. */
+export interface EndpointUse {
+  /** The name of the client, which the server shows. */
+  readonly name: string;
+  /** What to do about a denied subject. */
+  readonly ifDenied: string;
+  /** Dials the same address again, for 20 s. */
+  readonly reconnect: boolean;
+  readonly inboxPrefix?: string | undefined;
+}
+
 export interface Endpoint {
   /** The endpoint's URL without credentials, for output and error messages. */
   readonly name: string;
@@ -46,6 +56,7 @@ export async function openEndpoint(
   address: string,
   flags: ClientLogin,
   timeoutMillis: number,
+  use: EndpointUse,
 ): Promise<Endpoint> {
   const url = URL.parse(address.includes("://") ? address : `nats://${address}`);
   if (url === null || !/^(?:nats|tls|wss?):$/.test(url.protocol)) {
@@ -61,18 +72,17 @@ export async function openEndpoint(
     const [user, password] = [url.username, url.password].map(decodeURIComponent);
     const options = {
       servers: name,
-      name: "isthmus bench",
+      name: use.name,
       authenticator: authenticatorsOf(user ? { user, ...(password ? { password } : {}) } : flags),
       timeout: timeoutMillis,
-      // Do not reconnect: the gap would be counted as the deployment's loss, or another server would be
-      // measured.
-      reconnect: false,
+      reconnect: use.reconnect,
+      ...(use.inboxPrefix === undefined ? {} : { inboxPrefix: use.inboxPrefix }),
       ignoreClusterUpdates: true,
     };
     const connection = url.protocol.startsWith("ws")
       ? await wsconnect(options)
       : await connect({ ...options, ...tlsOf(flags, url.protocol === "tls:") });
-    const failure = failureOf(name, connection);
+    const failure = failureOf(name, connection, use.ifDenied);
     failure.catch(() => {});
     return { name, connection, failure };
   } catch (error) {
@@ -116,13 +126,13 @@ function connectProblem(name: string, error: unknown): string {
   return `cannot connect to ${name} (${message}); it must be the client port of a NATS server`;
 }
 
-async function failureOf(name: string, connection: NatsConnection): Promise<never> {
+async function failureOf(name: string, connection: NatsConnection, ifDenied: string): Promise<never> {
   for await (const status of connection.status()) {
     if (status.type !== "error" || !(status.error instanceof errors.PermissionViolationError)) continue;
     const { operation, subject } = status.error;
     throw new Error(
       `${name} does not allow this user to ${operation === "publish" ? "publish" : "subscribe"} to ` +
-        `${subject}; allow it, or choose other subjects with --subject and --inbox-prefix`,
+        `${subject}; ${ifDenied}`,
     );
   }
   const error = await connection.closed();

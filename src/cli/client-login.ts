@@ -1,0 +1,99 @@
+// The login of a NATS client, as the `nats` command takes it: from flags, variables and contexts.
+
+import { existsSync, readFileSync } from "node:fs";
+import { causeOf } from "../lib/system-error.ts";
+import type { ClientLogin } from "../load/endpoint.ts";
+import type { Flag, Invocation } from "./command.ts";
+
+type Environment = Invocation["environment"];
+
+/** Each flag with its environment variable, and its key in a context. */
+export const LOGIN = [
+  { key: "user", takes: "name", variable: "NATS_USER", saved: "user", says: "User" },
+  { key: "password", takes: "password", variable: "NATS_PASSWORD", saved: "password", says: "Password" },
+  { key: "token", takes: "token", variable: "NATS_TOKEN", saved: "token", says: "Token" },
+  { key: "creds", takes: "file", variable: "NATS_CREDS", saved: "creds", says: "Credentials" },
+  { key: "nkey", takes: "file", variable: "NATS_NKEY", saved: "nkey", says: "File with an NKey seed" },
+  { key: "jwt", takes: "jwt", variable: "NATS_JWT", saved: "user_jwt", says: "User JWT" },
+  { key: "seed", takes: "seed", variable: "NATS_SEED", saved: "user_seed", says: "NKey seed" },
+  { key: "tlscert", takes: "file", variable: "NATS_CERT", saved: "cert", says: "Client certificate" },
+  { key: "tlskey", takes: "file", variable: "NATS_KEY", saved: "key", says: "Its private key" },
+  { key: "tlsca", takes: "file", variable: "NATS_CA", saved: "ca", says: "Certificate authority" },
+] as const;
+
+/** The flags, grouped by authentication method. */
+const METHODS: readonly (readonly (keyof ClientLogin)[])[] = [
+  ["user", "password"],
+  ["token"],
+  ["creds"],
+  ["nkey", "jwt", "seed"],
+];
+
+export const TLS_FIRST: Flag = { names: ["--tlsfirst"], says: "Begin with the TLS handshake" };
+
+export function flagOf({ key, takes, variable, says }: (typeof LOGIN)[number]): Flag {
+  return { names: [`--${key}`], takes, says: `${says} (default: $${variable})` };
+}
+
+/** Returns the login of the flags that begin with `prefix`. Variables stand in for missing flags. */
+export function loginOf(flags: Invocation["flags"], environment: Environment, prefix = ""): ClientLogin {
+  const given = LOGIN.map(({ key, variable }) => [key, flags[prefix + key] ?? environment[variable]]);
+  return Object.fromEntries([...given, ["tlsfirst", flags["tlsfirst"]]].filter(([, value]) => value));
+}
+
+/** Returns `base` with the keys of `over`. If `over` has a method of authentication, the others go. */
+export function overridden(base: ClientLogin, over: ClientLogin): ClientLogin {
+  const others = METHODS.filter((keys) => keys.every((key) => over[key] === undefined));
+  const hidden: string[] = others.length === METHODS.length ? [] : others.flat();
+  return { ...Object.fromEntries(Object.entries(base).filter(([key]) => !hidden.includes(key))), ...over };
+}
+
+export interface NatsContext {
+  /** One or more, separated by commas. */
+  readonly url?: string | undefined;
+  readonly login: ClientLogin;
+  readonly inboxPrefix?: string | undefined;
+}
+
+/** Returns the name of the context that the `nats` command would use; undefined if there is none. */
+export function selectedContext(environment: Environment): string | undefined {
+  const file = `${folderOf(environment)}/context.txt`;
+  return environment["NATS_CONTEXT"] || (existsSync(file) && readFileSync(file, "utf8").trim()) || undefined;
+}
+
+/** Throws an Error if the context is missing, or needs what only the `nats` command can do. */
+export function readContext(name: string, environment: Environment): NatsContext {
+  const file = `${folderOf(environment)}/context/${name}.json`;
+  let saved: Record<string, unknown>;
+  try {
+    saved = { ...JSON.parse(readFileSync(file, "utf8")) };
+  } catch (error) {
+    // The message of a syntax error may quote a password.
+    const cause = error instanceof SyntaxError ? "invalid JSON" : causeOf(error as Error);
+    throw new Error(`cannot read the context ${name} in ${file}: ${cause}; nats context ls lists them`);
+  }
+  const unsupported = ["nsc", "socks_proxy", "windows_cert_store"].find((key) => saved[key]);
+  if (unsupported !== undefined)
+    throw new Error(
+      `the context ${name} uses ${unsupported}, which is not supported; write --server and --creds`,
+    );
+  const textOf = (key: string): string | undefined =>
+    (typeof saved[key] === "string" && saved[key]) || undefined;
+  const expanded = (path?: string): string | undefined =>
+    path
+      ?.replace(/^~/, "$$HOME")
+      .replace(/\$\{?(\w+)\}?/g, (_, variable: string) => environment[variable] ?? "");
+  const flags = LOGIN.map(({ key, takes, saved: at }) => [
+    key,
+    takes === "file" ? expanded(textOf(at)) : textOf(at),
+  ]);
+  const login = loginOf(
+    { ...Object.fromEntries(flags), tlsfirst: saved["tls_first"] === true ? "true" : "" },
+    {},
+  );
+  return { url: textOf("url"), login, inboxPrefix: textOf("inbox_prefix") };
+}
+
+function folderOf(environment: Environment): string {
+  return `${environment["XDG_CONFIG_HOME"] || `${environment["HOME"]}/.config`}/nats`;
+}
