@@ -9,11 +9,12 @@ _isthmus() {
   local current=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD-1]} words
   COMPREPLY=()
   case $previous in
-    -c|--config|-P|--pid|--admin|-l|--log|--nats-conf|--write|-o|--output|--from|--creds|--to-creds|--nkey|--to-nkey|--tlscert|--to-tlscert|--tlskey|--to-tlskey|--tlsca|--to-tlsca) _isthmus_files; return ;;
+    -c|--config|-P|--pid|--admin|-l|--log|--html|--creds|--nkey|--tlscert|--tlskey|--tlsca|--nats-conf|--write|-o|--output|--from|--to-creds|--to-nkey|--to-tlscert|--to-tlskey|--to-tlsca) _isthmus_files; return ;;
     -a|--net|--addr|-p|--port|-n|--name|--server_name|-m|--http_port|-ms|--https_port|-sl|--signal|--ports_file_dir|--log_size_limit) return ;;
   esac
   case ${COMP_WORDS[1]} in
     demo) words="-h --help" ;;
+    survey) words="--context -s --server --sample --seconds --price --html --json --all --user --password --token --creds --nkey --jwt --seed --tlscert --tlskey --tlsca --tlsfirst -h --help" ;;
     tunnel) words="run enable disable --nats-conf --write -c --config --loopback-port -t --json -P --pid -m --http_port --admin -l --log -D --debug -h --help --unit --timeout --dry-run -y --yes" ;;
     status) words="--all --server --price --json --admin --url -h --help" ;;
     check) words="-c --config --json -h --help" ;;
@@ -31,7 +32,7 @@ _isthmus() {
     log-level) words="--json --admin -h --help" ;;
     yield) words="--json --admin -h --help" ;;
     *) words="-c --config -t -a --net --addr -p --port -n --name --server_name -P --pid -m --http_port -ms --https_port --admin -sl --signal --ports_file_dir -l --log --log_size_limit -T --logtime -D --debug -V --trace -VV -DV -DVV -v --version -h --help"
-      if [ "$COMP_CWORD" = 1 ]; then words="demo tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield $words"; fi ;;
+      if [ "$COMP_CWORD" = 1 ]; then words="demo survey tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield $words"; fi ;;
   esac
   COMPREPLY=($(compgen -W "$words" -- "$current"))
   if [ ${#COMPREPLY[@]} = 0 ]; then _isthmus_files; fi

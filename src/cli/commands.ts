@@ -15,6 +15,7 @@ import { plan } from "./plan.ts";
 import { SERVER_FLAGS, serve } from "./serve.ts";
 import { ServerClient } from "./server-client.ts";
 import { status } from "./status.ts";
+import { SURVEY } from "./survey.ts";
 import { tap } from "./tap.ts";
 import { traffic } from "./traffic.ts";
 import { TUNNEL_RUN_FLAGS, tunnelRun } from "./tunnel-run.ts";
@@ -58,6 +59,7 @@ const OF_ESTATE: readonly Flag[] = [
 export const COMMANDS: Readonly<Record<string, Command>> = {
   "": { says: "Run the server", words: [], flags: SERVER_FLAGS, run: serve },
   demo: { says: "Show two regions with traffic on this machine", words: [], flags: [], run: demo },
+  survey: SURVEY,
   "tunnel run": {
     says: "Run a tunnel at the gateway address of this host's nats-server",
     words: [],

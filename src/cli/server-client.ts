@@ -115,6 +115,6 @@ export class ServerClient {
     const why = this.#isGuessed
       ? `no admin socket answers, and ${other}${hint}`
       : `${other}; write the monitoring port of Isthmus, not that of a nats-server`;
-    throw new CommandError(why, EXIT_UNREACHABLE);
+    throw new CommandError(`${why}\nFor nats-servers without Isthmus, run isthmus survey.`, EXIT_UNREACHABLE);
   }
 }

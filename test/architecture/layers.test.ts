@@ -8,7 +8,7 @@ import { filesOf, sourcesOf } from "./sources.ts";
 const PACKAGES: Record<string, readonly string[]> = {
   yaml: ["config"],
   "@napi-rs/snappy": ["protocol"],
-  "@nats-io/transport-node": ["load", "demo"],
+  "@nats-io/transport-node": ["survey", "load", "demo"],
   "hdr-histogram-js": ["load"],
   bun: ["net"],
   "bun:ffi": ["net"],
@@ -20,7 +20,7 @@ const PACKAGES: Record<string, readonly string[]> = {
   "node:stream": ["net"],
   "node:net": ["demo", "net", "accounts"],
   "node:tls": ["net"],
-  "node:zlib": ["estate", "net", "wan"],
+  "node:zlib": ["survey", "estate", "net", "wan"],
   "node:util": ["lib", "cli", "config", "server", "tunnel", "sidecar", "net", "status", "appliance", "wan"],
   preact: ["dashboard"],
   "preact/hooks": ["dashboard"],
@@ -30,7 +30,7 @@ const PACKAGES: Record<string, readonly string[]> = {
 
 /** Files that may use clocks, random numbers, sockets and the process. */
 const WORLDLY =
-  /^src\/(net|monitoring|cli|systemd|demo|load|appliance|dashboard)\/|^src\/main\.ts$|^src\/config\/load\.ts$|^src\/lib\/(clock|random)\.ts$/;
+  /^src\/(net|monitoring|cli|systemd|demo|survey|load|appliance|dashboard)\/|^src\/main\.ts$|^src\/config\/load\.ts$|^src\/lib\/(clock|random)\.ts$/;
 const WORLD =
   /\b(Bun\.|setTimeout|setInterval|setImmediate|queueMicrotask|Date\b(?!\.parse)|performance\.|Math\.random|process\.|console\.|crypto\.getRandom|fetch\()/;
 

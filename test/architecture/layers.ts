@@ -5,6 +5,7 @@ export const LAYERS: string[][] = [
   ["main.ts"],
   ["cli"],
   ["systemd"],
+  ["survey"],
   ["load"],
   ["demo"],
   ["dashboard"],

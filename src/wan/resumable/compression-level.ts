@@ -4,13 +4,13 @@
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { ResumableOptions } from "./options.ts";
 
-const FAST_LEVEL = 1;
+export const FAST_LEVEL = 1;
 /** Compared with FAST_LEVEL, chunks are a tenth smaller and take three to four times as long. */
 const HIGH_LEVEL = 9;
 
 /** With `auto`, links with a shorter round trip are not compressed unless their traffic is billed by
  *  volume. */
-const NEAR_MILLIS: Millis = 5;
+export const NEAR_MILLIS: Millis = 5;
 /** A link is full when it has refused bytes for this long. Shorter waits are bursts. */
 const FULL_MILLIS: Millis = 500;
 /** How long a link still counts as full after it was full, and how long a lowered level stays low. */

@@ -1,0 +1,137 @@
+// `isthmus survey`: watches a plain super-cluster as a client, and says whether tunnels would help.
+
+import { accessSync, constants, existsSync, writeFileSync } from "node:fs";
+import { causeOf } from "../lib/system-error.ts";
+import type { Endpoint } from "../load/endpoint.ts";
+import {
+  flagOf,
+  LOGIN,
+  loginOf,
+  type NatsContext,
+  overridden,
+  readContext,
+  selectedContext,
+  TLS_FIRST,
+} from "./client-login.ts";
+import { type Command, CommandError, type Invocation } from "./command.ts";
+import type { Out } from "./output.ts";
+import { screenOf } from "./screen.ts";
+
+const EXIT_NOT_MEASURED = 2;
+const CONNECT_MILLIS = 5_000;
+const DEFAULT_SERVER = "nats://127.0.0.1:4222";
+const DEFAULT_SECONDS = 60;
+/** What the large clouds charge between two regions of one continent, in dollars. */
+const DEFAULT_PRICE = 0.02;
+
+export const SURVEY: Command = {
+  says: "Watch a super-cluster without Isthmus, and say whether tunnels would help",
+  words: [],
+  flags: [
+    { names: ["--context"], takes: "name", says: "Context of the nats command, for the system account" },
+    {
+      names: ["-s", "--server"],
+      takes: "url",
+      says: "NATS server (default: $NATS_URL, or the selected context)",
+    },
+    {
+      names: ["--sample"],
+      takes: "context|creds|url",
+      isRepeatable: true,
+      says: "Login of an account whose messages are sampled; repeat it for more",
+    },
+    {
+      names: ["--seconds"],
+      takes: "seconds",
+      pattern: /^[1-9]\d{0,4}$/,
+      says: `Time to watch (default: ${DEFAULT_SECONDS})`,
+    },
+    {
+      names: ["--price"],
+      takes: "price",
+      pattern: /^\d{1,6}(?:\.\d+)?$/,
+      says: `Of a GB between regions (default: ${DEFAULT_PRICE})`,
+    },
+    { names: ["--html"], takes: "file", says: "Also write a page with a map and charts" },
+    { names: ["--json"], says: "Print JSON" },
+    { names: ["--all"], says: "Show everything, even beyond one screen" },
+    ...LOGIN.map(flagOf),
+    TLS_FIRST,
+  ],
+  run: survey,
+};
+
+/** Exit code: 0 with any verdict; 2 if it could not measure, even if it has printed a part of the report. */
+async function survey(invocation: Invocation, out: Out): Promise<number> {
+  const { flags } = invocation;
+  // Imported here, so that a server never loads them.
+  const { runSurvey } = await import("../survey/survey.ts");
+  const { pageOf } = await import("../survey/page.ts");
+  const { surveyLines } = await import("./survey-lines.ts");
+  const endpoints: Endpoint[] = [];
+  try {
+    const [system, ...samples] = targetsOf(invocation);
+    if (flags["html"] !== undefined) checkWritable(flags["html"]);
+    endpoints.push(await open(system!, true));
+    for (const sample of samples) endpoints.push(await open(sample, false));
+    const seconds = Number(flags["seconds"] ?? DEFAULT_SECONDS);
+    if (process.stderr.isTTY) out.write("stderr", `watching for ${seconds} s …\n`);
+    const options = {
+      seconds,
+      pricePerGb: Number(flags["price"] ?? DEFAULT_PRICE),
+      inboxPrefix: system!.inboxPrefix,
+    };
+    const found = await runSurvey(endpoints[0]!, endpoints.slice(1), options);
+    if (flags["json"] === "true") out.line(JSON.stringify(found, null, 2));
+    else out.lines(surveyLines(found, screenOf(process.stdout), flags["all"] === "true"), false);
+    if (flags["html"] !== undefined) writeFileSync(flags["html"], pageOf(found));
+    return found.links.length === 0 && found.verdict.kind === "unclear" ? EXIT_NOT_MEASURED : 0;
+  } catch (error) {
+    throw new CommandError((error as Error).message, EXIT_NOT_MEASURED);
+  } finally {
+    for (const { connection } of endpoints) void connection.close();
+  }
+}
+
+/** Returns the login of the system account, and then those of --sample. */
+function targetsOf({ flags, environment }: Invocation): NatsContext[] {
+  const server = flags["server"] ?? (flags["context"] === undefined ? environment["NATS_URL"] : undefined);
+  // The password of the selected context must not go to another server by accident.
+  const name = flags["context"] ?? (server ? undefined : selectedContext(environment));
+  const context: NatsContext = name === undefined ? { login: {} } : readContext(name, environment);
+  const login = overridden(context.login, loginOf(flags, flags["context"] === undefined ? environment : {}));
+  const url = server || context.url;
+  const tls = Object.fromEntries(Object.entries(login).filter(([key]) => key.startsWith("tls")));
+  const samples = (flags["sample"]?.split(" ") ?? []).map((sample): NatsContext => {
+    if (/:\/\/|@/.test(sample)) return { url: sample, login: tls };
+    if (!/\/|\.creds$/.test(sample)) return readContext(sample, environment);
+    // A login in the URL would override the file.
+    return { url: url?.replace(/[^/,]*@/g, ""), login: { ...tls, creds: sample } };
+  });
+  return [{ ...context, url, login }, ...samples];
+}
+
+/** Tries each URL, and throws the error of the last. A sampler never reconnects, which would subscribe again
+ *  without a check, perhaps in another region. */
+async function open(
+  { url = DEFAULT_SERVER, login, inboxPrefix }: NatsContext,
+  reconnect: boolean,
+): Promise<Endpoint> {
+  const { openEndpoint } = await import("../load/endpoint.ts");
+  const use = { name: "isthmus survey", ifDenied: "allow it", reconnect, inboxPrefix };
+  // A comma before an @ may be a part of a password.
+  const [first, ...others] = url.split(/,\s*(?=\w+:\/\/|[^@]*$)/);
+  return others.reduce(
+    (tried, next) => tried.catch(() => openEndpoint(next, login, CONNECT_MILLIS, use)),
+    openEndpoint(first!, login, CONNECT_MILLIS, use),
+  );
+}
+
+/** Fails before the survey, not a minute later. */
+function checkWritable(file: string): void {
+  try {
+    accessSync(existsSync(file) ? file : file.replace(/[^/]*$/, "."), constants.W_OK);
+  } catch (error) {
+    throw new Error(`cannot write ${file}: ${causeOf(error as Error)}`);
+  }
+}

@@ -1,0 +1,108 @@
+// Compresses sampled messages as a tunnel would: as lines of the gateway protocol, in chunks, with one
+// context. It keeps only counts.
+
+import { ChunkWriter } from "../wan/resumable/chunk-writer.ts";
+import { EncoderPool } from "../wan/resumable/compression.ts";
+import { FAST_LEVEL } from "../wan/resumable/compression-level.ts";
+import { CHUNK_HEAD_BYTES } from "../wan/resumable/frame.ts";
+import { PLAIN_BYTES_MAX } from "../wan/resumable/zstd.ts";
+
+/** A tunnel's context has a history, so the chunks of this many first messages count only if no more come. */
+const WARM_UP_MESSAGES = 16;
+/** A sample needs this many messages, or this many bytes. */
+const MESSAGES_MIN = 8;
+const BYTES_MIN = 32_768;
+/** Messages that are closer to each other share a write of their server. Unit: milliseconds. */
+const SAME_WRITE_MILLIS = 0.25;
+
+const CRLF = Buffer.from("\r\n");
+
+export interface SampledMessage {
+  /** The subject and the reply, as the protocol line has them. */
+  readonly subjects: string;
+  readonly header: Uint8Array;
+  readonly payload: Uint8Array;
+  /** When it was sent. Unit: milliseconds. */
+  readonly at: number;
+}
+
+/** The averages of a sample. */
+export interface Sample {
+  /** Of the header and the payload. */
+  readonly sizeBytes: number;
+  /** What the protocol adds to a message. */
+  readonly lineBytes: number;
+  readonly messagesPerWrite: number;
+  /** The part of all bytes that compression saves: 0 to 1. */
+  readonly savedShare: number;
+}
+
+export class CompressionTrial {
+  messageCount = 0;
+  sizeBytes = 0;
+  #lineBytes = 0;
+  #writeCount = 0;
+  #lastAt = Number.NEGATIVE_INFINITY;
+  #waiting: Uint8Array[] = [];
+  #waitingBytes = 0;
+  #waitingCount = 0;
+  #counted = { plain: 0, wire: 0 };
+  #state: "cold" | "warm" | "counting" = "cold";
+  readonly #writer = new ChunkWriter(
+    {
+      write: (_, chunk) => {
+        this.#counted.wire += CHUNK_HEAD_BYTES + chunk.length;
+      },
+    },
+    "one account",
+    new EncoderPool(),
+  );
+
+  /** A write gets at most a millisecond's messages at this rate: on their way to us, more may bunch up. */
+  constructor(
+    private readonly account: string,
+    private readonly messagesPerSecond: number,
+  ) {}
+
+  add({ subjects, header, payload, at }: SampledMessage): void {
+    const isApart =
+      at - this.#lastAt >= SAME_WRITE_MILLIS || this.#waitingCount >= this.messagesPerSecond / 1_000;
+    if (isApart || this.#waitingBytes >= PLAIN_BYTES_MAX) this.#flush();
+    this.#lastAt = at;
+    const size = header.length + payload.length;
+    const [verb, sizes] = header.length === 0 ? ["RMSG", size] : ["HMSG", `${header.length} ${size}`];
+    const line = Buffer.from(`${verb} ${this.account} ${subjects} ${sizes}\r\n`);
+    this.#waiting.push(line, header, payload, CRLF);
+    this.#waitingBytes += line.length + size;
+    this.#waitingCount++;
+    this.messageCount++;
+    this.sizeBytes += size;
+    this.#lineBytes += line.length + CRLF.length;
+  }
+
+  /** Frees the context. Returns null if the messages were too few. */
+  end(): Sample | null {
+    this.#flush();
+    this.#writer.compression.close();
+    const count = this.messageCount;
+    if (count < MESSAGES_MIN && this.sizeBytes < BYTES_MIN) return null;
+    return {
+      sizeBytes: this.sizeBytes / count,
+      lineBytes: this.#lineBytes / count,
+      messagesPerWrite: count / this.#writeCount,
+      savedShare: Math.max(0, 1 - this.#counted.wire / this.#counted.plain),
+    };
+  }
+
+  #flush(): void {
+    if (this.#waiting.length === 0) return;
+    if (this.#state === "warm") [this.#state, this.#counted] = ["counting", { plain: 0, wire: 0 }];
+    const lines = Buffer.concat(this.#waiting);
+    [this.#waiting, this.#waitingBytes, this.#waitingCount] = [[], 0, 0];
+    for (let at = 0; at < lines.length; at += PLAIN_BYTES_MAX)
+      this.#writer.write(lines, at, Math.min(lines.length, at + PLAIN_BYTES_MAX), FAST_LEVEL);
+    this.#counted.plain += lines.length;
+    this.#writeCount++;
+    if (this.#state === "cold" && this.messageCount >= WARM_UP_MESSAGES) this.#state = "warm";
+  }
+}

@@ -1,0 +1,216 @@
+// Samples the messages of one account in one region, without making any of them cross: it repeats only
+// subscriptions that the region has already, and reads only streams that it stores. Decision 64 has the
+// reasons.
+
+import type { Msg, NatsConnection } from "@nats-io/transport-node";
+import { type Amount, CANDIDATES_MAX } from "./amount.ts";
+import { CompressionTrial, type Sample } from "./compression-trial.ts";
+import type { Field } from "./field.ts";
+import { isLeader, type Transfer, type WatchedStream } from "./streams.ts";
+import { parsed, type ServerIdentity, type SystemClient, serverAt } from "./system-client.ts";
+
+/** The busiest clients that are looked at, and the most subscriptions that one of them may have. */
+const CLIENTS_MAX = 16;
+const SUBSCRIPTIONS_MAX = 200;
+/** A subject is sampled at most PASSES times, each time until about PASS_BYTES should have come. */
+const PASSES = 4;
+const PASS_BYTES = 128 * 1024;
+/** Our subscription may outlive the application's by the sum of these. */
+const PASS_MILLIS_MAX = 1_000;
+const CHECK_MILLIS = 1_000;
+
+/** Of a stream: the newest messages, up to a count and a size, and so many requests at once. */
+const STORED_MESSAGES_MAX = 96;
+const STORED_BYTES_MAX = 512 * 1024;
+const REQUESTS_MAX = 8;
+const REQUEST_MILLIS = 2_000;
+
+/** Inboxes, also with a prefix of their own, the subjects of NATS itself, and what no SUB line may have. */
+const NOT_SAMPLED = /^$|^[_$]|(?:^|\.)[A-Za-z0-9]{22}(?:\.|$)|[\x00-\x20]/;
+
+const NO_BYTES = new Uint8Array();
+
+export interface SampledSubject {
+  readonly rate: Amount;
+  readonly sample: Sample;
+}
+
+/** A plain subscription of an application. */
+interface Subscriber {
+  readonly subject: string;
+  readonly messagesPerSecond: number;
+  /** Of its whole connection. */
+  readonly bytesPerSecond: number;
+}
+
+export class Sampler {
+  /** "" until the server has told it. */
+  account = "";
+  readonly server: ServerIdentity;
+  readonly #trials = new Map<string, { trial: CompressionTrial; messagesPerSecond: number }>();
+  /** Subjects on which a message had a reply: those of requests, or of a consumer. */
+  readonly #withReplies = new Set<string>();
+  /** The counts of each subscription when it was first seen. */
+  readonly #first = new Map<string, { at: number; messages: number; bytes: number }>();
+
+  constructor(
+    private readonly connection: NatsConnection,
+    private readonly system: SystemClient,
+    private readonly deliverSubjects: ReadonlySet<string>,
+  ) {
+    this.server = serverAt(connection);
+  }
+
+  /** Samples subjects for about `millis`. `servers`: those of the region. */
+  async watch(servers: readonly ServerIdentity[], millis: number): Promise<SampledSubject[]> {
+    const endsAt = performance.now() + millis;
+    this.account = await accountOf(this.connection, this.system);
+    const clients = this.account === "" ? [] : await this.#busiestClients(servers);
+    await this.#subscribersOf(clients);
+    for (let left = PASSES; left > 0 && clients.length > 0 && performance.now() < endsAt; left--) {
+      await Bun.sleep(Math.max(250, (endsAt - performance.now()) / left - PASS_MILLIS_MAX));
+      const subscribers = await this.#subscribersOf(clients);
+      await Promise.all(subscribers.map((subscriber) => this.#listen(subscriber).catch(() => {})));
+    }
+    return [...this.#trials].flatMap(([subject, { trial, messagesPerSecond: messages }]) => {
+      const sample = trial.end();
+      if (sample === null || this.#withReplies.has(subject)) return [];
+      return { rate: { messages, bytes: messages * sample.sizeBytes }, sample };
+    });
+  }
+
+  /** The stream of this account and region from which read() can take the messages of a transfer. */
+  storeOf({ stores }: Transfer): WatchedStream | undefined {
+    return stores.find(
+      ({ account, name, last }) =>
+        account === this.account &&
+        last.server.region === this.server.region &&
+        isLeader(last) &&
+        /^[^\s.*>]+$/.test(name),
+    );
+  }
+
+  /** Reads the newest messages of a stream, which changes neither the stream nor a consumer. */
+  async read({ name, last }: WatchedStream, { lag, rate }: Transfer): Promise<Sample | null> {
+    // With a second of backlog, a consumer sends as fast as it can.
+    const isBehind = lag > rate.messages;
+    const trial = new CompressionTrial(this.account, isBehind ? Number.POSITIVE_INFINITY : rate.messages);
+    const state = last.detail.at("state");
+    const lastSeq = state.at("last_seq").number;
+    const size = state.at("bytes").number / (state.at("messages").number || 1);
+    const count = Math.min(STORED_MESSAGES_MAX, Math.ceil(STORED_BYTES_MAX / size));
+    const get = (seq: number): Promise<Field> =>
+      this.connection
+        .request(`$JS.API.STREAM.MSG.GET.${name}`, JSON.stringify({ seq }), { timeout: REQUEST_MILLIS })
+        .then(({ data }) => parsed(data).at("message"));
+    const firstSeq = Math.max(1, state.at("first_seq").number, lastSeq - count + 1);
+    for (let seq = firstSeq; seq <= lastSeq && trial.sizeBytes < STORED_BYTES_MAX; seq += REQUESTS_MAX) {
+      const seqs = Array.from({ length: Math.min(REQUESTS_MAX, lastSeq - seq + 1) }, (_, at) => seq + at);
+      const messages = await Promise.all(seqs.map(get)).catch(() => null);
+      if (messages === null) break;
+      for (const message of messages.filter(({ exists }) => exists)) {
+        const bytesAt = (key: string): Uint8Array => Buffer.from(message.at(key).text, "base64");
+        const at = isBehind ? 0 : 1_000 * message.at("time").time;
+        trial.add({
+          subjects: deliveryOf(name, message, lag),
+          header: bytesAt("hdrs"),
+          payload: bytesAt("data"),
+          at,
+        });
+      }
+    }
+    return trial.end();
+  }
+
+  async #busiestClients(
+    servers: readonly ServerIdentity[],
+  ): Promise<{ server: ServerIdentity; info: Field }[]> {
+    const options = { acc: this.account, sort: "bytes_to", limit: CLIENTS_MAX };
+    const lists = servers.map(async (server) => {
+      const connz = await this.system.request(server, "CONNZ", options, REQUEST_MILLIS);
+      return connz.at("connections").items.map((info) => ({ server, info }));
+    });
+    // By rate, so that an old and idle client does not displace a new and busy one.
+    const rateOf = (info: Field): number =>
+      info.at("out_bytes").number / Math.max(1, Date.now() / 1_000 - info.at("start").time);
+    return (await Promise.all(lists))
+      .flat()
+      .filter(({ info }) => info.at("kind").text === "Client" && rateOf(info) > 0)
+      .filter(({ info }) => info.at("subscriptions").number <= SUBSCRIPTIONS_MAX)
+      .sort((a, b) => rateOf(b.info) - rateOf(a.info))
+      .slice(0, CLIENTS_MAX);
+  }
+
+  /** Returns one subscriber for each of the busiest subjects that these clients have at this moment. */
+  async #subscribersOf(clients: readonly { server: ServerIdentity; info: Field }[]): Promise<Subscriber[]> {
+    const lists = clients.map(async ({ server, info }) => {
+      const options = { cid: info.at("cid").number, subscriptions_detail: true };
+      const connz = await this.system.request(server, "CONNZ", options, CHECK_MILLIS);
+      const client = connz.at("connections", "0");
+      return client.at("subscriptions_list_detail").items.flatMap((subscription) => {
+        const subject = subscription.at("subject").text;
+        const isLeftOut = this.deliverSubjects.has(subject) || this.#withReplies.has(subject);
+        if (isLeftOut || NOT_SAMPLED.test(subject)) return [];
+        if (subscription.at("qgroup").exists || subscription.at("max").exists) return [];
+        const [messages, bytes] = [subscription.at("msgs").number, client.at("out_bytes").number];
+        const at = connz.at("now").time;
+        const key = `${server.id} ${options.cid} ${subscription.at("sid").name}`;
+        const first = this.#first.getOrInsert(key, { at, messages, bytes });
+        if (messages <= first.messages || at <= first.at) return [];
+        const [messagesPerSecond, bytesPerSecond] = [messages - first.messages, bytes - first.bytes];
+        const seconds = at - first.at;
+        return {
+          subject,
+          messagesPerSecond: messagesPerSecond / seconds,
+          bytesPerSecond: bytesPerSecond / seconds,
+        };
+      });
+    });
+    const sorted = (await Promise.all(lists))
+      .flat()
+      .sort((a, b) => b.bytesPerSecond - a.bytesPerSecond || b.messagesPerSecond - a.messagesPerSecond);
+    return [...Map.groupBy(sorted, ({ subject }) => subject).values()]
+      .slice(0, CANDIDATES_MAX)
+      .map(([one]) => one!);
+  }
+
+  /**
+   * Subscribes for a moment. A timer ends it, so that a slow link to us does not prolong it. It has no limit
+   * of messages at the server: there, two publishers that pass the limit at once withdraw the interest twice,
+   * which would take the application's interest from the other regions too.
+   */
+  async #listen({ subject, messagesPerSecond, bytesPerSecond }: Subscriber): Promise<void> {
+    const trial = this.#trials.get(subject)?.trial ?? new CompressionTrial(this.account, messagesPerSecond);
+    this.#trials.set(subject, { trial, messagesPerSecond });
+    const take = ({ subject: subjects, reply, headers, data: payload }: Msg): void => {
+      if (reply) {
+        this.#withReplies.add(subject);
+        return subscription.unsubscribe();
+      }
+      const header = headers === undefined ? NO_BYTES : Buffer.from(String(headers));
+      trial.add({ subjects, header, payload, at: performance.now() });
+    };
+    const subscription = this.connection.subscribe(subject, {
+      callback: (error, message) => (error ? undefined : take(message)),
+    });
+    await Bun.sleep(
+      Math.min(PASS_MILLIS_MAX, (1_000 * PASS_BYTES) / (bytesPerSecond + 64 * messagesPerSecond)),
+    );
+    if (!subscription.isClosed()) await Promise.race([subscription.drain(), Bun.sleep(REQUEST_MILLIS)]);
+  }
+}
+
+/** Returns the account of a connection, as the servers name it; "" if its server does not answer. */
+export async function accountOf(connection: NatsConnection, system: SystemClient): Promise<string> {
+  const options = { cid: connection.info?.client_id, auth: true };
+  const connz = await system.request(serverAt(connection), "CONNZ", options, REQUEST_MILLIS);
+  const client = connz.at("connections", "0");
+  return client.exists ? client.at("account").name || "$G" : "";
+}
+
+/** The subject and reply with which a consumer sends a stored message through a gateway. */
+function deliveryOf(stream: string, message: Field, lag: number): string {
+  const seq = message.at("seq").number;
+  const nanos = `${Math.floor(message.at("time").time)}${/\.(\d+)/.exec(message.at("time").text)?.[1] ?? ""}`;
+  return `$JS.M.3kTq7Zxa $JS.ACK.${stream}.mirror-3kTq7Zxa.1.${seq}.${seq}.${nanos}.${lag}@${message.at("subject").text}`;
+}

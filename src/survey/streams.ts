@@ -1,0 +1,188 @@
+// Finds the mirrors, sources and consumers that move messages, from two JSZ responses of each server.
+
+import type { Amount } from "./amount.ts";
+import type { Field } from "./field.ts";
+import type { ServerIdentity, SystemClient } from "./system-client.ts";
+
+/** Maximum streams and consumers that one server is asked to list, and all together. Each takes a lock at
+ *  the server, and about 100 bytes of a compressed response. */
+const LISTED_MAX = 1_000;
+const LISTED_TOTAL_MAX = 10_000;
+
+/** What a stream stores with each message: its subject, and 16 to 30 bytes of its own. */
+const STORED_EXTRA_BYTES = 36;
+
+/** A stream or a consumer, as its leader has reported it. */
+interface Listed {
+  readonly detail: Field;
+  readonly server: ServerIdentity;
+  /** Unit: seconds. */
+  readonly at: number;
+}
+
+export interface WatchedStream {
+  readonly account: string;
+  readonly name: string;
+  first: Listed;
+  last: Listed;
+  readonly consumers: Map<string, { first: Listed; last: Listed; isOfMirror: boolean }>;
+}
+
+export interface Transfer {
+  readonly kind: "mirror" | "source" | "consumer";
+  readonly account: string;
+  readonly name: string;
+  /** One end is not known for a consumer, and if the far stream has not been listed. */
+  readonly from?: string | undefined;
+  readonly to?: string | undefined;
+  readonly rate: Amount;
+  /** Of an average message. */
+  readonly sizeBytes: number;
+  readonly lag: number;
+  /** The streams that hold its messages. */
+  readonly stores: readonly WatchedStream[];
+}
+
+export class Streams {
+  /** How many streams and consumers were not listed, because they are too many. */
+  skippedCount = 0;
+  /** Those of the push consumers. */
+  readonly deliverSubjects = new Set<string>();
+  readonly #streams = new Map<string, WatchedStream>();
+  readonly #asked: [ServerIdentity, object][] = [];
+  #room = LISTED_TOTAL_MAX;
+  /** The requests for lists that have no response yet. */
+  openCount = 0;
+
+  constructor(private readonly system: SystemClient) {}
+
+  /** Asks how many streams each server has, and then for those that it can list without harm. */
+  begin(): void {
+    this.system.askAll("JSZ", {}, (jsz, server) => {
+      const [streams, consumers] = [jsz.at("streams").number, jsz.at("consumers").number];
+      const room = Math.min(this.#room, LISTED_MAX);
+      const listed = streams + consumers <= room ? streams + consumers : streams <= room ? streams : 0;
+      this.skippedCount += streams + consumers - listed;
+      this.#room -= listed;
+      if (listed === 0) return;
+      const options = { accounts: true, streams: true, consumer: listed > streams, direct_consumer: true };
+      this.#asked.push([server, options]);
+      this.#list(server, { ...options, config: true });
+    });
+  }
+
+  end(): void {
+    for (const [server, options] of this.#asked) this.#list(server, options);
+  }
+
+  /** How many streams have another leader at the end. */
+  get electionCount(): number {
+    return [...this.#streams.values()].filter(({ first, last }) => first.server.name !== last.server.name)
+      .length;
+  }
+
+  /** Those that are at work, and may cross regions. */
+  transfers(): Transfer[] {
+    const all = [...this.#streams.values()].flatMap((stream) => [
+      ...this.#copies(stream),
+      ...consumersOf(stream),
+    ]);
+    return all.filter(({ from, to, rate, lag }) => from !== to && (rate.messages > 0 || lag > 0));
+  }
+
+  #list(server: ServerIdentity, options: object): void {
+    this.openCount++;
+    this.system.ask(server, "JSZ", options, (jsz) => {
+      this.openCount--;
+      for (const account of jsz.at("account_details").items)
+        for (const detail of account.at("stream_detail").items)
+          this.#read(account.at("id").name, { detail, server, at: jsz.at("now").time });
+    });
+  }
+
+  #read(account: string, listed: Listed): void {
+    const name = listed.detail.at("name").name;
+    const fresh = { account, name, first: listed, last: listed, consumers: new Map() };
+    const stream = this.#streams.getOrInsert(`${account}\n${name}`, fresh);
+    if (!isLeader(stream.first)) stream.first = listed;
+    if (isLeader(listed) || !isLeader(stream.last)) stream.last = listed;
+    const direct = listed.detail.at("direct_consumer_detail").items;
+    for (const detail of [...listed.detail.at("consumer_detail").items, ...direct]) {
+      const last = { ...listed, detail };
+      this.deliverSubjects.add(detail.at("config", "deliver_subject").text);
+      // The consumer of a mirror has no leader of its own.
+      const consumer = { first: last, last, isOfMirror: direct.includes(detail) };
+      if (consumer.isOfMirror || isLeader(last))
+        stream.consumers.getOrInsert(detail.at("name").name, consumer).last = last;
+    }
+  }
+
+  #copies(stream: WatchedStream): Transfer[] {
+    const { account, name, first, last } = stream;
+    const mirror = last.detail.at("mirror");
+    const inputs = mirror.exists ? [mirror] : last.detail.at("sources").items;
+    return inputs.map((input, at) => {
+      const origin = this.#originOf(account, input);
+
+      const stores = [...(mirror.exists ? [stream] : []), ...(origin ? [origin] : [])];
+      const lag = input.at("lag").number;
+      let perSecond = growthOf(stream, "state", "last_seq");
+      if (!mirror.exists && origin !== undefined) {
+        // The stream may also grow by other sources, and by publishers.
+        const caughtUp = (first.detail.at("sources").items[at]?.at("lag").number ?? lag) - lag;
+        const offered = growthOf(origin, "state", "last_seq") + caughtUp / (last.at - first.at || 1);
+        perSecond = Math.max(0, Math.min(perSecond, offered));
+      }
+      return {
+        kind: mirror.exists ? "mirror" : "source",
+        account,
+        name: mirror.exists ? name : `${name} < ${input.at("name").name}`,
+        from: origin?.last.server.region,
+        to: last.server.region,
+        ...rateOf(perSecond, stores[0] ?? stream),
+        lag,
+        stores,
+      };
+    });
+  }
+
+  /** JSZ does not name the account of an external origin, so its name must be unique. */
+  #originOf(account: string, input: Field): WatchedStream | undefined {
+    const { name } = input.at("name");
+    if (!input.at("external").exists) return this.#streams.get(`${account}\n${name}`);
+    const named = [...this.#streams.values()].filter(
+      (each) => each.name === name && each.account !== account,
+    );
+    return named.length === 1 ? named[0] : undefined;
+  }
+}
+
+function consumersOf(stream: WatchedStream): Transfer[] {
+  return [...stream.consumers].map(([name, consumer]) => ({
+    kind: consumer.isOfMirror ? "mirror" : "consumer",
+    account: stream.account,
+    name: consumer.isOfMirror ? `of ${stream.name}` : `${stream.name} > ${name}`,
+    from: consumer.last.server.region,
+    ...rateOf(growthOf(consumer, "delivered", "consumer_seq"), stream),
+    lag: consumer.last.detail.at("num_pending").number,
+    stores: [stream],
+  }));
+}
+
+/** Without a cluster, JSZ names no leader. */
+export function isLeader({ detail, server }: Listed): boolean {
+  return detail.at("cluster", "leader").name === server.name || !detail.at("cluster", "name").exists;
+}
+
+/** Unit: a second. */
+function growthOf({ first, last }: { first: Listed; last: Listed }, ...path: string[]): number {
+  const growth = last.detail.at(...path).number - first.detail.at(...path).number;
+  return last.at > first.at ? Math.max(0, growth) / (last.at - first.at) : 0;
+}
+
+function rateOf(messages: number, { last }: WatchedStream): Pick<Transfer, "rate" | "sizeBytes"> {
+  const state = last.detail.at("state");
+  const size = state.at("bytes").number / (state.at("messages").number || 1);
+  const sizeBytes = Math.max(1, size - STORED_EXTRA_BYTES);
+  return { rate: { messages, bytes: messages * sizeBytes }, sizeBytes };
+}

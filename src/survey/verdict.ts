@@ -1,0 +1,120 @@
+// Says in plain words whether tunnels would help, and what they would cost.
+
+import { bytes, bytesPerSecond, count, many } from "../monitoring-api/format.ts";
+import { NEAR_MILLIS } from "../wan/resumable/compression-level.ts";
+import { sumOf } from "./amount.ts";
+import type { Survey, SurveyLink, SurveyVerdict } from "./shape.ts";
+import { listOf } from "./signs.ts";
+import { linkName, money, savingOf } from "./tables.ts";
+
+/** Of one tunnel. Source: docs/operate/capacity.md and docs/develop/benchmarks-tunnel.md ("Cost", "At rest").
+ *  At low rates each message wakes the process; above a quarter of a core, they share the wake-ups. */
+const TUNNEL = {
+  memoryBytes: 160 << 20,
+  restCores: 0.005,
+  singleCoreSeconds: 125e-6,
+  wakeUpCores: 0.25,
+  batchedCoreSeconds: 11e-6,
+  plannedMessagesPerSecond: 45_000,
+};
+
+/** A saving is worth a new program if it pays for its cores and this much more. Unit: money a month. */
+const WORTH_MIN = 50;
+const CORE_PRICE = 30;
+/** What compression saves of JSON, taken as the best case for traffic without a sample. */
+const BEST_SAVED_SHARE = 0.85;
+
+type Findings = Omit<Survey, "verdict">;
+
+/** `blindSpot`: a sentence on why the survey cannot rule out a full link; "" if it can. */
+export function verdictOf(found: Findings, blindSpot: string): SurveyVerdict {
+  const loads = loadsOf(found);
+  const cores = sumOf(loads, coresFor);
+  const tunnels = { count: loads.length, memory_bytes: loads.length * TUNNEL.memoryBytes, cores };
+  const verdict = (kind: SurveyVerdict["kind"], title: string, ...reasons: string[]): SurveyVerdict => ({
+    kind,
+    title,
+    reasons: reasons.filter((reason) => reason !== ""),
+    tunnels,
+  });
+  const { links, totals } = found;
+  if (links.length === 0 && blindSpot === "")
+    return verdict("not needed", "You do not need Isthmus.", "This is a single cluster, without gateways.");
+  const needs = needsText(tunnels, Math.max(0, ...loads));
+  const saving = savingText(found);
+  const [full, unstable] = ["full", "unstable"].map((state) => links.filter((link) => link.state === state));
+  if (full!.length > 0) {
+    const change =
+      "Each account and consumer would wait by itself, so requests and Raft would pass a backlog.";
+    return verdict("full", `Tunnels would help: ${subjectOf(full!)} full.`, change, saving, needs);
+  }
+  const worth = WORTH_MIN + CORE_PRICE * cores;
+  if ((totals.saved_cost ?? 0) >= worth)
+    return verdict("expensive", "Tunnels would save money.", blindSpot || "No link is full.", saving, needs);
+  if (unstable!.length > 0) {
+    const change = "They resume a broken connection, so the messages on their way are not lost.";
+    return verdict(
+      "unstable",
+      `Tunnels would help: ${subjectOf(unstable!)} unstable.`,
+      change,
+      saving,
+      needs,
+    );
+  }
+  if (blindSpot !== "") return verdict("unclear", "The survey cannot tell.", blindSpot);
+  const unsampled = 1 - totals.sampled_bytes_per_second / (totals.bytes_per_second || 1);
+  const best = (totals.saved_cost ?? 0) + BEST_SAVED_SHARE * unsampled * totals.cost;
+  const facts = `No link is full, and ${bytesPerSecond(Math.round(totals.bytes_per_second))} cost ${money(totals.cost)} a month.`;
+  if (best >= worth) {
+    const advice = `Tunnels could save up to ${money(best)}; --sample measures how much.`;
+    return verdict("unclear", "It depends on how your messages compress.", facts, advice, needs);
+  }
+  const gain = `Tunnels would save ${best < 0.01 ? "nothing" : `at most ${money(best)}`}, which does not pay for running them.`;
+  return verdict(
+    "not needed",
+    "You do not need Isthmus.",
+    facts,
+    gain,
+    "If this was not your busiest hour, look again then.",
+  );
+}
+
+/** The messages a second that would pass each tunnel, if a region's servers share them evenly. */
+function loadsOf({ regions, links }: Findings): number[] {
+  return regions.flatMap(({ name, servers, silent_servers }) => {
+    const length = servers.length + silent_servers;
+    const own = links.filter(({ from, to }) => from === name || to === name);
+    return Array.from({ length }, () => sumOf(own, (link) => link.messages_per_second) / length);
+  });
+}
+
+function coresFor(messagesPerSecond: number): number {
+  const batched = TUNNEL.wakeUpCores + messagesPerSecond * TUNNEL.batchedCoreSeconds;
+  return TUNNEL.restCores + Math.min(messagesPerSecond * TUNNEL.singleCoreSeconds, batched);
+}
+
+function subjectOf(links: readonly SurveyLink[]): string {
+  return `${listOf(links.map(linkName))} ${links.length === 1 ? "is" : "are"}`;
+}
+
+function savingText({ totals, links }: Findings): string {
+  const { saved_bytes_per_second: saved, saved_cost: cost = 0 } = totals;
+  if (saved === undefined) return "";
+  if (saved < 0.05 * totals.sampled_bytes_per_second) return "The sampled messages hardly compress.";
+  const isNear = links.some((link) => link.cost > 0.1 * totals.cost && (link.rtt_ms ?? 1e3) <= NEAR_MILLIS);
+  return (
+    `Compression would save ${savingOf(totals)} of the bytes, and ` +
+    `${money(cost)} a month${isNear ? ", once link.price_per_gb turns it on for near regions" : ""}.`
+  );
+}
+
+function needsText({ count: length, cores }: SurveyVerdict["tunnels"], loadMax: number): string {
+  const isTooMuch = loadMax > TUNNEL.plannedMessagesPerSecond;
+  return (
+    `${many(length, "tunnel")} would need ${bytes(TUNNEL.memoryBytes)} each plus any backlog, and ` +
+    `${cores.toFixed(cores < 0.1 ? 2 : 1)} cores together.` +
+    (isTooMuch
+      ? ` But ${count(loadMax)} messages a second may be too many for the one core of a tunnel.`
+      : "")
+  );
+}

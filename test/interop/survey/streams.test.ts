@@ -1,0 +1,104 @@
+// `isthmus survey` on the mirrors and consumers of real nats-servers, also of old ones.
+
+import { describe, expect, test } from "bun:test";
+import { AckPolicy, jetstream, jetstreamManager } from "@nats-io/jetstream";
+import { throttle } from "../../lab/faults/faults.ts";
+import { contentOf, linkOf, Steady, savedPercent, survey } from "../../lab/survey.ts";
+import { OLD_LINES } from "../../lab/tools/nats-server.ts";
+import { describeIfInstalled, describeWith } from "../../lab/topology/sides.ts";
+import { SuperCluster } from "../../lab/topology/super-cluster.ts";
+import { until } from "../../lab/wait.ts";
+
+import { addStream, bytesPerMessage, crossed, events, expectNear, SECONDS, up } from "./tapped-regions.ts";
+
+describe.concurrent("a survey of JetStream", () => {
+  test("names the mirror and the consumer that cross, and samples their streams", async () => {
+    await using cluster = await up({ jetstream: true, servers: 2 });
+    const [east, west] = [await cluster.client("east"), await cluster.client("west")];
+    await addStream(west, "west", { name: "ORDERS", subjects: ["orders"] });
+    await addStream(east, "east", { name: "COPY", mirror: { name: "ORDERS" } });
+    await addStream(east, "east", { name: "CLICKS", subjects: ["clicks"] });
+    const { consumers } = await jetstreamManager(east, { checkAPI: false });
+    for (const [name, client, filter] of [
+      ["far", west, "CLICKS"],
+      ["near", east, "COPY"],
+    ] as const) {
+      await consumers.add(filter, { durable_name: name, ack_policy: AckPolicy.None });
+      await (await jetstream(client).consumers.get(filter, name)).consume({
+        callback: () => {},
+        max_messages: 1e4,
+      });
+    }
+    for (let at = 0; at < 100; at++) east.publish("clicks", contentOf("noise", 300, at));
+    using _orders = new Steady(west, "orders", 400, "JSON", 500);
+    using _clicks = new Steady(east, "clicks", 100, "noise", 300);
+    await until("the mirror works", () => crossed(cluster).length > 200, 20_000);
+    const found = await survey(cluster.servers("east")[0]!, SECONDS, ["APP"]);
+    const [mirror, consumer, ...others] = found.causes.filter(({ kind }) => kind !== "account");
+    expect(mirror).toMatchObject({ kind: "mirror", name: "COPY", account: "APP", links: ["west → east"] });
+    expect(consumer).toMatchObject({ kind: "consumer", name: "CLICKS > far", links: ["east → west"] });
+    expect(others).toEqual([]);
+    expectNear(mirror!.bytes_per_second / mirror!.messages_per_second, bytesPerMessage(cluster), 0.05);
+    expect(savedPercent(mirror!)).toBeGreaterThan(60);
+    expect(savedPercent(consumer!)).toBeLessThan(30);
+    // The stored messages came from east's own servers.
+    expect(
+      cluster
+        .taps()
+        .flatMap((tap) => tap.frames("forth"))
+        .filter(({ payload }) => payload.includes("stream_msg_get_response")),
+    ).toEqual([]);
+  });
+
+  test("names the mirror that fills a link from either end, though the other end's responses wait behind it", async () => {
+    await using cluster = new SuperCluster({ tunnels: 0, isTapped: true, jetstream: true, servers: 2 });
+    throttle(cluster.taps("east"), 200_000);
+    await cluster.start();
+    await cluster.linked();
+    const west = await cluster.client("west");
+    await addStream(west, "west", { name: "ORDERS", subjects: ["orders"] });
+    const payloads = Array.from({ length: 100 }, (_, at) => contentOf("JSON", 10_000, at));
+    for (let at = 0; at < 4_000; at++) west.publish("orders", payloads[at % 100]);
+    await west.request("orders", payloads[0], { timeout: 30_000 });
+    await addStream(west, "east", { name: "COPY", mirror: { name: "ORDERS" } });
+    await until("the mirror has begun", () => crossed(cluster).length > 30, 30_000);
+    const homes = ["east", "west"].map((region) => cluster.servers(region)[0]!);
+    const [atMirror, atOrigin] = await Promise.all(homes.map((home) => survey(home, 2 * SECONDS, ["APP"])));
+    expect([atMirror!.verdict.kind, atOrigin!.verdict.kind]).toEqual(["full", "full"]);
+    for (const { causes } of [atMirror!, atOrigin!]) {
+      const mirror = causes.find(({ kind }) => kind === "mirror");
+      expect(mirror, JSON.stringify(causes)).toMatchObject({
+        name: expect.stringMatching(/COPY|of ORDERS/),
+        links: ["west → east"],
+      });
+      expect(savedPercent(mirror!)).toBeGreaterThan(70);
+    }
+  });
+});
+
+async function surveysOld(kind: (typeof OLD_LINES)[number]): Promise<void> {
+  await using cluster = await up({ kind, jetstream: true, servers: 2 });
+  const [east, west] = [await cluster.client("east"), await cluster.client("west")];
+  await addStream(west, "west", { name: "LOG", subjects: ["log"] });
+  await addStream(east, "east", { name: "COPY", mirror: { name: "LOG" } });
+  using _log = new Steady(west, "log", 100, "JSON", 1_000);
+  await until("the mirror works", () => crossed(cluster).length > 20, 20_000);
+  using _events = await events(cluster, "APP", 200, "JSON", 500);
+  const found = await survey(cluster.servers("east")[0]!, SECONDS, ["APP"]);
+  const link = linkOf(found, "west", "east");
+  expectNear(link.bytes_per_second, 100 * 1_100 + 200 * 557, 0.15);
+  expect(savedPercent(link)).toBeWithin(60, 90);
+  expect(found.causes.map(({ name }) => name)).toContain("COPY");
+  expect(found.unseen.join().includes("nats-server 2.11 or later")).toBe(
+    ["2.8", "2.9", "2.10"].includes(kind),
+  );
+}
+
+describeIfInstalled("isthmus survey with the oldest nats-server", ["2.8"], () =>
+  test("reports links and mirrors, and says that it cannot see accounts", () => surveysOld("2.8")),
+);
+
+for (const kind of OLD_LINES.slice(0, -1))
+  describeWith(`isthmus survey with nats-server ${kind}`, [kind], () =>
+    test("reports what it can", () => surveysOld(kind)),
+  );
