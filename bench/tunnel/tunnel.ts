@@ -17,6 +17,7 @@ import { FULL_LINK_CASES } from "./full-link.ts";
 import { OUTAGE_CASES } from "./outages.ts";
 import { ROUND_TRIP_MILLIS, SERVER_COUNT, TUNNEL_COUNT } from "./regions.ts";
 import { REST_CASE } from "./rest.ts";
+import { SURVEY_CASES } from "./survey.ts";
 import { TRANSFER_CASES } from "./transfers.ts";
 import { WAN_BYTES_CASES } from "./wan-bytes.ts";
 import { WAY_IN_CASE } from "./way-in.ts";
@@ -29,6 +30,7 @@ const CASES: readonly Case[] = [
   ...WAN_BYTES_CASES,
   ...OUTAGE_CASES,
   ...FAILOVER_CASES,
+  ...SURVEY_CASES,
   WAY_IN_CASE,
   COST_CASE,
   COUNTS_CASE,
