@@ -10,8 +10,9 @@ export function logMachineWarnings(log: Log, core: Pick<Core, "options" | "fastP
       "The fast path is off, because WebAssembly has no SIMD here: use a processor with AVX, or ARM64",
     );
   // Loading the compressor leaves a file in the temporary folder. So load it only if there are leaf nodes or
-  // routes, the only connections that use S2.
-  const compress = (core.options.leaf ?? core.options.route) && snappy();
+  // routes that may compress, the only connections that use S2.
+  const { leaf, route } = core.options;
+  const compress = (leaf || (route && route.compression.mode !== "off")) && snappy();
   if (compress instanceof Error) {
     const why = `the compressor cannot be loaded (${compress.message})`;
     const remedy = "make /tmp or TMPDIR writable, and do not mount it noexec";
