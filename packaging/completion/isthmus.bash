@@ -9,11 +9,11 @@ _isthmus() {
   local current=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD-1]} words
   COMPREPLY=()
   case $previous in
-    -c|--config|-P|--pid|--admin|-l|--log|--html|--creds|--nkey|--tlscert|--tlskey|--tlsca|--nats-conf|--write|-o|--output|--from|--to-creds|--to-nkey|--to-tlscert|--to-tlskey|--to-tlsca) _isthmus_files; return ;;
+    -c|--config|-P|--pid|--admin|-l|--log|--nats-server|--html|--creds|--nkey|--tlscert|--tlskey|--tlsca|--nats-conf|--write|-o|--output|--from|--to-creds|--to-nkey|--to-tlscert|--to-tlskey|--to-tlsca) _isthmus_files; return ;;
     -a|--net|--addr|-p|--port|-n|--name|--server_name|-m|--http_port|-ms|--https_port|-sl|--signal|--ports_file_dir|--log_size_limit) return ;;
   esac
   case ${COMP_WORDS[1]} in
-    demo) words="-h --help" ;;
+    demo) words="--nats-server -h --help" ;;
     survey) words="--context -s --server --sample --seconds --price --html --json --all --user --password --token --creds --nkey --jwt --seed --tlscert --tlskey --tlsca --tlsfirst -h --help" ;;
     tunnel) words="run enable disable --nats-conf --write -c --config --loopback-port -t --json -P --pid -m --http_port --admin -l --log -D --debug -h --help --unit --timeout --dry-run -y --yes" ;;
     status) words="--all --server --price --json --admin --url -h --help" ;;

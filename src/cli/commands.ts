@@ -5,7 +5,7 @@ import { drain, kick, logLevel, reload, yieldToStandby } from "./admin.ts";
 import { BENCH_FLAGS, bench } from "./bench.ts";
 import { check, DEFAULT_FILE } from "./check.ts";
 import type { Command, Flag, Invocation } from "./command.ts";
-import { demo } from "./demo.ts";
+import { DEMO } from "./demo.ts";
 import { diagnose } from "./diag.ts";
 import { explainMessage } from "./explain.ts";
 import { healthcheck } from "./healthcheck.ts";
@@ -58,7 +58,7 @@ const OF_ESTATE: readonly Flag[] = [
 /** The commands by name, which is one word or two; "" runs the server. */
 export const COMMANDS: Readonly<Record<string, Command>> = {
   "": { says: "Run the server", words: [], flags: SERVER_FLAGS, run: serve },
-  demo: { says: "Show two regions with traffic on this machine", words: [], flags: [], run: demo },
+  demo: DEMO,
   survey: SURVEY,
   "tunnel run": {
     says: "Run a tunnel at the gateway address of this host's nats-server",

@@ -1,36 +1,40 @@
-// The demo's stand-in for the network between its regions: a TCP relay on the loopback address.
+// The demo's stand-in for the network between two regions: a TCP relay on the loopback address. It takes all
+// bytes at once, and delivers those of each connection in order, at a limited rate and after a delay.
 
-import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+import { connect, createServer, type Socket } from "node:net";
+import { type FreePorts, LOOPBACK, portOf } from "./ports.ts";
 
-export const LOOPBACK = "127.0.0.1";
-export const ONE_WAY_MILLIS = 15;
-
-/** Bytes under way in one direction, above which the sender has to wait. */
-const WINDOW_BYTES = 1024 * 1024;
-
-/**
- * The relay clears this flag in INFO, so that the demo can show optimistic mode. That mode is used only with
- * peers that lack the flag (nats-servers before 2.9). The replacement has the same length, because the INFO
- * may be inside a frame of a resumable link, whose length must stay correct.
- */
-const [FLAG, NO_FLAG] = ['"gateway_iom":true', '"gateway_iom":null'];
+export const ROUND_TRIP_MILLIS = 80;
+/** Of each connection, in each direction. The demo never fills more than one. */
+export const BYTES_PER_SECOND = 1_000_000;
+/** The most that arrives at once, so that a large write does not arrive all at its end. */
+const CHUNK_BYTES = 16 * 1024;
 
 export class Wan {
+  /** Bytes that have arrived, in both directions. */
+  crossedBytes = 0;
   #isCut = false;
   readonly #sockets = new Set<Socket>();
 
-  /** Relays connections to `port`, and returns the port on which it listens. */
-  async open(port: number): Promise<number> {
-    const relay = createServer({ noDelay: true }, (near) => {
+  /** `edit` may change the bytes in place before they cross. */
+  constructor(
+    private readonly ports: FreePorts,
+    private readonly edit: (bytes: Buffer) => void = () => {},
+  ) {}
+
+  /** Returns the address at which the other region reaches `address`. */
+  async open(address: string): Promise<string> {
+    const relay = createServer({ noDelay: true, allowHalfOpen: true }, (near) => {
       if (this.#isCut) return void near.destroy();
-      const far = connect({ host: LOOPBACK, port, noDelay: true });
-      for (const socket of [near, far])
-        this.#sockets.add(socket.on("close", () => this.#sockets.delete(socket)));
-      forward(near, far);
-      forward(far, near);
+      const far = connect({ host: LOOPBACK, port: portOf(address), noDelay: true, allowHalfOpen: true });
+      this.#forward(near, far);
+      this.#forward(far, near);
     });
-    await new Promise<void>((resolve) => relay.listen(0, LOOPBACK, resolve));
-    return (relay.address() as AddressInfo).port;
+    const outer = this.ports.address();
+    await new Promise<void>((resolve, reject) => {
+      relay.on("error", reject).listen(portOf(outer), LOOPBACK, resolve);
+    });
+    return outer;
   }
 
   /** Ends all connections, loses the bytes under way, and refuses new connections for this long. */
@@ -40,24 +44,35 @@ export class Wan {
     await Bun.sleep(millis);
     this.#isCut = false;
   }
-}
 
-function forward(from: Socket, to: Socket): void {
-  let pendingBytes = 0;
-  let isCleared = false;
-  from.on("data", (bytes: Buffer) => {
-    const at = isCleared ? -1 : bytes.indexOf(FLAG);
-    if (at >= 0) bytes.write(NO_FLAG, at);
-    isCleared ||= at >= 0;
-    pendingBytes += bytes.length;
-    if (pendingBytes > WINDOW_BYTES) from.pause();
-    const written = (): void => {
-      pendingBytes -= bytes.length;
-      if (pendingBytes <= WINDOW_BYTES) from.resume();
+  #forward(from: Socket, to: Socket): void {
+    let idleAt = 0;
+    let previous = Promise.resolve();
+    const afterCrossing = (bytes: number, arrive: () => void): void => {
+      idleAt = Math.max(idleAt, performance.now()) + (bytes * 1_000) / BYTES_PER_SECOND;
+      const dueAt = idleAt + ROUND_TRIP_MILLIS / 2;
+      previous = previous.then(async () => {
+        if (dueAt > performance.now()) await Bun.sleep(dueAt - performance.now());
+        if (to.writable) arrive();
+      });
     };
-    setTimeout(() => to.write(bytes, written), ONE_WAY_MILLIS);
-  });
-  // An error is followed by "close".
-  from.on("error", () => {});
-  from.on("close", () => setTimeout(() => to.destroySoon(), ONE_WAY_MILLIS));
+    this.#sockets.add(from);
+    from.on("data", (bytes: Buffer) => {
+      this.edit(bytes);
+      for (let at = 0; at < bytes.length; at += CHUNK_BYTES) {
+        const chunk = bytes.subarray(at, at + CHUNK_BYTES);
+        afterCrossing(chunk.length, () => {
+          this.crossedBytes += chunk.length;
+          to.write(chunk);
+        });
+      }
+    });
+    from.on("end", () => afterCrossing(0, () => to.end()));
+    // An error is followed by "close".
+    from.on("error", () => {});
+    from.on("close", () => {
+      this.#sockets.delete(from);
+      afterCrossing(0, () => to.destroySoon());
+    });
+  }
 }

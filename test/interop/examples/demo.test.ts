@@ -1,102 +1,189 @@
-// `isthmus demo` of the compiled executable: what it shows, the commands that it prints, and how it ends.
+// `isthmus demo` of the compiled executable, with stand-ins and with real nats-servers: what it shows, the
+// commands that it prints, and how it ends.
 
-import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
-import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { compileExecutable } from "../../../packaging/executable.ts";
-import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
 import { readPage } from "../../lab/page.ts";
 import { guardProcesses, ServerProcess } from "../../lab/process.ts";
+import { describeUnless } from "../../lab/skip.ts";
+import { findNatsServer, whyMissing } from "../../lab/tools/nats-server.ts";
 import { until } from "../../lab/wait.ts";
 
-setDefaultTimeout(120_000);
+setDefaultTimeout(180_000);
 guardProcesses();
 
 // The printed commands must quote this name.
 const dir = mkdtempSync(join(tmpdir(), "isthmus demo's-"));
-/** Its working, home, temporary and state folder. */
+/** The demo's working, home, temporary and state folder. */
 const empty = join(dir, "empty");
-let demo: ServerProcess;
+const natsServer = join(dir, "nats-server");
+const folders = ["HOME", "TMPDIR", "STATE_DIRECTORY"].map((name) => `${name}=${empty}`);
+const DEMO = ["env", "-i", ...folders, join(dir, "isthmus"), "demo"];
+const REAL = [...DEMO, "--nats-server", natsServer];
+const DASHBOARD_PORT = 8231;
+/** If this cannot listen, something else has the port. */
+const squatter = createServer().on("error", () => {});
+const demos = {} as Record<"stand-ins" | "nats-servers", ServerProcess>;
 
-function start(ready: RegExp): Promise<ServerProcess> {
-  const folders = ["HOME", "TMPDIR", "STATE_DIRECTORY"].map((name) => `${name}=${empty}`);
-  const command = ["env", "-i", ...folders, join(dir, "isthmus"), "demo"];
-  return ServerProcess.start({ name: "demo", command, cwd: empty, ready, readyWithinMillis: 90_000 });
+function start(command: readonly string[], ready: RegExp): Promise<ServerProcess> {
+  return ServerProcess.start({ name: "demo", command, cwd: empty, ready, readyWithinMillis: 150_000 });
 }
 
-const dashboardOf = ({ log }: ServerProcess): string => /^Dashboard: (\S+)$/m.exec(log)![1]!;
+async function run(command: string[]): Promise<[exitCode: number, output: string]> {
+  const { exited, stdout, stderr } = Bun.spawn(command, { cwd: "/", stderr: "pipe", timeout: 60_000 });
+  return [await exited, `${await stdout.text()}${await stderr.text()}`];
+}
+
+/** The files of all demos, and the processes of their nats-servers. */
+function leftovers(): string[] {
+  const processes = Bun.spawnSync(["ps", "-A", "-ww", "-o", "args"]).stdout.toString().split("\n");
+  return [...readdirSync(empty), ...processes.filter((line) => line.includes(natsServer))];
+}
+
+/** The numbers in each row with this label, from left to right. */
+function rowsOf({ log }: ServerProcess, label: string): number[][] {
+  const rows = log.match(new RegExp(`(?<=${label}) {2}.*`, "g")) ?? [];
+  return rows.map((row) => row.match(/[\d.]+/g)!.map(Number));
+}
+
+function script(name: string, text: string): string {
+  writeFileSync(join(dir, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
+  return join(dir, name);
+}
 
 beforeAll(async () => {
   mkdirSync(empty);
+  squatter.listen(DASHBOARD_PORT, "127.0.0.1");
   await compileExecutable({ outfile: join(dir, "isthmus") });
-  demo = await start(/until Ctrl-C/);
+  const found = findNatsServer("2.15");
+  if (found !== undefined) symlinkSync(found.path, natsServer);
+  await Promise.all([
+    start(DEMO, /^Status counts/m).then((demo) => Object.assign(demos, { "stand-ins": demo })),
+    found && start(REAL, /^Status counts/m).then((demo) => Object.assign(demos, { "nats-servers": demo })),
+  ]);
 });
 afterAll(async () => {
-  await demo?.stop();
+  await Promise.all(Object.values(demos).map((demo) => demo.stop()));
+  squatter.close();
   rmSync(dir, { recursive: true, force: true });
 });
 
-test("unwanted messages cross in optimistic mode, and no longer after the switch", async () => {
-  const rowsOf = (mode: string): number[][] =>
-    demo.log
-      .match(new RegExp(`(?<=^   ${mode})[ \\d]+$`, "gm"))!
-      .map((row) => row.match(/\d+/g)!.map(Number));
-  // Crossed, unwanted, not sent, denied, answered. On a busy machine, a single row may be empty.
-  const counted = (mode: string) => [0, 1, 2, 3, 4].map((at) => rowsOf(mode).some((row) => row[at]! > 0));
-  expect(counted("Optimistic")).toEqual([true, true, false, true, true]);
-  expect(counted("Interest-Only")).toEqual([true, expect.any(Boolean), true, true, true]);
-  expect(rowsOf("Interest-Only").at(-1)![1]).toBe(0);
-  const response = await fetch(new URL("/gatewayz?acc_name=SHOP", dashboardOf(demo)));
-  const { outbound_gateways } = (await response.json()) as Gatewayz;
-  expect(outbound_gateways?.["west"]?.accounts?.[0]?.transition_causes).toEqual({ switched: 1 });
-});
-
-test("requests are answered on the full link, the cut loses no order, and bytes are saved", () => {
-  const numbersOf = (line: RegExp): number[] => line.exec(demo.log)!.slice(1).map(Number);
-  const [seconds, answered] = numbersOf(/arrived after ([\d.]+) s.*\n +(\d+) answered/);
-  expect([seconds! > 2, answered! > 10]).toEqual([true, true]);
-  const [sent, arrived, twice] = numbersOf(/Of (\d+) orders .* (\d+) have arrived, (\d+) of them twice/);
-  expect([sent! > 0, arrived, twice]).toEqual([true, sent!, 0]);
-  const [plain, wire] = numbersOf(/turned ([\d.]+) MB into ([\d.]+)/);
-  const isKilobytes = /into [\d.]+ kB/.test(demo.log);
-  expect(isKilobytes ? wire! / 1_000 : wire).toBeLessThan(plain! / 2);
-});
-
-test("the dashboard answers, and the commands work as printed", async () => {
-  expect(await (await fetch(dashboardOf(demo))).text()).toContain("app.js");
-  const results = [...demo.log.matchAll(/^ {2}(.* --url .*)$/gm)].map(([, command]) => {
-    const { exitCode, stdout, stderr } = Bun.spawnSync(["/bin/sh", "-c", command!], { cwd: "/", env: {} });
-    return [exitCode, `${stdout}${stderr}`];
+function testScenes(kind: keyof typeof demos, firstScene: string, moreCommands: unknown[]): void {
+  test("requests wait behind the copy with gateways, and pass it with tunnels", () => {
+    expect(demos[kind].log).toContain(firstScene);
+    const [plainCopy, tunnelCopy] = rowsOf(demos[kind], "time for the copy")[0]!;
+    const [plainSlowest, tunnelSlowest] = rowsOf(demos[kind], "slowest request")[0]!;
+    const [plainSlow, plainAll, tunnelSlow, tunnelAll] = rowsOf(demos[kind], "slower than 1 s")[0]!;
+    expect(plainCopy).toBeGreaterThan(Math.max(8, tunnelCopy!));
+    expect(tunnelSlowest).toBeLessThan(plainSlowest!);
+    // Behind the copy, a request would wait for most of it.
+    expect(tunnelSlowest).toBeLessThan(tunnelCopy! * 0.6);
+    expect(plainSlow).toBeGreaterThan(Math.max(plainAll! / 4, tunnelSlow!));
+    expect(tunnelAll).toBe(plainAll!);
   });
-  expect(results).toEqual([
-    [0, expect.stringMatching(/^west +up/m)],
-    [0, expect.stringMatching(/^to west +SHOP +customers\.\S+ +denied /m)],
-    [0, expect.stringMatching(/west +does not send .* denied by rule/)],
-  ]);
+
+  test("gateways lose orders at the restart and in the cut, and send more than twice the bytes", () => {
+    // Each row has lost and sent with gateways, and then with tunnels.
+    const [restart, cut] = rowsOf(demos[kind], "orders lost");
+    // A far server that stops may lose what it has just read.
+    expect(restart![2]).toBeLessThan(restart![0]! / 2);
+    expect(cut![0]).toBeGreaterThan(cut![1]! / 2);
+    expect(cut!.slice(2)).toEqual([0, cut![1]!]);
+    const [plain, tunnels] = rowsOf(demos[kind], "crossed the WAN")[0]!;
+    expect([plain! > 8, tunnels! < plain! / 2]).toEqual([true, true]);
+  });
+
+  test("unwanted messages cross in optimistic mode, and no longer after the switch", () => {
+    const optimistic = rowsOf(demos[kind], "Optimistic");
+    expect(optimistic.some(([unwanted]) => unwanted! > 0)).toBe(true);
+    expect(optimistic.filter(([, notSent]) => notSent! > 0)).toEqual([]);
+    const [unwanted, notSent] = rowsOf(demos[kind], "Interest-Only").at(-1)!;
+    expect([unwanted, notSent! > 0]).toEqual([0, true]);
+  });
+
+  test("its text fits 80 columns, and the dashboard and the commands work as printed", async () => {
+    const lines = demos[kind].log.split("\n");
+    const commands = lines.filter((line) => line.startsWith("  '"));
+    expect(lines.filter((line) => line.length > 80 && !commands.includes(line))).toEqual([]);
+    const [, port] = /^Port 8231 is in use, so the dashboard gets port (\d+)\.$/m.exec(demos[kind].log)!;
+    expect(demos[kind].log).toContain(`Open http://127.0.0.1:${port}/ui/`);
+    expect(await (await fetch(`http://127.0.0.1:${port}/ui/`)).text()).toContain("app.js");
+    const results = await Promise.all(commands.map((each) => run(["env", "-i", "/bin/sh", "-c", each])));
+    expect<unknown>(results).toEqual([
+      [0, expect.stringMatching(/^east → west +in time/m)],
+      [0, expect.stringMatching(/^east → west +SHOP +orders\.created +sent /m)],
+      ...moreCommands,
+    ]);
+  });
+}
+
+describe("with stand-ins", () => {
+  testScenes("stand-ins", "burst, in place of a mirror", []);
+
+  test("the README shows its text", () => {
+    const shapeOf = (text: string): string[] => {
+      const lines = text
+        .replace(/^Port .*/m, "")
+        .replaceAll(/^ {2}\S.*(?= (?:status|traffic) )/gm, "isthmus")
+        .replaceAll(/ *[\d.]*\d( [kM]?B)?/g, "0");
+      return [...new Set(lines.split("\n"))].filter((line) => line !== "");
+    };
+    const shown = /^```text\n(Two NATS.*?)^```/ms.exec(readPage("README.md"))![1]!;
+    expect(shapeOf(shown)).toEqual(shapeOf(demos["stand-ins"].log));
+  });
+
+  test("a closed terminal ends it", async () => {
+    demos["stand-ins"].signal("SIGHUP");
+    await until("the demo ends", () => !demos["stand-ins"].running);
+    expect(demos["stand-ins"].exitCode).toBe(0);
+  });
 });
 
-test("the README shows its text", () => {
-  const shapeOf = (text: string): string[] => {
-    const lines = text
-      .replaceAll(/^ {2}\S.*(?= (?:status|traffic|explain) )/gm, "isthmus")
-      .replaceAll(/ *[\d.]*\d( [kM]?B)?/g, "0");
-    return [...new Set(lines.split("\n"))].filter((line) => line !== "");
+test("a wrong --nats-server is refused before anything starts", async () => {
+  const reasons = {
+    [join(dir, "missing")]: "no such program",
+    [dir]: "no such program",
+    [join(dir, "isthmus")]: "its --version is not that of a nats-server",
+    [script("old", "echo nats-server: v2.8.4")]: "it has version 2.8.4",
   };
-  expect(shapeOf(/^```text\n(.*?)^```/ms.exec(readPage("README.md"))![1]!)).toEqual(shapeOf(demo.log));
+  for (const [path, reason] of Object.entries(reasons)) {
+    const said = `isthmus demo: --nats-server ${path}: ${reason}; name a nats-server 2.9 or later\n`;
+    expect(await run([...DEMO, "--nats-server", path])).toEqual([1, said]);
+  }
 });
 
-test("others run beside it, and Ctrl-C, SIGTERM or a closed terminal leave no file", async () => {
-  const [second, third] = [await start(/^ {3}Optimistic/m), await start(/^ {3}Optimistic/m)];
-  const signals = [
-    [demo, "SIGINT"],
-    [second, "SIGTERM"],
-    [third, "SIGHUP"],
-  ] as const;
-  for (const [each, signal] of signals) {
-    each.signal(signal);
-    await until(`the demo ends at ${signal}`, () => !each.running);
-    expect([signal, each.exitCode]).toEqual([signal, 0]);
-  }
-  expect(readdirSync(empty)).toEqual([]);
+describeUnless(whyMissing("2.15"), "with nats-servers", () => {
+  testScenes("nats-servers", "JetStream mirror", []);
+
+  test("Ctrl-C leaves no process and no file", async () => {
+    const demo = demos["nats-servers"];
+    expect(readdirSync(empty)).toHaveLength(6);
+    demo.signal("SIGINT");
+    await until("the demo ends", () => !demo.running);
+    expect([demo.exitCode, leftovers()]).toEqual([0, []]);
+  });
+
+  test.each(["SIGTERM", "SIGKILL"] as const)("nor does %s while the servers start", async (signal) => {
+    const demo = await start(REAL, /^Port/m);
+    await until("a server starts", () => readdirSync(empty).length > 0);
+    demo.signal(signal);
+    await until("all is gone", () => !demo.running && leftovers().length === 0);
+    expect(demo.exitCode).toBe(signal === "SIGTERM" ? 0 : null);
+  });
+
+  test("nor does a closed pipe", async () => {
+    const [exitCode, output] = await run(["/bin/sh", "-c", '"$@" | head -n 1', "sh", ...REAL]);
+    expect([exitCode, output, leftovers()]).toEqual([0, expect.stringMatching(/^Two NATS.*\n$/), []]);
+  });
+
+  test("nor does a server whose port is in use, and the demo names it", async () => {
+    const clashing = script("clashing", `exec "\${0%/*}/nats-server" --port ${DASHBOARD_PORT} "$@"`);
+    const [exitCode, output] = await run([...DEMO, "--nats-server", clashing]);
+    expect(output).toMatch(/^isthmus demo: nats-server \S+ did not start: .*8231.*address already in use/m);
+    expect([exitCode, leftovers()]).toEqual([1, []]);
+  });
 });

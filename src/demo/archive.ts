@@ -1,0 +1,85 @@
+// The tenant that fills the link: it copies its events from east to west, with a JetStream mirror if the
+// servers have JetStream, and otherwise as one burst of messages.
+
+import type { NatsConnection } from "@nats-io/transport-node";
+import { eventOf } from "./events.ts";
+import type { SuperCluster } from "./super-cluster.ts";
+import { until } from "./wait.ts";
+
+const SUBJECT = "archive.events";
+const EVENTS_IN_MESSAGE = 25;
+/** The publisher waits for its server after this many messages, so that the others in this thread can run. */
+const MESSAGES_AT_ONCE = 50;
+const API_MILLIS = 2_000;
+
+/** Copies the events, and resolves when west has all of them. */
+export type Copy = () => Promise<void>;
+
+/** The fields of JetStream's responses that the demo reads. */
+interface StreamInfo {
+  readonly error?: { readonly description: string };
+  readonly state?: { readonly messages: number };
+}
+
+/** Returns messages of at least this many bytes together. */
+export function archiveOf(bytes: number): Uint8Array[] {
+  const messages: Uint8Array[] = [];
+  for (let id = 0, left = bytes; left > 0; left -= messages.at(-1)!.length)
+    messages.push(Buffer.from(Array.from({ length: EVENTS_IN_MESSAGE }, () => eventOf(id++)).join("\n")));
+  return messages;
+}
+
+/** Resolves when a stream in east has the messages. */
+export async function prepareMirror(side: SuperCluster, messages: readonly Uint8Array[]): Promise<Copy> {
+  const [east, west] = [await side.connect("east", "ARCHIVE"), await side.connect("west", "ARCHIVE")];
+  const hasAll = async (client: NatsConnection, stream: string): Promise<boolean> =>
+    (await call(client, `INFO.${stream}`)).state?.messages === messages.length;
+  await create(east, "EVENTS", { subjects: [SUBJECT], placement: { cluster: "east" } });
+  await publish(east, messages);
+  await until("the stream did not store its messages", () => hasAll(east, "EVENTS"));
+  return async () => {
+    await Promise.all([
+      create(west, "MIRROR", { mirror: { name: "EVENTS" }, placement: { cluster: "west" } }),
+      until("the mirror did not catch up", () => hasAll(west, "MIRROR")),
+    ]);
+  };
+}
+
+/** Resolves when east knows of the subscriber in west. */
+export async function prepareBurst(side: SuperCluster, messages: readonly Uint8Array[]): Promise<Copy> {
+  const [east, west] = [await side.connect("east", "ARCHIVE"), await side.connect("west", "ARCHIVE")];
+  let arrived = 0;
+  west.subscribe(SUBJECT, { callback: () => void arrived++ });
+  // Interest crosses in order, so an answer to this later subscription proves the one above.
+  west.subscribe("archive.ready", { callback: (_, request) => void request.respond() });
+  await until("the archive did not answer", () => east.request("archive.ready").then(Boolean, () => false));
+  return async () => {
+    await publish(east, messages);
+    await until("the burst did not arrive", () => arrived === messages.length);
+  };
+}
+
+async function publish(client: NatsConnection, messages: readonly Uint8Array[]): Promise<void> {
+  for (const [at, message] of messages.entries()) {
+    client.publish(SUBJECT, message);
+    if (at % MESSAGES_AT_ONCE === 0) await client.flush();
+  }
+}
+
+/** Tries again until JetStream has a leader that knows the servers. Throws an Error with its last refusal. */
+async function create(client: NatsConnection, name: string, config: object): Promise<void> {
+  let last: StreamInfo = {};
+  await until(`JetStream did not create the stream ${name}`, async () => {
+    last = await call(client, `CREATE.${name}`, JSON.stringify({ name, ...config }));
+    return last.error === undefined;
+  }).catch(({ message }: Error) => {
+    throw new Error(`${message} It said: ${last.error?.description}`);
+  });
+}
+
+function call(client: NatsConnection, subject: string, body = ""): Promise<StreamInfo> {
+  return client.request(`$JS.API.STREAM.${subject}`, body, { timeout: API_MILLIS }).then(
+    (response) => response.json<StreamInfo>(),
+    ({ message }: Error) => ({ error: { description: message } }),
+  );
+}

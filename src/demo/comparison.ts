@@ -1,0 +1,109 @@
+// The two sides of the demo under the same load. Each scene happens to both at once, and returns what their
+// clients have measured: first with plain gateways, then with tunnels.
+
+import { archiveOf, type Copy, prepareBurst, prepareMirror } from "./archive.ts";
+import type { FreePorts } from "./ports.ts";
+import type { ServerKind } from "./server.ts";
+import { Shop } from "./shop.ts";
+import { SuperCluster } from "./super-cluster.ts";
+import { until } from "./wait.ts";
+
+/** After a fault, this many new orders must arrive on each side before the missing ones count as lost. */
+const SETTLED_ORDERS = 50;
+
+interface Side {
+  readonly cluster: SuperCluster;
+  readonly shop: Shop;
+  readonly copy: Copy;
+}
+
+export interface CopyFigures {
+  readonly copyMillis: number;
+  /** The time of each request until both sides had the copy; infinite for one without an answer. */
+  readonly requestMillis: readonly number[];
+}
+
+export interface OrderCounts {
+  readonly sent: number;
+  readonly lost: number;
+}
+
+export class Comparison {
+  /** Starts all servers and the shops. `dashboard` is the monitoring address of east's tunnel. */
+  static async start(
+    kind: ServerKind,
+    ports: FreePorts,
+    dashboard: string,
+    archiveBytes: number,
+  ): Promise<Comparison> {
+    const messages = archiveOf(archiveBytes);
+    const prepare = kind.hasJetStream ? prepareMirror : prepareBurst;
+    const sides = await Promise.all(
+      [null, dashboard].map(async (http) => {
+        const cluster = await SuperCluster.start(kind, ports, http);
+        const [shop, copy] = await Promise.all([Shop.open(cluster), prepare(cluster, messages)]);
+        return { cluster, shop, copy };
+      }),
+    );
+    for (const { cluster } of sides) cluster.wan.crossedBytes = 0;
+    Shop.run(sides.map(({ shop }) => shop));
+    return new Comparison(sides);
+  }
+
+  private constructor(private readonly sides: readonly Side[]) {}
+
+  /** In both directions, since the shops began. */
+  get crossedBytes(): number[] {
+    return this.sides.map(({ cluster }) => cluster.wan.crossedBytes);
+  }
+
+  async fillLink(): Promise<CopyFigures[]> {
+    const requests = this.sides.map(({ shop }) => {
+      const times: Promise<number>[] = [];
+      shop.onRequest = (millis) => void times.push(millis);
+      return times;
+    });
+    const from = performance.now();
+    const copies = await Promise.all(
+      this.sides.map(({ copy }) => copy().then(() => performance.now() - from)),
+    );
+    for (const { shop } of this.sides) shop.onRequest = () => {};
+    const times = await Promise.all(requests.map((each) => Promise.all(each)));
+    return copies.map((copyMillis, at) => ({ copyMillis, requestMillis: times[at]! }));
+  }
+
+  restartFarServer(): Promise<OrderCounts[]> {
+    return this.#ordersDuring(({ farServer }) => farServer.restart());
+  }
+
+  cutWan(millis: number): Promise<OrderCounts[]> {
+    return this.#ordersDuring(({ wan }) => wan.cut(millis));
+  }
+
+  /** Counts the orders from before the fault until both sides deliver again. */
+  async #ordersDuring(fault: (cluster: SuperCluster) => Promise<void>): Promise<OrderCounts[]> {
+    const { shop: counter } = this.sides[0]!;
+    const first = counter.ordered;
+    const arrivals = this.sides.map(({ shop }) => {
+      const numbers = new Set<number>();
+      shop.onOrder = (number) => void numbers.add(number);
+      return numbers;
+    });
+    const haveArrived = (count: number): Promise<void> => {
+      const from = counter.ordered;
+      const isDone = (numbers: Set<number>) => [...numbers].filter((each) => each >= from).length >= count;
+      return until("the orders did not arrive", () => arrivals.every(isDone));
+    };
+    // The orders that are under way at the fault must be among those that are counted.
+    await haveArrived(1);
+    await Promise.all(this.sides.map(({ cluster }) => fault(cluster)));
+    await haveArrived(1);
+    const end = counter.ordered;
+    await haveArrived(SETTLED_ORDERS);
+    for (const { shop } of this.sides) shop.onOrder = () => {};
+    return arrivals.map((numbers) => {
+      const arrived = [...numbers].filter((number) => number >= first && number < end).length;
+      return { sent: end - first, lost: end - first - arrived };
+    });
+  }
+}

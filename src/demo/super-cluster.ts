@@ -1,0 +1,144 @@
+// One side of the demo: a server in east and two in west, with plain gateways or with tunnels. The tunnels
+// have addresses of their own (docs/guide/tunnel-hosts.md), which needs neither Linux nor privileges.
+//
+//   east-1 ── tunnel-east ═══ WAN ═══ tunnel-west ── west-1, west-2
+
+import { connect, type NatsConnection } from "@nats-io/transport-node";
+import { type FreePorts, LOOPBACK, portOf } from "./ports.ts";
+import { type DemoSettings, gatewayzOf, type Server, type ServerKind, startIsthmus } from "./server.ts";
+import { until } from "./wait.ts";
+import { BYTES_PER_SECOND, Wan } from "./wan.ts";
+
+/** The name of each account's user, which is also its password. */
+const USERS = { SHOP: "shop", ARCHIVE: "archive", SYS: "sys" } as const;
+
+/**
+ * A tunnel sorts only the messages that wait in it. A network makes them wait by TCP's congestion control,
+ * which the loopback interface lacks, so the tunnels get the rate as their `max_rate`. That needs Linux.
+ */
+export const KNOWS_RATE = process.platform === "linux";
+
+type Account = keyof typeof USERS;
+type RegionName = "east" | "west";
+type Host = Readonly<Record<"name" | "clients" | "http" | "route" | "gateway", string>>;
+
+interface Region {
+  readonly name: RegionName;
+  readonly hosts: readonly Host[];
+  /** Its tunnel's gateway address, and the address at which the region's servers dial the other region. */
+  readonly tunnel: Readonly<Record<"listen" | "hop", string>> | null;
+  /** Where the other region reaches it across the WAN: at its tunnel, or else at each server. */
+  readonly entrances: readonly string[];
+}
+
+export class SuperCluster {
+  /**
+   * Resolves when all gateways are connected. `dashboard` is the monitoring address of east's tunnel; with
+   * null there are no tunnels. Stand-ins and tunnels run until the process ends.
+   */
+  static async start(kind: ServerKind, ports: FreePorts, dashboard: string | null): Promise<SuperCluster> {
+    const wan = new Wan(ports);
+    const east = await regionOf("east", 1, ports, wan, dashboard !== null);
+    const west = await regionOf("west", 2, ports, wan, dashboard !== null);
+    const startAll = (own: Region, other: Region): Promise<Server>[] =>
+      own.hosts.map((_, at) => kind.start(serverSettings(own, other, at, kind)));
+    const servers = await Promise.all([...startAll(west, east), ...startAll(east, west)]);
+    if (dashboard !== null) {
+      await startIsthmus(tunnelSettings(west, east, ports.address()));
+      await startIsthmus(tunnelSettings(east, west, dashboard));
+    }
+    const far = await connected(east.hosts[0]!, west.hosts);
+    return new SuperCluster(wan, servers[far]!, { east: east.hosts[0]!, west: west.hosts[1 - far]! });
+  }
+
+  private constructor(
+    readonly wan: Wan,
+    /** The server of west that receives east's messages. It has no clients. */
+    readonly farServer: Server,
+    private readonly clientHosts: Readonly<Record<RegionName, Host>>,
+  ) {}
+
+  connect(region: RegionName, account: Account): Promise<NatsConnection> {
+    const login = { user: USERS[account], pass: USERS[account] };
+    // A connection that has given up would throw at the next publish.
+    const retries = { maxReconnectAttempts: -1, ignoreClusterUpdates: true };
+    return connect({ servers: this.clientHosts[region].clients, ...login, ...retries });
+  }
+}
+
+async function regionOf(
+  name: RegionName,
+  servers: number,
+  ports: FreePorts,
+  wan: Wan,
+  hasTunnel: boolean,
+): Promise<Region> {
+  const hosts = Array.from({ length: servers }, (_, at) => ({
+    name: `${name}-${at + 1}`,
+    clients: ports.address(),
+    http: ports.address(),
+    route: ports.address(),
+    gateway: ports.address(),
+  }));
+  const tunnel = hasTunnel ? { listen: ports.address(), hop: ports.address() } : null;
+  const listeners = tunnel === null ? hosts.map(({ gateway }) => gateway) : [tunnel.listen];
+  return { name, hosts, tunnel, entrances: await Promise.all(listeners.map((each) => wan.open(each))) };
+}
+
+function serverSettings(own: Region, other: Region, at: number, { hasJetStream }: ServerKind): DemoSettings {
+  const host = own.hosts[at]!;
+  const accounts = Object.entries(USERS).map(([account, user]) => {
+    const jetstream = hasJetStream && account === "ARCHIVE" ? { jetstream: "enabled" } : {};
+    return [account, { users: [{ user, password: user }], ...jetstream }];
+  });
+  return {
+    server_name: host.name,
+    listen: host.clients,
+    http: host.http,
+    accounts: Object.fromEntries(accounts),
+    system_account: "SYS",
+    // JetStream wants a route even for a cluster of one.
+    cluster: { name: own.name, listen: host.route, routes: urlsOf(own.hosts.map(({ route }) => route)) },
+    gateway: {
+      name: own.name,
+      listen: host.gateway,
+      advertise: own.entrances[at] ?? own.entrances[0],
+      gateways: [{ name: other.name, urls: urlsOf(own.tunnel ? [own.tunnel.hop] : other.entrances) }],
+    },
+  };
+}
+
+function tunnelSettings(own: Region, other: Region, http: string): DemoSettings {
+  const { listen, hop } = own.tunnel!;
+  const urls = urlsOf(own.hosts.map(({ gateway }) => gateway));
+  return {
+    server_name: `tunnel-${own.name}`,
+    http,
+    gateway: {
+      name: own.name,
+      listen,
+      advertise: own.entrances[0],
+      tunnel: { urls, system_account: "SYS", hosts: [LOOPBACK] },
+      link: KNOWS_RATE ? { max_rate: BYTES_PER_SECOND } : {},
+      gateways: [
+        { name: own.name, urls: urlsOf(own.entrances) },
+        { name: other.name, urls: urlsOf(other.entrances), tunnel_port: portOf(hop) },
+      ],
+    },
+  };
+}
+
+function urlsOf(addresses: readonly string[]): string[] {
+  return addresses.map((address) => `nats://${address}`);
+}
+
+/** Waits for all gateway connections. Returns the index of the server in `west` that east has reached. */
+async function connected(east: Host, west: readonly Host[]): Promise<number> {
+  let far = -1;
+  await until("the regions did not connect", async () => {
+    const [atEast, ...atWest] = await Promise.all([east, ...west].map(({ http }) => gatewayzOf(http, "SYS")));
+    far = atWest.findIndex(({ inbound_gateways }) => inbound_gateways?.["east"] !== undefined);
+    return far >= 0 && atEast!.inbound_gateways?.["west"]?.length === west.length;
+  });
+  return far;
+}
