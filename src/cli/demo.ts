@@ -88,6 +88,10 @@ The shop runs until Ctrl-C. Open http://${dashboard}/ui/, or try:
   ${program} traffic --url http://${dashboard}
 
 Status counts the restart's unconfirmed messages as lost, even if they arrived.`);
+  if (real === null) return;
+  say(`To ask the plain side whether tunnels would help at this light load:
+
+  ${program} survey --seconds 5 -s ${sides.plain.urlOf("east", "SYS")}`);
 }
 
 async function showFullLink(sides: Comparison, hasMirror: boolean, say: Say): Promise<void> {

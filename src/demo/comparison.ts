@@ -52,6 +52,10 @@ export class Comparison {
 
   private constructor(private readonly sides: readonly Side[]) {}
 
+  get plain(): SuperCluster {
+    return this.sides[0]!.cluster;
+  }
+
   /** In both directions, since the shops began. */
   get crossedBytes(): number[] {
     return this.sides.map(({ cluster }) => cluster.wan.crossedBytes);

@@ -58,6 +58,11 @@ export class SuperCluster {
     private readonly clientHosts: Readonly<Record<RegionName, Host>>,
   ) {}
 
+  /** The URL with which a client of this account logs in. */
+  urlOf(region: RegionName, account: Account): string {
+    return `nats://${USERS[account]}:${USERS[account]}@${this.clientHosts[region].clients}`;
+  }
+
   connect(region: RegionName, account: Account): Promise<NatsConnection> {
     const login = { user: USERS[account], pass: USERS[account] };
     // A connection that has given up would throw at the next publish.

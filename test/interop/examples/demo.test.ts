@@ -63,7 +63,7 @@ beforeAll(async () => {
   if (found !== undefined) symlinkSync(found.path, natsServer);
   await Promise.all([
     start(DEMO, /^Status counts/m).then((demo) => Object.assign(demos, { "stand-ins": demo })),
-    found && start(REAL, /^Status counts/m).then((demo) => Object.assign(demos, { "nats-servers": demo })),
+    found && start(REAL, / survey /).then((demo) => Object.assign(demos, { "nats-servers": demo })),
   ]);
 });
 afterAll(async () => {
@@ -157,7 +157,7 @@ test("a wrong --nats-server is refused before anything starts", async () => {
 });
 
 describeUnless(whyMissing("2.15"), "with nats-servers", () => {
-  testScenes("nats-servers", "JetStream mirror", []);
+  testScenes("nats-servers", "JetStream mirror", [[0, expect.stringMatching(/east → west/)]]);
 
   test("Ctrl-C leaves no process and no file", async () => {
     const demo = demos["nats-servers"];
