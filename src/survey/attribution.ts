@@ -1,6 +1,7 @@
 // Divides the traffic of each link among accounts, transfers and sampled subjects, and adds what nats-server
 // does not count: protocol lines, and the overhead of TLS and TCP.
 
+import { overheadOf, PACKET, TLS_RECORD } from "../lib/wire-overhead.ts";
 import { type Amount, bestFit, byWeight, NOTHING, plus, sumOf, times, total, weightOf } from "./amount.ts";
 import type { Sample } from "./compression-trial.ts";
 import { BACKLOG_BYTES_MIN, type WatchedLink } from "./gateway-counters.ts";
@@ -18,10 +19,6 @@ const READ_STREAMS_MAX = 4;
  *  inbox and the subject of the acknowledgement. The name of the account comes on top. */
 const LINE_BYTES = 34;
 const DELIVERY_LINE_BYTES = 100;
-
-/** A TLS 1.3 record adds 22 bytes to at most 16 KiB; TCP and IPv4 add 52 to at most 1,448. */
-const RECORD = { extra: 22, bytesMax: 16_384 };
-const PACKET = { extra: 52, bytesMax: 1_448 };
 
 /** Traffic of one kind on one link. */
 export interface Part {
@@ -51,16 +48,35 @@ export async function partsOf(watch: Watch, rates: ReadonlyMap<WatchedLink, Amou
   });
 }
 
-/** The bytes of a part in a second: with protocol lines, and with the overhead of packets too. */
-export function bytesOf({ link, account, rate, transfer, sample }: Part): { wire: number; packets: number } {
+/** Bytes a second. */
+interface PartBytes {
+  /** With protocol lines and TLS, as `isthmus status` counts them. */
+  readonly wire: number;
+  /** With the headers of TCP and IP too. */
+  readonly packets: number;
+  /** By how much tunnels would lower `wire`; 0 without a sample. */
+  readonly saved: number;
+}
+
+export function bytesOf({ link, account, rate, transfer, sample }: Part): PartBytes {
+  if (rate.messages <= 0) return { wire: rate.bytes, packets: rate.bytes, saved: 0 };
   const guess = (transfer === undefined ? LINE_BYTES : DELIVERY_LINE_BYTES) + (account.length || 8);
-  const wire = rate.bytes + rate.messages * (sample?.lineBytes ?? guess);
+  const plain = rate.bytes + rate.messages * (sample?.lineBytes ?? guess);
+  const withTls = (bytes: number, writes: number): number =>
+    bytes + (link.hasTls ? writes * overheadOf(TLS_RECORD, bytes / writes) : 0);
   // Without a sample, assume that each connection writes at most 1,000 times a second.
   const writes =
     rate.messages / (sample?.messagesPerWrite ?? 1 + rate.messages / (1_000 * (link.dialers.size || 1)));
-  const overhead = ({ extra, bytesMax }: typeof RECORD): number =>
-    writes > 0 ? extra * writes * Math.ceil(wire / writes / bytesMax) : 0;
-  return { wire, packets: wire + overhead(PACKET) + (link.hasTls ? overhead(RECORD) : 0) };
+  const wire = withTls(plain, writes);
+  const tunneled =
+    sample === undefined
+      ? wire
+      : withTls(plain * sample.compressedShare, rate.messages / sample.messagesPerChunk);
+  return {
+    wire,
+    packets: wire + writes * overheadOf(PACKET, wire / writes),
+    saved: Math.max(0, wire - tunneled),
+  };
 }
 
 function isOf(whole: Part, account: string): boolean {

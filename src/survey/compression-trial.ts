@@ -1,6 +1,7 @@
 // Compresses sampled messages as a tunnel would: as lines of the gateway protocol, in chunks, with one
 // context. It keeps only counts.
 
+import { WINDOW_MILLIS_MAX } from "../net/link/batch-window.ts";
 import { ChunkWriter } from "../wan/resumable/chunk-writer.ts";
 import { EncoderPool } from "../wan/resumable/compression.ts";
 import { FAST_LEVEL } from "../wan/resumable/compression-level.ts";
@@ -32,9 +33,11 @@ export interface Sample {
   readonly sizeBytes: number;
   /** What the protocol adds to a message. */
   readonly lineBytes: number;
+  /** In a write of their nats-server, and in a chunk of a tunnel. */
   readonly messagesPerWrite: number;
-  /** The part of all bytes that compression saves: 0 to 1. */
-  readonly savedShare: number;
+  readonly messagesPerChunk: number;
+  /** The bytes of a tunnel's chunks, as a part of the messages' bytes with their lines. */
+  readonly compressedShare: number;
 }
 
 export class CompressionTrial {
@@ -42,6 +45,8 @@ export class CompressionTrial {
   sizeBytes = 0;
   #lineBytes = 0;
   #writeCount = 0;
+  #countInWrite = 0;
+  #chunkCount = 0;
   #lastAt = Number.NEGATIVE_INFINITY;
   #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
@@ -58,7 +63,8 @@ export class CompressionTrial {
     new EncoderPool(),
   );
 
-  /** A write gets at most a millisecond's messages at this rate: on their way to us, more may bunch up. */
+  /** At this rate, a server's write gets at most a millisecond's messages, because more may bunch up on their
+   *  way to us. A chunk gets those of a batch window. */
   constructor(
     private readonly account: string,
     private readonly messagesPerSecond: number,
@@ -66,8 +72,11 @@ export class CompressionTrial {
 
   add({ subjects, header, payload, at }: SampledMessage): void {
     const isApart =
-      at - this.#lastAt >= SAME_WRITE_MILLIS || this.#waitingCount >= this.messagesPerSecond / 1_000;
-    if (isApart || this.#waitingBytes >= PLAIN_BYTES_MAX) this.#flush();
+      at - this.#lastAt >= SAME_WRITE_MILLIS || this.#countInWrite >= this.messagesPerSecond / 1_000;
+    if (isApart) this.#writeCount++;
+    this.#countInWrite = isApart ? 1 : this.#countInWrite + 1;
+    const isFull = this.#waitingCount + 0.5 > (this.messagesPerSecond * WINDOW_MILLIS_MAX) / 1_000;
+    if (isFull || this.#waitingBytes >= PLAIN_BYTES_MAX) this.#flush();
     this.#lastAt = at;
     const size = header.length + payload.length;
     const [verb, sizes] = header.length === 0 ? ["RMSG", size] : ["HMSG", `${header.length} ${size}`];
@@ -90,7 +99,8 @@ export class CompressionTrial {
       sizeBytes: this.sizeBytes / count,
       lineBytes: this.#lineBytes / count,
       messagesPerWrite: count / this.#writeCount,
-      savedShare: Math.max(0, 1 - this.#counted.wire / this.#counted.plain),
+      messagesPerChunk: count / this.#chunkCount,
+      compressedShare: this.#counted.wire / this.#counted.plain,
     };
   }
 
@@ -102,7 +112,7 @@ export class CompressionTrial {
     for (let at = 0; at < lines.length; at += PLAIN_BYTES_MAX)
       this.#writer.write(lines, at, Math.min(lines.length, at + PLAIN_BYTES_MAX), FAST_LEVEL);
     this.#counted.plain += lines.length;
-    this.#writeCount++;
+    this.#chunkCount++;
     if (this.#state === "cold" && this.messageCount >= WARM_UP_MESSAGES) this.#state = "warm";
   }
 }

@@ -33,9 +33,9 @@ export interface SurveyRegion {
 
 export interface SurveyTraffic {
   readonly messages_per_second: number;
-  /** With protocol lines and before TLS, as `isthmus status` counts. */
+  /** With protocol lines and TLS records, as `isthmus status` counts. */
   readonly bytes_per_second: number;
-  /** An estimate of the same with TLS records and the headers of TCP and IP. */
+  /** An estimate of the same with the headers of TCP and IP. */
   readonly packet_bytes_per_second: number;
   /** Of `bytes_per_second`, for 30 days. */
   readonly cost: number;

@@ -67,7 +67,7 @@ function trafficOf(parts: readonly Part[], pricePerGb: number): SurveyTraffic {
   const costOf = (rate: number): number => (rate * MONTH_SECONDS * pricePerGb) / 1e9;
   const wireOf = (part: Part): number => bytesOf(part).wire;
   const sampled = parts.filter(({ sample }) => sample !== undefined);
-  const saved = sumOf(sampled, (part) => wireOf(part) * part.sample!.savedShare);
+  const saved = sumOf(sampled, (part) => bytesOf(part).saved);
   return {
     messages_per_second: sumOf(parts, ({ rate }) => rate.messages),
     bytes_per_second: sumOf(parts, wireOf),

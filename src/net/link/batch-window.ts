@@ -8,7 +8,7 @@ import type { LinkInput } from "./link-input.ts";
 
 /** The window is this part of the link's shortest round trip, and at most WINDOW_MILLIS_MAX. */
 const WINDOW_SHARE = 1 / 20;
-const WINDOW_MILLIS_MAX: Millis = 4;
+export const WINDOW_MILLIS_MAX: Millis = 4;
 /** The resolution of timers. A shorter wait is left out, so a round trip below 20 ms has no window. */
 const WAIT_MILLIS_MIN: Millis = 1;
 /** The size of the token bucket: a quiet link makes this many writes at once, and gains one in each window.

@@ -2,6 +2,7 @@
 // both. The input half is in link-input.ts.
 
 import { NEVER } from "../../lib/clock.ts";
+import { overheadOf, TLS_RECORD } from "../../lib/wire-overhead.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
 import { OFFERED_BYTES_MAX } from "../../sessions/common/egress.ts";
 import type { Session } from "../../sessions/common/session.ts";
@@ -32,9 +33,6 @@ export interface Carried {
 }
 
 /** The state that belongs to a Bun socket. */
-/** Source: RFC 8446 §5.2, with a tag of 16 bytes. */
-const TLS_RECORD = { bytesMax: 16_384, overheadBytes: 22 } as const;
-
 export class Link extends LinkInput {
   /** Shared by all links of a driver; null: slow output never waits. */
   outputBudget: OutputBudget | null = null;
@@ -69,7 +67,7 @@ export class Link extends LinkInput {
 
   /** The bytes that TLS has added to a write of this length. */
   tlsBytesOf(length: number): number {
-    return this.tls === null ? 0 : TLS_RECORD.overheadBytes * Math.ceil(length / TLS_RECORD.bytesMax);
+    return this.tls === null ? 0 : overheadOf(TLS_RECORD, length);
   }
 
   /** The socket has room again after a partial write. */
