@@ -95,7 +95,8 @@ function totalsText(month: string, totals: EstateTotals, isPart = false): string
   const share = savedText({ wire_bytes: wire, saved_bytes: saved });
   const money = cost === undefined ? "" : `; cost ${costText(cost)}, ${costText(saved_cost)} saved`;
   const losses = lost === 0 ? "no counted loss" : `${lost.toLocaleString("en-US")} lost or in doubt`;
-  return `${month}: ${bytes(wire)}${isPart ? "+" : ""} sent, ${bytes(saved)} saved${share && ` (${share})`}${money}; ${losses}`;
+  const saving = `${bytes(saved)} saved${share && ` (${share})`}`;
+  return `${month}: ${bytes(wire)}${isPart ? "+" : ""} sent, ${saving}${money}; ${losses}`;
 }
 
 function linkTable({ links, totals }: Estatez, columns: number): string[] {

@@ -17,7 +17,7 @@ import type { DialedSession } from "../tunnel/dialed-session.ts";
 import { TUNNEL_FIELD } from "../tunnel/greeting.ts";
 import { lineOf } from "../tunnel/known-fields.ts";
 import { REQUEST_FIELD } from "../tunnel/requests.ts";
-import { ENCODED_BYTES_MAX, type Outcome } from "./encoding.ts";
+import { ENCODED_BYTES_MAX, type Result } from "./encoding.ts";
 
 /** A socket is closed after this time without a request. */
 const IDLE_MILLIS: Millis = 90_000;
@@ -28,7 +28,7 @@ const REFUSED_MILLIS: Millis = 60_000;
 
 export const NO_PASSWORD = "it runs a tunnel, but this one has no password for its address";
 
-type Reply = Outcome<Uint8Array>;
+type Reply = Result<Uint8Array>;
 
 export class EstatePeer {
   /** The name that the server at this address has last given; "" if it is not known. */

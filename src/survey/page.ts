@@ -129,7 +129,8 @@ function mapOf({ regions, links }: Survey): Markup {
       (from.y + to.y) / 2 + side * 0.6 * (to.x - from.x),
     ];
     return {
-      arrow: html`<path class="link ${link.state}" transform="translate(${from.x} ${from.y}) rotate(${degrees})"
+      arrow: html`<path class="link ${link.state}"
+        transform="translate(${from.x} ${from.y}) rotate(${degrees})"
         d="M${tail} ${y - half}H${tip}
         L${neck} ${y + 2 * half + 2}V${y + half}H${tail}z">
         <title>${linkName(link)}: ${rate}</title></path>`,

@@ -115,7 +115,6 @@ export class Watch {
 
   #askAccounts(): void {
     // Older servers would send long lists without the counts of gateways.
-
     if (this.hasTooManyAccounts || !this.gateways.servers.some(countsAccounts)) return;
     this.#openAccountLists = this.gateways.servers.filter(countsAccounts).length;
     const read: Parameters<SystemClient["askAll"]>[2] = (statz, server) => {

@@ -13,6 +13,7 @@ import * as limits from "../../src/lib/limits.ts";
 import { REQUESTS } from "../../src/monitoring/requests.ts";
 import { filesOf, ROOT } from "../architecture/sources.ts";
 import { blocksOf, readPage as read } from "../lab/page.ts";
+import { NATS_LINES } from "../lab/tools/nats-server.ts";
 
 const PAGES = ["README.md", ...filesOf("docs").filter((path) => path.endsWith(".md"))];
 const USER_PAGES = PAGES.filter((page) => /^docs\/(?:guide|operate)\//.test(page));
@@ -174,6 +175,19 @@ test("an index lists every page, and the README is short", () => {
     expect([page, read(index).includes(`](${relative(dirname(index), page)})`)]).toEqual([page, true]);
   }
   expect(read("README.md").split(/\s+/).length).toBeLessThanOrEqual(900);
+});
+
+test("a user of tunnels reads at most 4,000 words up to production, and none about sidecars", () => {
+  const [, list] = read("docs/README.md").split("\n## ");
+  const pages = [...list!.matchAll(/\]\((.*?)\)/g)].map(([, page]) => read(`docs/${page}`));
+  expect(pages).toHaveLength(5);
+  expect(pages.join("\n").match(/\S+/g)!.length).toBeLessThanOrEqual(4_000);
+  expect(pages.join("\n").match(/.*sidecar.*/gi)).toBeNull();
+});
+
+test("the page of differences names each release of nats-server that the tests run", () => {
+  const page = read("docs/reference/tunnel-differences.md");
+  for (const [release] of Object.values(NATS_LINES)) expect(page).toContain(release);
 });
 
 test("the guides and the pages for operators have at most 25,000 words together", () => {
