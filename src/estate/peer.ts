@@ -28,7 +28,7 @@ const REFUSED_MILLIS: Millis = 60_000;
 
 export const NO_PASSWORD = "it runs a tunnel, but this one has no password for its address";
 
-type Reply = Result<Uint8Array>;
+type Reply = Asked<Uint8Array>;
 
 export class EstatePeer {
   /** The name that the server at this address has last given; "" if it is not known. */

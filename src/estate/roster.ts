@@ -35,14 +35,14 @@ const SEARCH_MILLIS: Millis = 60_000;
 const PLAIN_MILLIS = { asked: 8_000, routine: 600_000 } as const;
 
 /** One server, with what it has answered. `isRelayed`: the outcome is only the word of another tunnel. */
-export type Member<T> = Result<T> & {
+export type Member<T> = Asked<T> & {
   readonly region: string;
   readonly name: string;
   readonly address: string;
   readonly isRelayed?: boolean;
 };
 
-type Reply = Result<unknown> & { readonly isRelayed?: boolean };
+type Reply = Asked<unknown> & { readonly isRelayed?: boolean };
 
 export interface Inquiry<T extends ResponseHeader> {
   /** `tunnelId`: the tunnel that gets it directly; "" if it is relayed. */
