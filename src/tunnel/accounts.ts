@@ -12,7 +12,7 @@ import {
   nextOutbound,
   type OutboundEvent,
   type OutboundMode,
-} from "../sessions/gateway/outbound-account.ts";
+} from "../sessions/gateway/outbound-modes.ts";
 import type { RulesChange } from "../sessions/gateway/waiting-denied.ts";
 
 /** An estimate of the memory for one account, without its name. */

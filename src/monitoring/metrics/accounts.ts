@@ -6,7 +6,7 @@ import type { AnyCore } from "../../server/any-core.ts";
 import type { GatewayAccount } from "../../server/statistics/region-connection.ts";
 import type { InboundMode } from "../../sessions/gateway/inbound-account.ts";
 import type { TransitionCause } from "../../sessions/gateway/mode-history.ts";
-import type { OutboundMode } from "../../sessions/gateway/outbound-account.ts";
+import type { OutboundMode } from "../../sessions/gateway/outbound-modes.ts";
 import { type LinkAccount, linkAccounts, totalsOfAccount } from "../common/account-totals.ts";
 import { pick } from "../common/pick.ts";
 import type { Sliced } from "../common/slices.ts";

@@ -8,6 +8,7 @@ import { CommandWriter, gossipLine, infoLine, PONG_LINE } from "../../protocol/g
 import type { Forwarder } from "../../routing/forward.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
 import { type GatewayLogin, type GatewayRefusal, refusalOf } from "../../sessions/gateway/admission.ts";
+import type { DialRequest } from "../../sessions/gateway/dial-request.ts";
 import type { GatewayHost, OwnInfo } from "../../sessions/gateway/host.ts";
 import { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import {
@@ -21,7 +22,7 @@ import {
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { type BudgetUser, RegionBudgets } from "../../sessions/gateway/region-budgets.ts";
 import { RegionLimits } from "../../sessions/gateway/region-limits.ts";
-import { type DialRequest, GatewayRemotes } from "../../sessions/gateway/remotes.ts";
+import { GatewayRemotes } from "../../sessions/gateway/remotes.ts";
 import { mayGossip } from "../../sessions/gateway/trust.ts";
 import type { LeafRemotes } from "../../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";

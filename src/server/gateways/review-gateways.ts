@@ -14,12 +14,12 @@ import {
   comparesAccounts,
   type GatewayOptions,
   isRemoved,
+  limitsKeyOf,
   optionsOf,
   pendingMaxOf,
   urlKey,
 } from "../../sessions/gateway/options.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
-import { limitsKeyOf } from "../../sessions/gateway/region-limits.ts";
 import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
 import { withLogin } from "../../sessions/gateway/trust.ts";
 import type { PasswordChecks } from "../auth/password-checks.ts";

@@ -14,8 +14,8 @@ import { type ActionOf, BEFORE_LOGIN, Handshake, type HandshakeTable } from "../
 import { ownerOf } from "./admission.ts";
 import type { GatewayInbound } from "./inbound.ts";
 import { InboundMemory } from "./inbound-memory.ts";
-import { offersResumable } from "./options.ts";
-import { limitsKeyOf, sharingRegionOf } from "./region-limits.ts";
+import { limitsKeyOf, offersResumable } from "./options.ts";
+import { sharingRegionOf } from "./region-limits.ts";
 
 type InboundStep = "AwaitingConnect" | "AwaitingInfo" | "Done";
 

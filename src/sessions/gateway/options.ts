@@ -84,6 +84,11 @@ export function entryOf({ remotes }: Listed, gateway: string): RemoteOptions | u
   return remotes.find(({ name }) => name === gateway || name === region);
 }
 
+/** Returns the name of the entry whose limits apply to a gateway; "" if it is not listed. */
+export function limitsKeyOf(options: GatewayOptions, gateway: string): string {
+  return entryOf(options, gateway)?.name ?? "";
+}
+
 /** Whether a reload removes the entry of this gateway. */
 export function isRemoved(before: Listed, after: Listed, gateway: string): boolean {
   return entryOf(before, gateway) !== undefined && entryOf(after, gateway) === undefined;

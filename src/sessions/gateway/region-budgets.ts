@@ -6,8 +6,7 @@ import { MEMORY_KEY, RegionBudget } from "../../border/budgets/region-budget.ts"
 import type { Millis } from "../../lib/clock.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import type { Session } from "../common/session.ts";
-import { type GatewayOptions, optionsOf } from "./options.ts";
-import { limitsKeyOf } from "./region-limits.ts";
+import { type GatewayOptions, limitsKeyOf, optionsOf } from "./options.ts";
 
 /** An open connection of a region. */
 export interface BudgetUser {

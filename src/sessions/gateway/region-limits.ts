@@ -15,7 +15,7 @@ import {
 } from "../../lib/limits.ts";
 import type { Log } from "../../lib/log.ts";
 import { isOwnRegion } from "../../lib/region-name.ts";
-import { entryOf, type GatewayOptions } from "./options.ts";
+import { type GatewayOptions, limitsKeyOf } from "./options.ts";
 import type { RegionUrls } from "./region-urls.ts";
 
 /** Minimum time between two log lines about the same limit of one entry. */
@@ -34,11 +34,6 @@ export interface RegionUsage {
   readonly remotes: { readonly all: ReadonlyMap<string, { readonly urls: RegionUrls }> };
   /** `gateway` is "" before the login. */
   readonly inbounds: Iterable<{ readonly gateway: string }>;
-}
-
-/** Returns the name of the entry whose limits apply to a gateway; "" if it is not listed. */
-export function limitsKeyOf(options: GatewayOptions, gateway: string): string {
-  return entryOf(options, gateway)?.name ?? "";
 }
 
 /** Returns `Session.region` for a connection of this gateway. It is null for the servers of our own region:

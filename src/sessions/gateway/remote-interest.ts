@@ -14,15 +14,9 @@ import type { SessionCore } from "../common/core.ts";
 import { ModeHistory, ModeSwitchLog, type TransitionCause } from "./mode-history.ts";
 import { addNoInterest, clearNoInterest, removeNoInterest } from "./no-interest.ts";
 import type { GatewayOutbound } from "./outbound.ts";
-import {
-  causeOfStart,
-  newAccount,
-  nextOutbound,
-  type OutboundAccount,
-  type OutboundAction,
-  type OutboundEvent,
-} from "./outbound-account.ts";
+import { newAccount, type OutboundAccount } from "./outbound-account.ts";
 import { OutboundAccounts } from "./outbound-accounts.ts";
+import { causeOfStart, nextOutbound, type OutboundAction, type OutboundEvent } from "./outbound-modes.ts";
 import type { RemoteRows } from "./remote-rows.ts";
 import type { RulesChange } from "./waiting-denied.ts";
 

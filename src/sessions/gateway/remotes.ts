@@ -10,7 +10,6 @@ import { shuffled } from "../../lib/random.ts";
 import { namesServer, regionOf } from "../../lib/region-name.ts";
 import type { GatewayInfo } from "../../protocol/documents.ts";
 import type { CloseReason } from "../common/close.ts";
-import type { Outage } from "../dialing/outage.ts";
 import type { RemotesContext } from "../dialing/remotes.ts";
 import {
   type ReachedServer,
@@ -19,21 +18,13 @@ import {
   ResumableRemotes,
 } from "../dialing/resumable-remotes.ts";
 import type { ServerUrl } from "../dialing/server-url.ts";
+import type { DialRequest } from "./dial-request.ts";
 import { entryOf, type GatewayOptions, isRemoved, urlKey } from "./options.ts";
 import type { GatewayOutbound } from "./outbound.ts";
 import type { RegionLimits } from "./region-limits.ts";
 import { RegionUrls, type UrlSource } from "./region-urls.ts";
 import { believesLogin, distinguishesRegions, withLogin } from "./trust.ts";
 import { UrlOwners } from "./url-owners.ts";
-
-/** A connection to open. */
-export interface DialRequest {
-  readonly remote: string;
-  readonly outage: Outage;
-  readonly url: ServerUrl;
-  /** The host name for certificate verification. */
-  readonly tlsName: string;
-}
 
 /** The short pause after losing a connection that had been stable. It applies to a discovered region (source:
  *  gateway.md §5.4), and when the peer no longer has our resumable link. */

@@ -1,11 +1,11 @@
 import { expect, test } from "bun:test";
+import { shownMode } from "../../../src/sessions/gateway/outbound-account.ts";
 import {
   nextOutbound,
   OUTBOUND_TRANSITIONS,
   type OutboundEvent,
   type OutboundMode,
-  shownMode,
-} from "../../../src/sessions/gateway/outbound-account.ts";
+} from "../../../src/sessions/gateway/outbound-modes.ts";
 import { complete, start, TestServer } from "../../support/test-server.ts";
 
 const MODES: OutboundMode[] = ["Unknown", "NoInterest", "Optimistic", "Transitioning", "InterestOnly"];
