@@ -11,7 +11,7 @@ import { loginCluster } from "../lib/region-name.ts";
 import { NATS_VERSION } from "../lib/version.ts";
 import { runAtOnce } from "../monitoring/common/slices.ts";
 import type { CoreOptions } from "../server/options.ts";
-import { urlKey } from "../sessions/gateway/options.ts";
+import { urlKey } from "../sessions/gateway-common/options.ts";
 import type { LeafListenOptions } from "../sessions/leaf/options.ts";
 import type { RouteOptions } from "../sessions/route/options.ts";
 import type { TunnelOptions } from "../tunnel/options.ts";

@@ -9,7 +9,7 @@ import type { Log } from "../lib/log.ts";
 import { Stage } from "../lib/staged.ts";
 import type { Driver, StagedListener } from "../net/driver.ts";
 import { listenerTls } from "../net/tls/settings.ts";
-import { urlKey } from "../sessions/gateway/options.ts";
+import { urlKey } from "../sessions/gateway-common/options.ts";
 import { gatewayAddress } from "./gateway-address.ts";
 import type { TlsContexts } from "./secrets/tls-contexts.ts";
 

@@ -9,7 +9,7 @@ import { text } from "../protocol/documents.ts";
 import { Op } from "../protocol/op.ts";
 import type { DialFailure } from "../sessions/common/close.ts";
 import type { ServerUrl } from "../sessions/dialing/server-url.ts";
-import { urlKey } from "../sessions/gateway/options.ts";
+import { urlKey } from "../sessions/gateway-common/options.ts";
 import { realUrlsIn } from "../tunnel/addresses.ts";
 import type { Destination } from "../tunnel/destination.ts";
 import { Dial } from "../tunnel/dial.ts";

@@ -8,7 +8,7 @@ import { type PortOwner, type Staged, takePort } from "../lib/staged.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
 import type { Egress } from "../sessions/common/egress.ts";
 import type { Session } from "../sessions/common/session.ts";
-import type { DialRequest } from "../sessions/gateway/dial-request.ts";
+import type { DialRequest } from "../sessions/gateway-common/dial-request.ts";
 import type { RouteRemote } from "../sessions/route/remotes.ts";
 import { DeferredLinks } from "./deferred-links.ts";
 import { Descriptors } from "./descriptors.ts";

@@ -3,7 +3,7 @@
 import { textOf } from "../lib/bytes.ts";
 import { DIAL_MILLIS, KEPT_TEXT_MAX } from "../lib/limits.ts";
 import { type DialFailure, REFUSED_CERTIFICATE, reasonOfDial } from "../sessions/common/close.ts";
-import type { DialRequest } from "../sessions/gateway/dial-request.ts";
+import type { DialRequest } from "../sessions/gateway-common/dial-request.ts";
 import { DialAttempt } from "./dial-attempt.ts";
 import type { Driver } from "./driver.ts";
 import { addressOf, localAddressOf } from "./socket-handlers.ts";

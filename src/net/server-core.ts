@@ -7,7 +7,7 @@ import type { DirtyList } from "../sessions/common/egress.ts";
 import type { Address, Session } from "../sessions/common/session.ts";
 import type { CertificateNames, SessionTransport } from "../sessions/common/transport.ts";
 import type { Outage } from "../sessions/dialing/outage.ts";
-import type { DialRequest } from "../sessions/gateway/dial-request.ts";
+import type { DialRequest } from "../sessions/gateway-common/dial-request.ts";
 import type { LeafRemoteOptions, LeafUrl } from "../sessions/leaf/options.ts";
 import type { RouteRemote } from "../sessions/route/remotes.ts";
 

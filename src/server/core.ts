@@ -15,7 +15,7 @@ import type { CloseReason } from "../sessions/common/close.ts";
 import type { Address, Session } from "../sessions/common/session.ts";
 import type { SwitchoverGroup } from "../sessions/common/switchover-group.ts";
 import { type CertificateNames, CLEAR, type SessionTransport } from "../sessions/common/transport.ts";
-import type { DialRequest } from "../sessions/gateway/dial-request.ts";
+import type { DialRequest } from "../sessions/gateway-common/dial-request.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import type { GatewayOutbound } from "../sessions/gateway/outbound.ts";
 import type { GatewayRemotes } from "../sessions/gateway/remotes.ts";

@@ -4,7 +4,7 @@
 import type { Millis } from "../lib/clock.ts";
 import type { ImportOptions } from "../routing/imports/options.ts";
 import type { ClientOptions } from "../sessions/client/options.ts";
-import type { GatewayOptions } from "../sessions/gateway/options.ts";
+import type { GatewayOptions } from "../sessions/gateway-common/options.ts";
 import type { LeafOptions } from "../sessions/leaf/options.ts";
 import type { RouteOptions } from "../sessions/route/options.ts";
 import type { TunnelHost } from "../tunnel/host.ts";

@@ -3,7 +3,7 @@
 
 import { regionOf } from "../lib/region-name.ts";
 import type { Report } from "../protocol/report.ts";
-import { type GatewayOptions, optionsOf } from "../sessions/gateway/options.ts";
+import { type GatewayOptions, optionsOf } from "../sessions/gateway-common/options.ts";
 import type { GatewayOutbound } from "../sessions/gateway/outbound.ts";
 import type { GatewayRemote } from "../sessions/gateway/remotes.ts";
 import type { Destination } from "../tunnel/destination.ts";

@@ -22,7 +22,7 @@ import type { SessionCore } from "../sessions/common/core.ts";
 import type { IdentityEvents } from "../sessions/gateway/host.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import { changeInboundRules } from "../sessions/gateway/inbound-rules.ts";
-import { comparesAccounts, type GatewayOptions } from "../sessions/gateway/options.ts";
+import { comparesAccounts, type GatewayOptions } from "../sessions/gateway-common/options.ts";
 import type { GatewayOutbound } from "../sessions/gateway/outbound.ts";
 import type { LeafRemoteOptions } from "../sessions/leaf/options.ts";
 import type { LeafRemote } from "../sessions/leaf/remotes.ts";

@@ -12,8 +12,8 @@ import { Op } from "../protocol/op.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
 import { Kind } from "../sessions/common/kind.ts";
 import type { Connection } from "../sessions/common/session.ts";
-import { type GatewayLogin, ownerOf } from "../sessions/gateway/admission.ts";
-import { offersResumable, optionsOf } from "../sessions/gateway/options.ts";
+import { type GatewayLogin, ownerOf } from "../sessions/gateway-common/admission.ts";
+import { offersResumable, optionsOf } from "../sessions/gateway-common/options.ts";
 import {
   type ActionOf,
   BEFORE_LOGIN,

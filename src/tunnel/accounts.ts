@@ -6,14 +6,14 @@ import type { SubjectRules } from "../border/rules.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { NameTable } from "../lib/intern.ts";
 import { NO_INTEREST_BYTES_MAX } from "../lib/limits.ts";
-import { type ModeChange, ModeHistory, Transitions } from "../sessions/gateway/mode-history.ts";
+import { type ModeChange, ModeHistory, Transitions } from "../sessions/gateway-common/mode-history.ts";
 import {
   causeOfStart,
   nextOutbound,
   type OutboundEvent,
   type OutboundMode,
-} from "../sessions/gateway/outbound-modes.ts";
-import type { RulesChange } from "../sessions/gateway/waiting-denied.ts";
+} from "../sessions/gateway-common/outbound-modes.ts";
+import type { RulesChange } from "../sessions/gateway-common/waiting-denied.ts";
 
 /** An estimate of the memory for one account, without its name. */
 const ACCOUNT_BYTES = 400;

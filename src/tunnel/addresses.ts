@@ -3,7 +3,7 @@
 
 import { authority } from "../lib/system-error.ts";
 import { type Fields, gatewayInfo, text } from "../protocol/documents.ts";
-import { urlKey } from "../sessions/gateway/options.ts";
+import { urlKey } from "../sessions/gateway-common/options.ts";
 import { hopUrls, isOnHop, type LoopbackHop } from "./loopback.ts";
 import type { TunnelOptions } from "./options.ts";
 

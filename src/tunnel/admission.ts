@@ -7,7 +7,7 @@ import {
   type GatewayRefusal,
   loginRefusal,
   type PasswordCheck,
-} from "../sessions/gateway/admission.ts";
+} from "../sessions/gateway-common/admission.ts";
 import type { Purpose } from "./greeting.ts";
 import type { TunnelOptions } from "./options.ts";
 

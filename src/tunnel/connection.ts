@@ -11,7 +11,7 @@ import { REPORTS_FIELD } from "../protocol/report.ts";
 import { resumableField } from "../protocol/resumable-field.ts";
 import type { CloseReason, DialFailure } from "../sessions/common/close.ts";
 import type { Connection } from "../sessions/common/session.ts";
-import { offersResumable } from "../sessions/gateway/options.ts";
+import { offersResumable } from "../sessions/gateway-common/options.ts";
 import { AcceptedSession } from "./accepted-session.ts";
 import { addressesTowards } from "./addresses.ts";
 import type { TunnelRefusal } from "./admission.ts";

@@ -10,7 +10,7 @@ import { pauseFactor } from "../sessions/dialing/outage.ts";
 import { type LinkWords, ResumableRemote } from "../sessions/dialing/resumable-remotes.ts";
 import type { ServerUrl } from "../sessions/dialing/server-url.ts";
 import { isAddress } from "../sessions/dialing/tls-name.ts";
-import { parseGatewayUrl, urlKey } from "../sessions/gateway/options.ts";
+import { parseGatewayUrl, urlKey } from "../sessions/gateway-common/options.ts";
 import type { Side } from "./addresses.ts";
 import { Dial, type DialEvents } from "./dial.ts";
 import type { DialedSession } from "./dialed-session.ts";

@@ -7,8 +7,8 @@ import { type DialFailure, reasonOfDial } from "../sessions/common/close.ts";
 import type { Outage } from "../sessions/dialing/outage.ts";
 import type { ServerUrl } from "../sessions/dialing/server-url.ts";
 import { tlsNameOf } from "../sessions/dialing/tls-name.ts";
-import type { DialRequest } from "../sessions/gateway/dial-request.ts";
-import { urlKey } from "../sessions/gateway/options.ts";
+import type { DialRequest } from "../sessions/gateway-common/dial-request.ts";
+import { urlKey } from "../sessions/gateway-common/options.ts";
 import type { Destination } from "./destination.ts";
 import type { DialedSession } from "./dialed-session.ts";
 

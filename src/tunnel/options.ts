@@ -2,7 +2,7 @@
 
 import type { Millis } from "../lib/clock.ts";
 import type { ServerUrl } from "../sessions/dialing/server-url.ts";
-import type { GatewayOptions } from "../sessions/gateway/options.ts";
+import type { GatewayOptions } from "../sessions/gateway-common/options.ts";
 import type { LoopbackHop } from "./loopback.ts";
 
 export interface TunnelOptions extends GatewayOptions {

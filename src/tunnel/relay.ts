@@ -10,7 +10,7 @@ import { Count } from "../lib/counters.ts";
 import { commandAccount, type Fields, flag, gatewayInfo } from "../protocol/documents.ts";
 import type { Frame } from "../protocol/frame.ts";
 import { Op } from "../protocol/op.ts";
-import { denyWaiting } from "../sessions/gateway/waiting-denied.ts";
+import { denyWaiting } from "../sessions/gateway-common/waiting-denied.ts";
 import type { AcceptedSession } from "./accepted-session.ts";
 import { type AccountRules, type TunnelAccount, TunnelAccounts } from "./accounts.ts";
 import { addressesTowards, hasAddresses } from "./addresses.ts";

@@ -5,7 +5,7 @@
 import { type Millis, NEVER } from "../lib/clock.ts";
 import type { DialFailure } from "../sessions/common/close.ts";
 import type { ServerUrl } from "../sessions/dialing/server-url.ts";
-import { urlKey } from "../sessions/gateway/options.ts";
+import { urlKey } from "../sessions/gateway-common/options.ts";
 import { Dial } from "./dial.ts";
 import type { DialedSession } from "./dialed-session.ts";
 import type { TunnelFailover } from "./failover.ts";

@@ -21,6 +21,7 @@ export const LAYERS: string[][] = [
   ["sidecar"],
   ["routing"],
   ["sessions/client", "sessions/gateway", "sessions/leaf", "sessions/route"],
+  ["sessions/gateway-common"],
   ["sessions/dialing", "sessions/inter-server"],
   ["sessions/common"],
   ["wan"],

@@ -16,7 +16,7 @@ import type { CoreOptions } from "../../src/server/options.ts";
 import type { ClientSession } from "../../src/sessions/client/session.ts";
 import type { Session } from "../../src/sessions/common/session.ts";
 import type { SessionTransport } from "../../src/sessions/common/transport.ts";
-import type { DialRequest } from "../../src/sessions/gateway/dial-request.ts";
+import type { DialRequest } from "../../src/sessions/gateway-common/dial-request.ts";
 import type { GatewayInbound } from "../../src/sessions/gateway/inbound.ts";
 import type { GatewayOutbound } from "../../src/sessions/gateway/outbound.ts";
 import type { LeafListenOptions, LeafRemoteOptions } from "../../src/sessions/leaf/options.ts";

@@ -3,7 +3,7 @@
 import { DEFAULT_BUDGET } from "../../src/border/budgets/region-budget.ts";
 import { LARGE_BLOCK_BYTES, SNAPSHOT_SLICE_BYTES } from "../../src/lib/limits.ts";
 import type { CoreOptions } from "../../src/server/options.ts";
-import type { GatewayOptions } from "../../src/sessions/gateway/options.ts";
+import type { GatewayOptions } from "../../src/sessions/gateway-common/options.ts";
 import type { ResumableOptions } from "../../src/wan/resumable/options.ts";
 import { type ApplianceLeafOptions, leafOptions, SIMULATED_LINK } from "./appliance-leaf.ts";
 import { serverName } from "./plan.ts";

@@ -8,7 +8,7 @@ import {
   type RemoteRuleOptions,
 } from "../../border/rules.ts";
 import { namesServer, regionOf } from "../../lib/region-name.ts";
-import type { ByRemote, GatewayOptions } from "../../sessions/gateway/options.ts";
+import type { ByRemote, GatewayOptions } from "../../sessions/gateway-common/options.ts";
 import { isOnHop } from "../../tunnel/loopback.ts";
 import { type Parsed, parseGatewayUrl, type WrittenGatewayUrl } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";

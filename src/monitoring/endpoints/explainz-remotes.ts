@@ -12,7 +12,7 @@ import type { Core } from "../../server/core.ts";
 import { InterestKind, Source } from "../../sessions/common/kind.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { shownMode } from "../../sessions/gateway/outbound-account.ts";
-import type { OutboundMode } from "../../sessions/gateway/outbound-modes.ts";
+import type { OutboundMode } from "../../sessions/gateway-common/outbound-modes.ts";
 import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
 import { receivedReports } from "../../status/problems/all-regions.ts";
 import { remoteState } from "../../status/remote-state.ts";

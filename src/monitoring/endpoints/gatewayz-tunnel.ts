@@ -15,7 +15,7 @@ import type {
 import type { RemoteFields } from "../../monitoring-api/shapes/parts.ts";
 import type { AnyCore } from "../../server/any-core.ts";
 import type { Direction, RegionConnection } from "../../server/statistics/region-connection.ts";
-import { urlKey } from "../../sessions/gateway/options.ts";
+import { urlKey } from "../../sessions/gateway-common/options.ts";
 import { serverNameOf, sumOf } from "../../status/tunnel-status.ts";
 import type { TunnelConnection } from "../../tunnel/connection.ts";
 import type { Destination } from "../../tunnel/destination.ts";

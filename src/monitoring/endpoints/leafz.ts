@@ -8,7 +8,7 @@ import type { Leaf, LeafPeer, LeafRemoteInfo, Leafz } from "../../monitoring-api
 import type { Core } from "../../server/core.ts";
 import { LinkTotals, leafKey } from "../../server/statistics/totals.ts";
 import { Kind } from "../../sessions/common/kind.ts";
-import { urlKey } from "../../sessions/gateway/options.ts";
+import { urlKey } from "../../sessions/gateway-common/options.ts";
 import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
 import type { LeafUrl } from "../../sessions/leaf/options.ts";
 import type { LeafRemote } from "../../sessions/leaf/remotes.ts";

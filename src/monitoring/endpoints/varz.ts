@@ -9,7 +9,7 @@ import { dateText, nanosOf, timeText, uptimeText } from "../../lib/go-time.ts";
 import type { CountsByKind, Varz } from "../../monitoring-api/shapes/servers.ts";
 import type { AnyCore } from "../../server/any-core.ts";
 import type { Totals } from "../../server/statistics/totals.ts";
-import { urlKey } from "../../sessions/gateway/options.ts";
+import { urlKey } from "../../sessions/gateway-common/options.ts";
 import { type JsonObject, omitEmpty } from "../common/response.ts";
 import type { MonitorListener, MonitorSource } from "../common/source.ts";
 import { type RouterCounts, routerCounts } from "./router-counts.ts";

@@ -7,7 +7,7 @@ import type { CloseReason } from "../../sessions/common/close.ts";
 import type { SessionCore } from "../../sessions/common/core.ts";
 import type { Connection, Session } from "../../sessions/common/session.ts";
 import type { SessionTransport } from "../../sessions/common/transport.ts";
-import type { DialRequest } from "../../sessions/gateway/dial-request.ts";
+import type { DialRequest } from "../../sessions/gateway-common/dial-request.ts";
 import type { LeafDialRequest } from "../../sessions/leaf/remotes.ts";
 import type { RouteRemote } from "../../sessions/route/remotes.ts";
 import type { LinkOptions } from "../../wan/flows/options.ts";

@@ -6,7 +6,7 @@ import { rulesOf } from "../../border/rules.ts";
 import { hash6 } from "../../lib/digest.ts";
 import { namesServer, regionOf } from "../../lib/region-name.ts";
 import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
-import type { GatewayOptions } from "../../sessions/gateway/options.ts";
+import type { GatewayOptions } from "../../sessions/gateway-common/options.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import type { GatewayRemotes } from "../../sessions/gateway/remotes.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";

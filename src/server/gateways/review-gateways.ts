@@ -7,7 +7,7 @@ import { INTEREST_KEY, MEMORY_KEY } from "../../border/budgets/region-budget.ts"
 import { configuredRules, rulesOf } from "../../border/rules.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { configuredFor, isOwnRegion } from "../../lib/region-name.ts";
-import { refusalOf } from "../../sessions/gateway/admission.ts";
+import { refusalOf } from "../../sessions/gateway-common/admission.ts";
 import { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import { changeInboundRules } from "../../sessions/gateway/inbound-rules.ts";
 import {
@@ -18,7 +18,7 @@ import {
   optionsOf,
   pendingMaxOf,
   urlKey,
-} from "../../sessions/gateway/options.ts";
+} from "../../sessions/gateway-common/options.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
 import { withLogin } from "../../sessions/gateway/trust.ts";

@@ -4,7 +4,7 @@ import type { DirectionRules } from "../../border/rules.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { digest } from "../../lib/digest.ts";
 import { isOwnRegion } from "../../lib/region-name.ts";
-import type { GatewayOptions } from "../../sessions/gateway/options.ts";
+import type { GatewayOptions } from "../../sessions/gateway-common/options.ts";
 import type { Pair } from "../../sidecar/failover/failover.ts";
 
 export class RulesDigest {

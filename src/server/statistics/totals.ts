@@ -10,7 +10,7 @@ import type { CloseReason } from "../../sessions/common/close.ts";
 import { KIND_WORDS, Kind } from "../../sessions/common/kind.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { GatewayInbound } from "../../sessions/gateway/inbound.ts";
-import type { TransitionCause } from "../../sessions/gateway/mode-history.ts";
+import type { TransitionCause } from "../../sessions/gateway-common/mode-history.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { CompressibleSession } from "../../sessions/inter-server/compressible-session.ts";
 import { LeafSession } from "../../sessions/leaf/session.ts";

@@ -2,7 +2,7 @@
 // INBOUND_TRANSITIONS says which interest to send next. Source: gateway.md §3.4–§3.7.
 
 import type { RuleHits, SubjectRules } from "../../border/rules.ts";
-import { type ModeChange, Transitions } from "./mode-history.ts";
+import { type ModeChange, Transitions } from "../gateway-common/mode-history.ts";
 import { NO_SUBJECTS } from "./no-interest.ts";
 
 /** The state of one account on an inbound connection. */

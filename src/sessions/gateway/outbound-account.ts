@@ -2,9 +2,9 @@
 
 import type { RuleHits, SubjectRules } from "../../border/rules.ts";
 import type { InboundMode } from "./inbound-account.ts";
-import { type ModeChange, Transitions } from "./mode-history.ts";
+import { type ModeChange, Transitions } from "../gateway-common/mode-history.ts";
 import { NO_SUBJECTS } from "./no-interest.ts";
-import type { OutboundMode } from "./outbound-modes.ts";
+import type { OutboundMode } from "../gateway-common/outbound-modes.ts";
 
 /** The state of one account on an outbound connection. */
 export interface OutboundAccount {

@@ -3,7 +3,7 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import { grown } from "../../lib/grown.ts";
-import { changeOfSnapshot } from "./mode-history.ts";
+import { changeOfSnapshot } from "../gateway-common/mode-history.ts";
 import type { OutboundAccount } from "./outbound-account.ts";
 
 /** `#numbers` has two numbers for each account id. The first is the account's row count plus one, and the

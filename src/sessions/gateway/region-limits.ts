@@ -15,7 +15,7 @@ import {
 } from "../../lib/limits.ts";
 import type { Log } from "../../lib/log.ts";
 import { isOwnRegion } from "../../lib/region-name.ts";
-import { type GatewayOptions, limitsKeyOf } from "./options.ts";
+import { type GatewayOptions, limitsKeyOf } from "../gateway-common/options.ts";
 import type { RegionUrls } from "./region-urls.ts";
 
 /** Minimum time between two log lines about the same limit of one entry. */

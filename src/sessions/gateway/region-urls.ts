@@ -5,7 +5,7 @@
 
 import type { ServerUrl } from "../dialing/server-url.ts";
 import { isAddress } from "../dialing/tls-name.ts";
-import { parseGatewayUrl, urlKey } from "./options.ts";
+import { parseGatewayUrl, urlKey } from "../gateway-common/options.ts";
 
 /** Who announced a URL. region: one of the region's own servers. gossip: any other server; gossip about a
  *  listed region is ignored. */

@@ -18,8 +18,8 @@ import {
   ResumableRemotes,
 } from "../dialing/resumable-remotes.ts";
 import type { ServerUrl } from "../dialing/server-url.ts";
-import type { DialRequest } from "./dial-request.ts";
-import { entryOf, type GatewayOptions, isRemoved, urlKey } from "./options.ts";
+import type { DialRequest } from "../gateway-common/dial-request.ts";
+import { entryOf, type GatewayOptions, isRemoved, urlKey } from "../gateway-common/options.ts";
 import type { GatewayOutbound } from "./outbound.ts";
 import type { RegionLimits } from "./region-limits.ts";
 import { RegionUrls, type UrlSource } from "./region-urls.ts";

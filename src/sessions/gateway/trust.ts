@@ -3,7 +3,7 @@
 
 import { configuredFor, isOwnRegion, regionOf } from "../../lib/region-name.ts";
 import type { ServerUrl } from "../dialing/server-url.ts";
-import { entryOf, type GatewayOptions } from "./options.ts";
+import { entryOf, type GatewayOptions } from "../gateway-common/options.ts";
 
 /** Whether the configuration treats regions differently, by rules, logins or certificate hosts of their own.
  *  If it does, a region could gain rights by claiming another name. */

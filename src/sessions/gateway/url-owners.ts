@@ -4,7 +4,7 @@
 
 import { regionOf } from "../../lib/region-name.ts";
 import type { ServerUrl } from "../dialing/server-url.ts";
-import { type GatewayOptions, urlKey } from "./options.ts";
+import { type GatewayOptions, urlKey } from "../gateway-common/options.ts";
 
 export class UrlOwners {
   /** Gateway names by `keyOf`. Holds configured URLs only. */

@@ -7,7 +7,7 @@ import { isOwnRegion, regionOf } from "../../lib/region-name.ts";
 import type { Problem } from "../../monitoring-api/shapes/servers.ts";
 import { type ProblemGroup, type Report, readGroup } from "../../protocol/report.ts";
 import type { AnyCore } from "../../server/any-core.ts";
-import type { GatewayOptions } from "../../sessions/gateway/options.ts";
+import type { GatewayOptions } from "../../sessions/gateway-common/options.ts";
 import type { Found } from "./kinds.ts";
 import { isAccountUp } from "./links.ts";
 import { isNoticeKind } from "./severity.ts";

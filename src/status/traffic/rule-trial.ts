@@ -21,7 +21,7 @@ import {
 import { subjectKeyOf, sumOfVolumes } from "../../monitoring-api/traffic.ts";
 import { INBOX_PREFIXES } from "../../protocol/subject/reserved.ts";
 import type { AnyCore } from "../../server/any-core.ts";
-import { type GatewayOptions, isRemoved } from "../../sessions/gateway/options.ts";
+import { type GatewayOptions, isRemoved } from "../../sessions/gateway-common/options.ts";
 import { countingServerOf } from "./counting-server.ts";
 import {
   anyStricterRule,

@@ -5,7 +5,7 @@ import {
   OUTBOUND_TRANSITIONS,
   type OutboundEvent,
   type OutboundMode,
-} from "../../../src/sessions/gateway/outbound-modes.ts";
+} from "../../../src/sessions/gateway-common/outbound-modes.ts";
 import { complete, start, TestServer } from "../../support/test-server.ts";
 
 const MODES: OutboundMode[] = ["Unknown", "NoInterest", "Optimistic", "Transitioning", "InterestOnly"];

@@ -2,7 +2,7 @@
 
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { changesOf } from "../../../src/sessions/gateway/mode-history.ts";
+import { changesOf } from "../../../src/sessions/gateway-common/mode-history.ts";
 import { complete, start, TestServer } from "../../support/test-server.ts";
 
 const NAMES = ["ACC", "ACC2", "A", "ACC23"];

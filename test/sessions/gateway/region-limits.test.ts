@@ -9,7 +9,7 @@ import {
   REGION_NAMES_MAX,
   REGION_URL_MAX,
 } from "../../../src/lib/limits.ts";
-import type { GatewayOptions } from "../../../src/sessions/gateway/options.ts";
+import type { GatewayOptions } from "../../../src/sessions/gateway-common/options.ts";
 import { PLAIN_LINK } from "../../../src/wan/resumable/options.ts";
 import { infoOf, TestServer, url } from "../../support/test-server.ts";
 

@@ -3,7 +3,7 @@
 import { describe, expect, test } from "bun:test";
 import { SystemClock } from "../../../src/lib/clock.ts";
 import { Driver } from "../../../src/net/driver.ts";
-import type { GatewayOptions } from "../../../src/sessions/gateway/options.ts";
+import type { GatewayOptions } from "../../../src/sessions/gateway-common/options.ts";
 import { ALL_CLEAR } from "../../net/fake-core.ts";
 import { infoOf, readable, SERVER_ID, TestServer, url } from "../../support/test-server.ts";
 

@@ -1,8 +1,8 @@
 // The known remote clusters, and when each is dialed: gateway.md §5.
 
 import { describe, expect, test } from "bun:test";
-import type { GatewayOptions } from "../../../src/sessions/gateway/options.ts";
-import { parseGatewayUrl, urlKey } from "../../../src/sessions/gateway/options.ts";
+import type { GatewayOptions } from "../../../src/sessions/gateway-common/options.ts";
+import { parseGatewayUrl, urlKey } from "../../../src/sessions/gateway-common/options.ts";
 import { infoOf, readable, TestServer, url } from "../../support/test-server.ts";
 
 /** A server with one configured remote with these hosts, which it has started to dial. */

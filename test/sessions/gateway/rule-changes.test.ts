@@ -7,7 +7,7 @@ import { DEFAULT_BUDGET, UNTRUSTED_BUDGET } from "../../../src/border/budgets/re
 import type { GatewayRuleOptions } from "../../../src/border/rules.ts";
 import { bytesOf } from "../../../src/lib/bytes.ts";
 import { collides } from "../../../src/protocol/subject/match.ts";
-import type { GatewayOptions } from "../../../src/sessions/gateway/options.ts";
+import type { GatewayOptions } from "../../../src/sessions/gateway-common/options.ts";
 import { complete, readable, start, TestServer, url } from "../../support/test-server.ts";
 
 interface Lists {

@@ -1,7 +1,7 @@
 // What one region says about another decides neither where we dial nor who gets a login.
 
 import { describe, expect, test } from "bun:test";
-import { type GatewayOptions, urlKey } from "../../../src/sessions/gateway/options.ts";
+import { type GatewayOptions, urlKey } from "../../../src/sessions/gateway-common/options.ts";
 import { infoOf, readable, TestServer, url } from "../../support/test-server.ts";
 
 type Options = Partial<GatewayOptions>;
