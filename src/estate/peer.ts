@@ -17,7 +17,8 @@ import type { DialedSession } from "../tunnel/dialed-session.ts";
 import { TUNNEL_FIELD } from "../tunnel/greeting.ts";
 import { lineOf } from "../tunnel/known-fields.ts";
 import { REQUEST_FIELD } from "../tunnel/requests.ts";
-import { ENCODED_BYTES_MAX, type Result } from "./encoding.ts";
+import type { Tunnel } from "../tunnel/tunnel.ts";
+import { type Asked, ENCODED_BYTES_MAX } from "./encoding.ts";
 
 /** A socket is closed after this time without a request. */
 const IDLE_MILLIS: Millis = 90_000;
@@ -49,6 +50,7 @@ export class EstatePeer {
 
   /** `flush` must send what was written to sockets. */
   constructor(
+    private readonly tunnel: Tunnel,
     readonly destination: Destination,
     public url: ServerUrl,
     private readonly flush: () => void,
@@ -63,7 +65,7 @@ export class EstatePeer {
   }
 
   get #now(): Millis {
-    return this.destination.tunnel.host.now();
+    return this.tunnel.host.now();
   }
 
   /** Resolves within `withinMillis`, and never rejects. `request` gets the id of the tunnel that is asked. A
@@ -80,7 +82,7 @@ export class EstatePeer {
       this.#open.delete(id);
       resolve(reply);
     };
-    const cancelTimer = after(this.destination.tunnel.host.world.clock, withinMillis, () => {
+    const cancelTimer = after(this.tunnel.host.world.clock, withinMillis, () => {
       end({ failure: `it does not answer within ${Math.round(withinMillis / 1_000)} s`, isSilent: true });
       // A socket that has lost its path would stay silent long after the peer is back.
       if (this.#session !== null && this.#session.lastActivity < askedAt) this.#redial();
@@ -127,7 +129,7 @@ export class EstatePeer {
   /** null if we have no password for this address: ours is a hash, or the region has another one. */
   get #connectLine(): string | null {
     const { destination, url } = this;
-    const { options, home, cluster } = destination.tunnel;
+    const { options, home, cluster } = this.tunnel;
     // Any region can announce an address of another one, so the login of a URL is lent only within our own.
     const withLogin = [url, ...destination.urls].find(({ user }) => user !== null) ?? url;
     if (withLogin !== url && destination !== home) return null;
@@ -150,7 +152,7 @@ export class EstatePeer {
     this.#dial = this.#kept = null;
     this.tunnelId = peerTunnel?.id ?? "";
     // A tunnel on a host of its own greets with the name of a nats-server behind it.
-    const isOwnHost = peerTunnel !== null && this.destination.tunnel.options.hop === null;
+    const isOwnHost = peerTunnel !== null && this.tunnel.options.hop === null;
     if (peerTunnel === null || this.name === "")
       this.name = printableName(isOwnHost ? peerTunnel.name : serverName || serverId);
     this.aliveAt = this.#now;

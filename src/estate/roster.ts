@@ -81,7 +81,7 @@ export class Roster {
     for (const url of destination.urls) {
       const known = peers.filter(({ address }) => address === urlKey(url));
       for (const peer of known) peer.url = url;
-      if (known.length === 0) peers.push(new EstatePeer(destination, url, this.flush));
+      if (known.length === 0) peers.push(new EstatePeer(this.tunnel, destination, url, this.flush));
     }
     return peers;
   }
@@ -155,7 +155,7 @@ export class Roster {
     for (let before = unseen(); before > 0; before = unseen()) {
       const length = Math.min(SHARED_DIALS * members().length, SHARED_DIALS_MAX);
       const dials = Array.from({ length }, (_, at) => {
-        return new EstatePeer(destination, announced[at % announced.length]!, this.flush);
+        return new EstatePeer(this.tunnel, destination, announced[at % announced.length]!, this.flush);
       });
       const known = new Set(members().flatMap((member) => ("failure" in member ? [] : member.name)));
       this.#searchedAt.set(destination, now + SEARCH_MILLIS);
@@ -179,7 +179,7 @@ export class Roster {
       if (url === null || ageMs >= FORGET_MILLIS) continue;
       const known = peers.find((each) => each.address === urlKey(url));
       if (known === undefined && peers.length >= REGION_URL_MAX) continue;
-      const peer = known ?? new EstatePeer(destination, url, this.flush);
+      const peer = known ?? new EstatePeer(this.tunnel, destination, url, this.flush);
       if (known === undefined) peers.push(peer);
       peer.name ||= name;
       peer.aliveAt = Math.max(peer.aliveAt, now - ageMs);

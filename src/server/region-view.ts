@@ -3,9 +3,9 @@
 
 import { regionOf } from "../lib/region-name.ts";
 import type { Report } from "../protocol/report.ts";
-import { type GatewayOptions, optionsOf } from "../sessions/gateway-common/options.ts";
 import type { GatewayOutbound } from "../sessions/gateway/outbound.ts";
 import type { GatewayRemote } from "../sessions/gateway/remotes.ts";
+import { type GatewayOptions, optionsOf } from "../sessions/gateway-common/options.ts";
 import type { Destination } from "../tunnel/destination.ts";
 import type { LinkOptions } from "../wan/flows/options.ts";
 import type { RegionState } from "./gateways/region-states.ts";

@@ -6,10 +6,10 @@ import { printableName } from "../lib/printable.ts";
 import type { Hop } from "../monitoring-api/shapes/delivery.ts";
 import { aliveAt } from "../sessions/common/keepalive.ts";
 import type { TunnelConnection } from "../tunnel/connection.ts";
-import type { LastFailover } from "../tunnel/destination.ts";
-import type { DialedSession } from "../tunnel/dialed-session.ts";
+import type { LastFailover, Suspect } from "../tunnel/destination.ts";
 import { type RoundTrips, SILENT_MILLIS, WINDOW_MILLIS } from "../tunnel/round-trips.ts";
-import { isBehindProxy, type Suspect, suspectOf } from "../tunnel/suspect.ts";
+import { isBehindProxy, suspectOf } from "../tunnel/suspect.ts";
+import type { Tunnel } from "../tunnel/tunnel.ts";
 import { fillerText } from "../wan/flows/filler.ts";
 import { LATE_MILLIS } from "../wan/flows/overdue.ts";
 import { type DeliveryFault, faultOfDial, isHeardFrom, isRefusal } from "./outage-faults.ts";
@@ -23,25 +23,29 @@ const HEAVY_LOSS_SHARE = 0.08;
 const RATE_SHARE = 0.7;
 
 /** In the order of the checks, a cause comes before its effects. Returns null if messages arrive in time. */
-export function faultOfConnection(session: DialedSession, now: Millis): DeliveryFault | null {
+export function faultOfConnection(
+  tunnel: Tunnel,
+  connection: TunnelConnection,
+  now: Millis,
+): DeliveryFault | null {
   for (const check of [thawed, localSilence, farSilence, localDelay, farDelay, queueDelay]) {
-    const fault = check(session, now);
+    const fault = check(connection, now, tunnel);
     if (fault !== null) return fault;
   }
   return null;
 }
 
 /** A tunnel that is short of processor time reads late, so its peers only seem to be slow or silent. */
-function ownOverload({ connection }: DialedSession, millis: Millis, now: Millis): DeliveryFault | null {
-  if (now - connection!.tunnel.load.overloadedAt >= WINDOW_MILLIS) return null;
+function ownOverload({ tunnel }: TunnelConnection, millis: Millis, now: Millis): DeliveryFault | null {
+  if (now - tunnel.load.overloadedAt >= WINDOW_MILLIS) return null;
   const reason = `this tunnel lacks processor time, and delays messages by ${secondsText(millis)}`;
   return { state: "late", hop: "local tunnel", kind: "tunnel overloaded", reason };
 }
 
 /** It still reads each socket now and then, so it explains no long silence. */
-function overloadedInSilence(session: DialedSession, since: Millis, now: Millis): DeliveryFault | null {
-  const isExplained = session.connection!.tunnel.load.overloadedAt > since && now - since < 2 * SILENT_MILLIS;
-  return isExplained ? ownOverload(session, now - since, now) : null;
+function overloadedInSilence(connection: TunnelConnection, since: Millis, now: Millis): DeliveryFault | null {
+  const isExplained = connection.tunnel.load.overloadedAt > since && now - since < 2 * SILENT_MILLIS;
+  return isExplained ? ownOverload(connection, now - since, now) : null;
 }
 
 export function secondsText(millis: Millis): string {
@@ -49,8 +53,8 @@ export function secondsText(millis: Millis): string {
 }
 
 /** Just after a freeze, each peer seems to have been silent. */
-function thawed({ connection }: DialedSession, now: Millis): DeliveryFault | null {
-  const { freeze } = connection!.tunnel.load;
+function thawed({ tunnel }: TunnelConnection, now: Millis): DeliveryFault | null {
+  const { freeze } = tunnel.load;
   return freeze !== null && now - freeze.endedAt < SILENT_MILLIS ? freezeFault(freeze) : null;
 }
 
@@ -85,14 +89,14 @@ export function localRoundTrips(connection: TunnelConnection): RoundTrips {
   return witnessOf(connection).relay!.toDialer.roundTrips;
 }
 
-function localSilence(session: DialedSession, now: Millis): DeliveryFault | null {
-  const { accepted, relay } = witnessOf(session.connection!);
+function localSilence(connection: TunnelConnection, now: Millis): DeliveryFault | null {
+  const { accepted, relay } = witnessOf(connection);
   const since = Math.max(relay!.toDialer.owedSince, aliveAt(accepted, now));
   if (now - since < SILENT_MILLIS) return null;
   const about = serverNameOf(accepted);
   const reason = `the nats-server ${about} has not answered its tunnel for ${secondsText(now - since)}`;
   const fault = { state: "stopped", hop: "local server", kind: "server not responding" } as const;
-  return overloadedInSilence(session, since, now) ?? { ...fault, about, reason, since };
+  return overloadedInSilence(connection, since, now) ?? { ...fault, about, reason, since };
 }
 
 /** Returns how long round trips take if that is too long; otherwise 0. */
@@ -102,41 +106,41 @@ function lateMillis(trips: RoundTrips, now: Millis, limitMillis = LATE_MILLIS): 
   return repeated >= limitMillis ? repeated : 0;
 }
 
-function localDelay(session: DialedSession, now: Millis): DeliveryFault | null {
-  const { region, accepted, queueWatch } = session.connection!;
-  const millis = lateMillis(localRoundTrips(session.connection!), now);
+function localDelay(connection: TunnelConnection, now: Millis): DeliveryFault | null {
+  const { region, accepted, queueWatch } = connection;
+  const millis = lateMillis(localRoundTrips(connection), now);
   if (millis === 0) return null;
   const server = serverNameOf(accepted);
   if (now - queueWatch.fullAt < WINDOW_MILLIS) {
     const effect = `so the messages of all accounts wait for ${secondsText(millis)} in ${server}`;
-    const reason = `the link to ${region} has filled max_backlog, ${effect}${fillerText([session.egress.queue!])}`;
+    const reason = `the link to ${region} has filled max_backlog, ${effect}${fillerText([connection.dialed!.egress.queue!])}`;
     return { state: "late", hop: "local tunnel", kind: "backlog full", about: region, reason };
   }
   const reason = `the nats-server ${server} takes ${secondsText(millis)} to answer its tunnel`;
   const fault = { state: "late", hop: "local server", kind: "server overloaded" } as const;
-  return ownOverload(session, millis, now) ?? { ...fault, about: server, reason };
+  return ownOverload(connection, millis, now) ?? { ...fault, about: server, reason };
 }
 
 // ---- the way to the far server ----
 
 /** A heartbeat that waits while bytes are still acknowledged is late, not lost. */
-function farSilence(session: DialedSession, now: Millis): DeliveryFault | null {
-  const { region, relay, destination } = session.connection!;
-  const { heldSince, troubledSince, dialFailure, resumedAt, slowAt } = session.failover!;
+function farSilence(connection: TunnelConnection, now: Millis, tunnel: Tunnel): DeliveryFault | null {
+  const { region, relay, destination } = connection;
+  const { heldSince, troubledSince, dialFailure, resumedAt, slowAt } = connection.failover!;
   const { owedSince } = relay!.toAcceptor;
   const since = heldSince === NEVER ? owedSince : Math.min(owedSince, troubledSince);
-  const isStuck = session.progress.tcp?.isStuck === true;
+  const isStuck = connection.dialed!.progress.tcp?.isStuck === true;
   if (now - since < SILENT_MILLIS || !(heldSince !== NEVER || resumedAt > owedSince || isStuck)) return null;
-  const suspect = suspectOf(session);
-  if (!isStuck && !session.failover!.isServerAtFault) {
+  const suspect = suspectOf(connection);
+  if (!isStuck && !connection.failover!.isServerAtFault) {
     const effect = `its server has not answered for ${secondsText(now - since)}`;
-    if (now - slowAt.tunnel < SILENT_MILLIS) return farOverload(session, "tunnel", effect);
-    const overload = overloadedInSilence(session, since, now);
+    if (now - slowAt.tunnel < SILENT_MILLIS) return farOverload(connection, "tunnel", effect);
+    const overload = overloadedInSilence(connection, since, now);
     if (overload !== null) return overload;
   }
   if (suspect !== "far server" && dialFailure !== null && isRefusal(dialFailure))
-    return { ...faultOfDial(destination, dialFailure, suspect), since };
-  const server = serverNameOf(session);
+    return { ...faultOfDial(tunnel, destination, dialFailure, suspect), since };
+  const server = serverNameOf(connection.dialed!);
   const stopped = { state: "stopped", since, about: region } as const;
   const fact = `no message has reached ${region} for ${secondsText(now - since)}`;
   if (suspect === "far server") {
@@ -147,19 +151,25 @@ function farSilence(session: DialedSession, now: Millis): DeliveryFault | null {
     const reason = `${fact}: the host of ${server} acknowledges packets, but its tunnel does not answer`;
     return { ...stopped, hop: suspect, kind: "tunnel not responding", about: server, reason };
   }
-  return { ...stopped, hop: "WAN", kind: "no progress", reason: `${fact}: ${symptomOf(session, suspect)}` };
+  return {
+    ...stopped,
+    hop: "WAN",
+    kind: "no progress",
+    reason: `${fact}: ${symptomOf(tunnel, connection, suspect)}`,
+  };
 }
 
-function symptomOf({ failover, progress, connection }: DialedSession, suspect: Suspect): string {
-  const isHandshakeLost = SILENT_HANDSHAKE.test(failover!.dialFailure?.why ?? "") && progress.tcp?.isStuck;
+function symptomOf(tunnel: Tunnel, { failover, dialed, region }: TunnelConnection, suspect: Suspect): string {
+  const isHandshakeLost =
+    SILENT_HANDSHAKE.test(failover!.dialFailure?.why ?? "") && dialed!.progress.tcp?.isStuck;
   if (suspect === "mtu" || isHandshakeLost) return "small packets pass, but large ones do not";
-  if (!isHeardFrom(connection!.destination)) return "the network passes nothing";
+  if (!isHeardFrom(tunnel, region)) return "the network passes nothing";
   return "its own connections work, so a firewall may have closed its gateway port";
 }
 
-function farDelay(session: DialedSession, now: Millis): DeliveryFault | null {
-  const { region, relay } = session.connection!;
-  const { retransmitted = 0, rttMillis = 0, isStuck = false } = session.progress.tcp ?? {};
+function farDelay(connection: TunnelConnection, now: Millis): DeliveryFault | null {
+  const { region, relay } = connection;
+  const { retransmitted = 0, rttMillis = 0, isStuck = false } = connection.dialed!.progress.tcp ?? {};
   // A longer delay causes retransmissions too. Loss delays few heartbeats by as much as some messages.
   const isLossy = retransmitted >= HEAVY_LOSS_SHARE && rttMillis < LATE_MILLIS / 2;
   const millis = lateMillis(relay!.toAcceptor.roundTrips, now, isLossy ? LATE_MILLIS / 2 : LATE_MILLIS);
@@ -168,52 +178,52 @@ function farDelay(session: DialedSession, now: Millis): DeliveryFault | null {
   const reason = `${effect}, so requests time out`;
   const ofNetwork = { state: "late", hop: "WAN", kind: "slow round trip", about: region, reason } as const;
   if (rttMillis >= millis / 3) return ofNetwork;
-  const cause = causeOfDelay(session, effect, isLossy, now) ?? ownOverload(session, millis, now);
+  const cause = causeOfDelay(connection, effect, isLossy, now) ?? ownOverload(connection, millis, now);
   // A nats-server without a tunnel sends no notice, but its kernel answers in time.
-  const isServer = session.peerTunnel === null && !isStuck && !isBehindProxy(session);
-  return cause ?? (isServer ? farOverload(session, "server", effect) : ofNetwork);
+  const isServer = connection.dialed!.peerTunnel === null && !isStuck && !isBehindProxy(connection);
+  return cause ?? (isServer ? farOverload(connection, "server", effect) : ofNetwork);
 }
 
-function queueDelay(session: DialedSession, now: Millis): DeliveryFault | null {
-  const { region, queueWatch } = session.connection!;
+function queueDelay(connection: TunnelConnection, now: Millis): DeliveryFault | null {
+  const { region, queueWatch } = connection;
   const { overdue } = queueWatch;
-  const queue = session.egress.queue!;
+  const queue = connection.dialed!.egress.queue!;
   const { since: lossSince, messages } = queue.drops.lossPeriod;
   if (overdue === null && lossSince === null) return null;
   const effect =
     overdue === null || lossSince !== null
       ? `${messages} messages for ${region} were dropped${fillerText([queue])}`
       : `in account ${printableName(overdue.account)}, ${overdue.flow} wait for ${secondsText(overdue.waitedMillis)}`;
-  const isLossy = (session.progress.tcp?.retransmitted ?? 0) >= HEAVY_LOSS_SHARE;
+  const isLossy = (connection.dialed!.progress.tcp?.retransmitted ?? 0) >= HEAVY_LOSS_SHARE;
   const reason = `the link to ${region} is slower than messages come: ${effect}`;
-  const cause = causeOfDelay(session, effect, isLossy, now) ?? tooSlow(region, "WAN", reason);
+  const cause = causeOfDelay(connection, effect, isLossy, now) ?? tooSlow(region, "WAN", reason);
   return { ...cause, since: lossSince ?? overdue!.since };
 }
 
 /** Returns the cause of a delay between the tunnel and the far server, if there is evidence of one. */
 function causeOfDelay(
-  session: DialedSession,
+  connection: TunnelConnection,
   effect: string,
   isLossy: boolean,
   now: Millis,
 ): DeliveryFault | null {
-  const { region } = session.connection!;
-  const { bytesPerSecond = 0, retransmitted = 0 } = session.progress.tcp ?? {};
-  const { rateMax } = session.egress.queue!;
+  const { region } = connection;
+  const { bytesPerSecond = 0, retransmitted = 0 } = connection.dialed!.progress.tcp ?? {};
+  const { rateMax } = connection.dialed!.egress.queue!;
   if (rateMax > 0 && bytesPerSecond >= RATE_SHARE * rateMax) {
     const limit = `link.max_rate limits the link to ${region} to ${Math.round(rateMax / 1_000)} kB/s`;
     return tooSlow(region, "local tunnel", `${limit}: ${effect}`);
   }
-  const { slowAt } = session.failover!;
+  const { slowAt } = connection.failover!;
   const part = slowAt.tunnel > slowAt.server ? "tunnel" : "server";
-  if (now - slowAt[part] < WINDOW_MILLIS) return farOverload(session, part, effect);
+  if (now - slowAt[part] < WINDOW_MILLIS) return farOverload(connection, part, effect);
   if (!isLossy) return null;
   const reason = `the link to ${region} loses ${Math.round(100 * retransmitted)} % of its packets: ${effect}`;
   return { state: "late", hop: "WAN", kind: "heavy packet loss", about: region, reason };
 }
 
-function farOverload(session: DialedSession, part: "tunnel" | "server", effect: string): DeliveryFault {
-  const about = serverNameOf(session);
+function farOverload(connection: TunnelConnection, part: "tunnel" | "server", effect: string): DeliveryFault {
+  const about = serverNameOf(connection.dialed!);
   const cause =
     part === "server"
       ? `the nats-server ${about} reads slowly`

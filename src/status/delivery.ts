@@ -4,9 +4,9 @@
 import { type Millis, NEVER } from "../lib/clock.ts";
 import type { Delivery } from "../monitoring-api/shapes/delivery.ts";
 import type { TunnelCore } from "../server/tunnel-core.ts";
+import type { TunnelConnection } from "../tunnel/connection.ts";
 import type { Destination } from "../tunnel/destination.ts";
-import type { DialedSession } from "../tunnel/dialed-session.ts";
-import { socketsTo } from "../tunnel/outages.ts";
+import type { Tunnel } from "../tunnel/tunnel.ts";
 import { faultOfConnection, localRoundTrips } from "./delivery-faults.ts";
 import { type DeliveryFault, faultWithoutConnection } from "./outage-faults.ts";
 import { serverNameOf } from "./tunnel-status.ts";
@@ -24,31 +24,39 @@ export function deliveriesOf(core: TunnelCore): Delivery[] {
 }
 
 export function judgementsOf(core: TunnelCore): Judgement[] {
-  const regions = [...core.tunnel.regions.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+  const { tunnel } = core;
+  const regions = [...tunnel.regions.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   return regions.flatMap((region) => {
-    const sockets = socketsTo(region, true);
-    return sockets.length > 0
-      ? sockets.map((each) => judged(each, core.now()))
-      : judgedLack(region, core.now());
+    const connections = [...tunnel.connections].filter(
+      (each) => each.destination === region && isInUse(each),
+    );
+    return connections.length > 0
+      ? connections.map((each) => judged(tunnel, each, core.now()))
+      : judgedLack(tunnel, region, core.now());
   });
 }
 
-function judgedLack(region: Destination, now: Millis): Judgement[] {
-  const fault = faultWithoutConnection(region);
+/** Whether the connection is open, and its login is accepted or is being repeated at its next peer. */
+function isInUse({ ready, dialed, failover }: TunnelConnection): boolean {
+  return ready && dialed!.closing === null && (dialed!.confirmed || failover?.state === "Joining");
+}
+
+function judgedLack(tunnel: Tunnel, region: Destination, now: Millis): Judgement[] {
+  const fault = faultWithoutConnection(tunnel, region);
   if (fault === null) return [];
   const arrival = figure("last_arrival_ms", now - (region.lastArrivalAt ?? NEVER));
   return [{ delivery: { to: region.name, state: fault.state, hop: fault.hop, ...arrival }, fault }];
 }
 
-function judged(session: DialedSession, now: Millis): Judgement {
-  const { region, relay, destination } = session.connection!;
-  const fault = faultOfConnection(session, now);
+function judged(tunnel: Tunnel, connection: TunnelConnection, now: Millis): Judgement {
+  const { region, relay, destination } = connection;
+  const fault = faultOfConnection(tunnel, connection, now);
   const { answeredAt } = relay!.toAcceptor.roundTrips;
   const delivery: Delivery = {
     to: region,
-    to_server: serverNameOf(session),
+    to_server: serverNameOf(connection.dialed!),
     ...(fault === null ? { state: "in time" } : { state: fault.state, hop: fault.hop }),
-    ...(fault?.state === "stopped" ? {} : delaysOf(session, fault, now)),
+    ...(fault?.state === "stopped" ? {} : delaysOf(connection, fault, now)),
     ...figure("last_arrival_ms", now - (answeredAt ?? destination.lastArrivalAt ?? NEVER)),
   };
   return { delivery, fault };
@@ -56,8 +64,8 @@ function judged(session: DialedSession, now: Millis): Judgement {
 
 /** A heartbeat overtakes the queue, so a message takes the time of both. The PONG of our own server waits
  *  behind the messages that it has for us. */
-function delaysOf(session: DialedSession, fault: DeliveryFault | null, now: Millis) {
-  const trips = [session.connection!.relay!.toAcceptor.roundTrips, localRoundTrips(session.connection!)];
+function delaysOf(connection: TunnelConnection, fault: DeliveryFault | null, now: Millis) {
+  const trips = [connection.relay!.toAcceptor.roundTrips, localRoundTrips(connection)];
   const [far, local] = trips.map((each) => {
     const lastMillis = each.lastMillis === NEVER ? Number.NaN : each.lastMillis;
     if (fault === null) return lastMillis;
@@ -65,7 +73,7 @@ function delaysOf(session: DialedSession, fault: DeliveryFault | null, now: Mill
   }) as [Millis, Millis];
   // What the far end adds to a round trip, it adds on the way there.
   const backMillis = (fault?.hop.startsWith("far") ? trips[0]!.shortestMillis : far) / 2;
-  const queueMillis = Math.max(0, session.egress.queue!.ageMillis());
+  const queueMillis = Math.max(0, connection.dialed!.egress.queue!.ageMillis());
   return {
     ...figure("delay_ms", (local || 0) + queueMillis + far - backMillis),
     ...figure("rtt_ms", (local || 0) + far),

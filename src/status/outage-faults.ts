@@ -5,10 +5,9 @@ import { NEVER_TRIED } from "../monitoring-api/links.ts";
 import type { Hop } from "../monitoring-api/shapes/delivery.ts";
 import type { Problem } from "../monitoring-api/shapes/servers.ts";
 import { REFUSED_CERTIFICATE } from "../sessions/common/close.ts";
-import type { Destination } from "../tunnel/destination.ts";
+import type { Destination, Suspect } from "../tunnel/destination.ts";
 import { outageAt, type RemoteOutage, UNUSED } from "../tunnel/outages.ts";
 import { SILENT_MILLIS } from "../tunnel/round-trips.ts";
-import type { Suspect } from "../tunnel/suspect.ts";
 import type { Tunnel } from "../tunnel/tunnel.ts";
 import { outageText, SILENT_HANDSHAKE } from "./remote-state.ts";
 
@@ -32,19 +31,18 @@ export function isRefusal({ reason, why }: Failure): boolean {
 }
 
 /** Returns null for a tunnel on a host of its own that is merely idle. */
-export function faultWithoutConnection(region: Destination): DeliveryFault | null {
-  const { tunnel } = region;
+export function faultWithoutConnection(tunnel: Tunnel, region: Destination): DeliveryFault | null {
   const outage = outageAt(region);
   const ofCluster = faultOfCluster(tunnel);
   if (ofCluster !== null && (tunnel.visits !== null || outage === null)) return ofCluster;
-  if (outage === null && tunnel.visits === null && !isRedialing(region)) return null;
-  const fault = faultOfDial(region, outage ?? UNUSED, region.suspect);
+  if (outage === null && tunnel.visits === null && !isRedialing(tunnel, region)) return null;
+  const fault = faultOfDial(tunnel, region, outage ?? UNUSED, region.suspect);
   return outage?.since == null ? fault : { ...fault, since: outage.since };
 }
 
 /** Whether a nats-server whose connection has failed is still trying this tunnel, or is about to. */
-function isRedialing(region: Destination): boolean {
-  const { tunnel, suspect, lastCloseAt } = region;
+function isRedialing(tunnel: Tunnel, region: Destination): boolean {
+  const { suspect, lastCloseAt } = region;
   const isDialing = tunnel.connections.values().some(({ destination }) => destination === region);
   return suspect !== null && (isDialing || tunnel.host.now() - lastCloseAt < SILENT_MILLIS);
 }
@@ -65,7 +63,12 @@ export function faultOfCluster({ cluster, connections, host, load }: Tunnel): De
 }
 
 /** `suspect`: the cause of the silence of the last connection; null if it was not silent. */
-export function faultOfDial(region: Destination, failure: Failure, suspect: Suspect | null): DeliveryFault {
+export function faultOfDial(
+  tunnel: Tunnel,
+  region: Destination,
+  failure: Failure,
+  suspect: Suspect | null,
+): DeliveryFault {
   const { name: about } = region;
   const fault = { state: "stopped", kind: "region down", about, code: failure.reason } as const;
   const silentHop = suspect === "network" || suspect === "mtu" ? "WAN" : suspect;
@@ -73,7 +76,7 @@ export function faultOfDial(region: Destination, failure: Failure, suspect: Susp
     const reason = `not connected to ${about}: the last connection has failed, and there is no new one yet`;
     return { ...fault, hop: silentHop, code: "Stale Connection", reason };
   }
-  if (failure.reason === "Dial Failed" && isHeardFrom(region) && silentHop === "WAN") {
+  if (failure.reason === "Dial Failed" && isHeardFrom(tunnel, about) && silentHop === "WAN") {
     const cause = `${about} connects to this tunnel, but its own gateway port cannot be reached`;
     return { ...fault, hop: "WAN", reason: `${cause}: ${failure.why}` };
   }
@@ -81,10 +84,10 @@ export function faultOfDial(region: Destination, failure: Failure, suspect: Susp
 }
 
 /** Whether a connection from the region works. One from a tunnel brings a heartbeat at least every 5 s. */
-export function isHeardFrom({ name, tunnel }: Destination): boolean {
+export function isHeardFrom(tunnel: Tunnel, region: string): boolean {
   const since = tunnel.host.now() - SILENT_MILLIS;
   return tunnel
-    .connectionsOf(name, "inbound")
+    .connectionsOf(region, "inbound")
     .some(
       ({ accepted }) =>
         accepted.lastActivity > since && accepted.disconnectedAt === NEVER && !accepted.isOverdue,

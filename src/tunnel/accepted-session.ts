@@ -12,7 +12,7 @@ import { Op } from "../protocol/op.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
 import { Kind } from "../sessions/common/kind.ts";
 import type { Connection } from "../sessions/common/session.ts";
-import { type GatewayLogin, ownerOf } from "../sessions/gateway-common/admission.ts";
+import { ownerOf } from "../sessions/gateway-common/admission.ts";
 import { offersResumable, optionsOf } from "../sessions/gateway-common/options.ts";
 import {
   type ActionOf,
@@ -21,20 +21,28 @@ import {
   type HandshakeTable,
 } from "../sessions/inter-server/handshake.ts";
 import { carriedBy } from "../wan/resumable/line-owners.ts";
-import { refusalAt } from "./admission.ts";
-import type { TunnelConnection } from "./connection.ts";
+import { refusalAt, type TunnelLogin } from "./admission.ts";
 import { copyMessage } from "./copy.ts";
-import type { DialedSession } from "./dialed-session.ts";
-import { greetingField, NOTICE_FIELD, type Purpose, readNotice, readPurpose } from "./greeting.ts";
+import { greetingField, NOTICE_FIELD, readNotice, readPurpose } from "./greeting.ts";
 import { lineOf, READERS } from "./known-fields.ts";
-import { redialAnnounced } from "./redial.ts";
-import { TunnelSession } from "./session.ts";
-import type { Sightings } from "./sightings.ts";
+import type { AcceptedOwner } from "./owners.ts";
+import { type SocketContext, TunnelSession } from "./session.ts";
+
+export interface AcceptedContext extends SocketContext {
+  readonly regions: ReadonlyMap<string, unknown>;
+  /** Serves the sockets of tunnels that ask about our state. */
+  readonly requests: {
+    opened(session: AcceptedSession): void;
+    heard(session: AcceptedSession, info: Fields): void;
+    closed(session: AcceptedSession): void;
+  };
+  redialAnnounced(login: TunnelLogin, now: Millis): void;
+}
 
 export class AcceptedSession extends TunnelSession {
   readonly kind = Kind.GatewayInbound;
-  /** The accepted login with the fields of its CONNECT; null before the login. */
-  login: (GatewayLogin & { readonly fields: Fields; readonly purpose: Purpose | null }) | null = null;
+  /** null until a login is accepted. */
+  login: TunnelLogin | null = null;
   /** Reserves the region's memory for a large message; null on the cluster's side. */
   arriving: UnfinishedMessage | null = null;
   /** The peer of the resumable link has owed an acknowledgement for seconds. */
@@ -45,21 +53,17 @@ export class AcceptedSession extends TunnelSession {
 
   constructor(
     socket: Connection,
-    readonly connection: TunnelConnection,
+    readonly tunnel: AcceptedContext,
+    readonly connection: AcceptedOwner,
   ) {
-    const { tunnel, direction } = connection;
-    super(socket, tunnel.options, tunnel.host, direction === "outbound" ? "cluster" : "wan");
+    super(socket, tunnel, connection.direction === "outbound" ? "cluster" : "wan");
     this.reader.lineMax = UNKNOWN_LINE_BYTES;
     this.reader.keepsMessage = (bytes) => this.#keeps(bytes);
     this.source.isTunneled = true;
   }
 
-  get opposite(): DialedSession | null {
+  get opposite(): TunnelSession | null {
     return this.connection.dialed;
-  }
-
-  protected get unknown(): Sightings {
-    return this.connection.tunnel.unknown;
   }
 
   /** This socket may buffer up to its full `pendingMax`, so that interest can wait here while the resumable
@@ -132,7 +136,7 @@ export class AcceptedSession extends TunnelSession {
 
   protected onClosing(): void {
     this.arriving?.end();
-    this.connection.tunnel.requests.closed(this);
+    this.tunnel.requests.closed(this);
     this.connection.closing(this);
   }
 
@@ -186,7 +190,7 @@ class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, Accepte
 
   startTimer(now: Millis): void {
     this.#isGreeted = true;
-    this.deadline = now + this.session.connection.tunnel.options.authTimeoutMillis;
+    this.deadline = now + this.session.tunnel.options.authTimeoutMillis;
   }
 
   checkLogin(now: Millis): void {
@@ -196,10 +200,10 @@ class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, Accepte
 
   #authorize(fields: Fields, now: Millis): void {
     const { session } = this;
-    const { connection, transport, core } = session;
+    const { tunnel, connection, transport, core } = session;
     const purpose = session.side === "wan" ? readPurpose(fields) : null;
     const login = { asked: connect(fields, true), certificate: transport.certificate, fields, purpose };
-    const refusal = refusalAt(connection, login, core.logins.passwords.checkForGateway(session));
+    const refusal = refusalAt(tunnel, connection, login, core.logins.passwords.checkForGateway(session));
     if (refusal === "waits") return session.waitFor((later) => this.#authorize(fields, later));
     if (refusal !== null) return connection.refuse(refusal, login.asked.gateway, now);
     session.login = login;
@@ -210,7 +214,7 @@ class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, Accepte
   admit(now: Millis): void {
     const { session } = this;
     const { connection, login, side } = session;
-    const isOffered = side === "wan" && offersResumable(connection.tunnel.options.resumable);
+    const isOffered = side === "wan" && offersResumable(session.tunnel.options.resumable);
     session.logUnknown("CONNECT", login!.fields);
     connection.admitted();
     if (isOffered && login!.asked.resumableVersion > 0) this.#requestResumable();
@@ -220,10 +224,8 @@ class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, Accepte
   /** Answers a tunnel that resumes a link or announces a redial. */
   answer(now: Millis): void {
     const { session } = this;
-    const { tunnel } = session.connection;
     const isNotice = session.login!.purpose === "redial";
-    if (isNotice && tunnel.visits === null)
-      redialAnnounced(tunnel, session.login!.fields, session.login!.asked, now);
+    if (isNotice) session.tunnel.redialAnnounced(session.login!, now);
     this.#greetAlone();
     this.startTimer(now);
     if (isNotice) session.close("Client Closed");
@@ -233,7 +235,7 @@ class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, Accepte
   /** A tunnel that needs no nats-server may send its CONNECT without waiting for our INFO. */
   #greetAlone(): void {
     const { connection, egress } = this.session;
-    const { options } = connection.tunnel;
+    const { options } = this.session.tunnel;
     const info = lineOf("INFO", new Map([["gateway", options.identity.gateway]]), greetingField(options));
     connection.dropOpposite();
     if (!this.#isGreeted) egress.text(info);
@@ -244,13 +246,13 @@ class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, Accepte
     this.#greetAlone();
     this.deadline = NEVER;
     session.reader.messageFault = "verb-unknown";
-    session.connection.tunnel.requests.opened(session);
+    session.tunnel.requests.opened(session);
   }
 
   takeRequest(): void {
     const { session } = this;
     const fields = session.readDocument();
-    if (fields !== null) session.connection.tunnel.requests.heard(session, fields);
+    if (fields !== null) session.tunnel.requests.heard(session, fields);
   }
 
   #requestResumable(): void {
@@ -262,7 +264,7 @@ class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, Accepte
       side: "acceptor",
       owner: ownerOf(login),
       login: `gateway ${gateway}`,
-      options: () => optionsOf(connection.tunnel.options.resumable, gateway),
+      options: () => optionsOf(session.tunnel.options.resumable, gateway),
       admits: (links) => connection.relay?.budget.admitsLinks(links, core.now()) ?? false,
       mayBeAbandoned: login.purpose === "connect",
       carries: carriedBy(core),
@@ -271,10 +273,7 @@ class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, Accepte
   }
 
   passLogin(now: Millis): void {
-    const { session } = this;
-    const dialed = session.opposite!;
-    dialed.logIn(session.login!, now);
-    if (!dialed.isOpen) session.waitFor(() => {});
+    this.session.connection.passLogin(now);
   }
 
   identify(now: Millis): void {

@@ -1,6 +1,7 @@
 // Decides whether a peer may use a tunnel. The login is checked as at any gateway; in addition, the peer's
 // region must fit the port.
 
+import type { Fields } from "../protocol/documents.ts";
 import { isAddress } from "../sessions/dialing/tls-name.ts";
 import {
   type GatewayLogin,
@@ -10,6 +11,13 @@ import {
 } from "../sessions/gateway-common/admission.ts";
 import type { Purpose } from "./greeting.ts";
 import type { TunnelOptions } from "./options.ts";
+
+export interface TunnelLogin extends GatewayLogin {
+  /** The fields of its CONNECT. */
+  readonly fields: Fields;
+  /** null: the peer is no tunnel. */
+  readonly purpose: Purpose | null;
+}
 
 export interface TunnelRefusal extends GatewayRefusal {
   /** The login is right, but the region has no entry in `gateway.gateways`. */
@@ -21,13 +29,13 @@ interface Port {
   /** outbound: on the `tunnel_port` of `region`. inbound: on `listen`. */
   readonly direction: "outbound" | "inbound";
   readonly region: string;
-  readonly tunnel: { readonly options: TunnelOptions; readonly regions: ReadonlyMap<string, unknown> };
 }
 
 /** Returns why the peer may not connect; null if it may; "waits" while its password is being checked. */
 export function refusalAt(
-  { direction, region, tunnel: { options, regions } }: Port,
-  login: GatewayLogin & { readonly purpose: Purpose | null },
+  { options, regions }: { readonly options: TunnelOptions; readonly regions: ReadonlyMap<string, unknown> },
+  { direction, region }: Port,
+  login: TunnelLogin,
   matches: PasswordCheck,
 ): TunnelRefusal | "waits" | null {
   const { gateway } = login.asked;

@@ -10,22 +10,26 @@ import type { Fields } from "../protocol/documents.ts";
 import { REPORTS_FIELD } from "../protocol/report.ts";
 import { resumableField } from "../protocol/resumable-field.ts";
 import type { CloseReason, DialFailure } from "../sessions/common/close.ts";
-import type { Connection } from "../sessions/common/session.ts";
+import type { Address, Connection } from "../sessions/common/session.ts";
 import { offersResumable } from "../sessions/gateway-common/options.ts";
-import { AcceptedSession } from "./accepted-session.ts";
+import type { RegionBudgets } from "../sessions/gateway-common/region-budgets.ts";
+import { type AcceptedContext, AcceptedSession } from "./accepted-session.ts";
 import { addressesTowards } from "./addresses.ts";
 import type { TunnelRefusal } from "./admission.ts";
+import type { Departures } from "./departures.ts";
 import type { Destination } from "./destination.ts";
 import type { DialedSession } from "./dialed-session.ts";
+import { TunnelFailover } from "./failover.ts";
 import { FarEnd } from "./far-end.ts";
 import { greetingField } from "./greeting.ts";
 import { lineOf } from "./known-fields.ts";
+import type { OwnLoad } from "./own-load.ts";
+import type { AcceptedOwner, DialedOwner } from "./owners.ts";
 import type { Pings } from "./pings.ts";
 import { QueueWatch } from "./queue-watch.ts";
-import { Relay } from "./relay.ts";
+import { Relay, type RelayContext } from "./relay.ts";
 import type { TunnelSession } from "./session.ts";
 import { suspectOf } from "./suspect.ts";
-import type { Tunnel } from "./tunnel.ts";
 
 /** Delay before the other side is dialed. It gives a tunnel that resumes a link time to send its CONNECT, and
  *  a load balancer's health check time to disconnect. Neither should cause a connection to a nats-server. */
@@ -37,12 +41,28 @@ export const DIAL_DELAY_MILLIS: Millis = 20;
  *  backlog would arrive far behind their newer messages. */
 const DRAIN_MILLIS = { inbound: 60_000, outbound: 2_000 } as const;
 
-export class TunnelConnection {
+/** What a connection uses of its tunnel, besides what its accepted socket and its relay use. */
+interface ConnectionContext extends AcceptedContext, RelayContext {
+  readonly connections: ReadonlySet<TunnelConnection>;
+  readonly cluster: Destination;
+  readonly budgets: Pick<RegionBudgets, "of">;
+  readonly departures: Departures;
+  readonly load: OwnLoad;
+  hasDialed(from: Address, toPort: number): boolean;
+  reviewPort(destination: Destination): void;
+  identified(connection: TunnelConnection): void;
+  forget(session: TunnelSession): void;
+  ended(connection: TunnelConnection, now: Millis): void;
+}
+
+export class TunnelConnection implements AcceptedOwner, DialedOwner {
   readonly accepted: AcceptedSession;
   /** null until the other side has sent its INFO. */
   dialed: DialedSession | null = null;
   /** null until the dialer has logged in. */
   relay: Relay | null = null;
+  /** Set for an outbound connection, once the dialer has logged in. */
+  failover: TunnelFailover | null = null;
   /** Set for an inbound connection from another tunnel, once our nats-server has accepted it. */
   farEnd: FarEnd | null = null;
   readonly queueWatch = new QueueWatch();
@@ -59,14 +79,14 @@ export class TunnelConnection {
   #closedAt: Millis = NEVER;
 
   constructor(
-    readonly tunnel: Tunnel,
+    readonly tunnel: ConnectionContext,
     readonly direction: "outbound" | "inbound",
     readonly destination: Destination,
     socket: Connection,
     private readonly localPort: number,
   ) {
     this.region = direction === "outbound" ? destination.name : "";
-    this.accepted = new AcceptedSession(socket, this);
+    this.accepted = new AcceptedSession(socket, tunnel, this);
     this.#dialsAt = socket.now + DIAL_DELAY_MILLIS;
   }
 
@@ -82,7 +102,7 @@ export class TunnelConnection {
 
   get deadline(): Millis {
     if (this.#closedAt !== NEVER) return this.#closedAt + DRAIN_MILLIS[this.direction];
-    const ofParts = Math.min(this.dialed?.failover?.deadline ?? NEVER, this.farEnd?.deadline ?? NEVER);
+    const ofParts = Math.min(this.failover?.deadline ?? NEVER, this.farEnd?.deadline ?? NEVER);
     return Math.min(this.#dialsAt, this.#earlyPongAt, ofParts);
   }
 
@@ -123,7 +143,7 @@ export class TunnelConnection {
     if (this.#closedAt !== NEVER) return this.abort("Slow Consumer (Write Deadline)");
     if (now >= this.#dialsAt) this.#dial(now);
     if (now >= this.#earlyPongAt) this.#ownPings.answerEarly();
-    this.dialed?.failover?.tick(now);
+    this.failover?.tick(now);
     this.farEnd?.tick(now);
   }
 
@@ -193,6 +213,14 @@ export class TunnelConnection {
     this.wan!.region = this.region;
     this.relay = new Relay(this, accepted, this.dialed!, budget);
     if (direction === "inbound") accepted.arriving = new UnfinishedMessage(budget);
+    else this.failover = new TunnelFailover(this, this.dialed!, this.relay);
+  }
+
+  /** Passes the dialer's login on. Its further lines wait until the dialed socket takes them. */
+  passLogin(now: Millis): void {
+    const [accepted, dialed] = [this.accepted, this.dialed!];
+    dialed.logIn(accepted.login!, now);
+    if (!dialed.isOpen) accepted.waitFor(() => {});
   }
 
   /** The dialer has sent its first INFO. */
@@ -219,9 +247,9 @@ export class TunnelConnection {
     const dialed = this.dialed!;
     this.destination.provenLogin = accepted.login!.asked;
     this.destination.refusal = this.destination.suspect = null;
-    if (dialed.failover?.state === "Joining") return dialed.failover.on("Confirmed", now);
+    if (this.failover?.state === "Joining") return this.failover.on("Confirmed", now);
     if (accepted.resumable !== null && accepted.login!.purpose === "connect") {
-      this.farEnd = new FarEnd(accepted, dialed, this.relay!.toAcceptor);
+      this.farEnd = new FarEnd(this, accepted, dialed, this.relay!.toAcceptor);
       if (this.#isServerLeaving) this.farEnd.tell("leaving");
     }
     const way = `${direction === "outbound" ? "Outbound" : "Inbound"} gateway connection`;
@@ -250,10 +278,10 @@ export class TunnelConnection {
     this.#stopDialing();
     this.farEnd?.cancelProbe();
     if (relay === null) return this.#closeBeforeLogin(first);
-    if (dialed!.failover !== null) {
+    if (this.failover !== null) {
       const { destination } = this;
       destination.lastArrivalAt = relay.toAcceptor.roundTrips.answeredAt ?? destination.lastArrivalAt;
-      destination.suspect = dialed!.disconnectedAt === NEVER ? null : suspectOf(dialed!);
+      destination.suspect = dialed!.disconnectedAt === NEVER ? null : suspectOf(this);
     }
     // Before the resumable link has begun, only an -ERR from the peer means that the login was refused.
     const isRefused = dialed!.isOpen ? lastError !== "" : peerError !== null;

@@ -5,6 +5,7 @@ import { type Millis, NEVER } from "../lib/clock.ts";
 import { REDIAL_MILLIS, REGION_URL_MAX } from "../lib/limits.ts";
 import { shuffled } from "../lib/random.ts";
 import type { Connect } from "../protocol/connect.ts";
+import type { Fields } from "../protocol/documents.ts";
 import type { DialFailure } from "../sessions/common/close.ts";
 import { pauseFactor } from "../sessions/dialing/outage.ts";
 import { type LinkWords, ResumableRemote } from "../sessions/dialing/resumable-remotes.ts";
@@ -12,10 +13,10 @@ import type { ServerUrl } from "../sessions/dialing/server-url.ts";
 import { isAddress } from "../sessions/dialing/tls-name.ts";
 import { parseGatewayUrl, urlKey } from "../sessions/gateway-common/options.ts";
 import type { Side } from "./addresses.ts";
+import type { TunnelContext } from "./context.ts";
 import { Dial, type DialEvents } from "./dial.ts";
 import type { DialedSession } from "./dialed-session.ts";
-import type { Suspect } from "./suspect.ts";
-import type { Tunnel } from "./tunnel.ts";
+import type { SocketDial } from "./owners.ts";
 
 /** A URL that has failed is tried last for this long. */
 const AVOIDED_MILLIS: Millis = 30_000;
@@ -37,6 +38,9 @@ const ABSENT_ATTEMPTS = 300;
 
 const HOST_NAME = /^[\w.-]{1,253}$/;
 
+/** The cause of a silence. mtu: new connections are greeted, and then fall silent too. */
+export type Suspect = "network" | "mtu" | "far tunnel" | "far server";
+
 /** A connection has left a peer that failed. Its messages waited from `since` to `endedAt`. */
 export interface LastFailover {
   readonly server: string;
@@ -46,8 +50,24 @@ export interface LastFailover {
   readonly endedAt: Millis;
 }
 
+export interface DestinationContext extends TunnelContext {
+  readonly connections: Iterable<{
+    readonly ready: boolean;
+    readonly destination: Destination;
+    readonly dialed: DialedSession | null;
+  }>;
+  /** Is told the first INFO of each server of another region. */
+  readonly directory: { heard(info: Fields, dialed: Destination, now: Millis): void };
+  /** Is told when the nats-server of this host has answered; null on a host of its own. */
+  readonly visits: { reached(serverId: string, now: Millis): void } | null;
+  /** Opens or closes the listener that leads to the destination. */
+  reviewPort(destination: Destination): void;
+}
+
 /** `state` is "connected" if the last dial reached the destination, even if no connection is open now. */
 export class Destination extends ResumableRemote<never> {
+  /** Whether it is our own region, as other regions see it. */
+  readonly isHome: boolean = false;
   /** Why the last login at the destination was refused; null if it was accepted. */
   refusal: (DialFailure & { readonly since: Millis; readonly lastAt: Millis }) | null = null;
   /** Since when the nats-server of this host runs without a connection to the region; otherwise NEVER. */
@@ -71,12 +91,12 @@ export class Destination extends ResumableRemote<never> {
   /** When each URL last failed, by `urlKey`. */
   readonly #failedAt = new Map<string, Millis>();
   /** The sockets that are being opened, or belong to a connection, by `urlKey`. */
-  readonly #uses = new Map<string, Set<Dial>>();
+  readonly #uses = new Map<string, Set<SocketDial>>();
   #cancelProbe: (() => void) | null = null;
 
   /** `name`: the gateway name that must answer. */
   constructor(
-    readonly tunnel: Tunnel,
+    readonly tunnel: DestinationContext,
     readonly name: string,
     readonly side: Side,
   ) {
@@ -179,12 +199,12 @@ export class Destination extends ResumableRemote<never> {
     return shuffled(this.tunnel.host.random, [...this.#urls]).sort((a, b) => rank(a) - rank(b));
   }
 
-  #use(dial: Dial): void {
+  #use(dial: SocketDial): void {
     this.#uses.getOrInsertComputed(urlKey(dial.url), () => new Set()).add(dial);
   }
 
   /** A connection has left the socket of `earlier` for that of `next`. */
-  moved(earlier: Dial, next: DialedSession, now: Millis): void {
+  moved(earlier: SocketDial, next: DialedSession, now: Millis): void {
     this.release(earlier);
     this.#use(next.dial);
     this.#reached(next, now);
@@ -197,8 +217,7 @@ export class Destination extends ResumableRemote<never> {
   }
 
   /** They flow again. `movedFor`: why the connection has moved; null if it has kept its peer. */
-  continued(session: DialedSession, movedFor: string | null, now: Millis): void {
-    const { troubledSince } = session.failover!;
+  continued(session: DialedSession, movedFor: string | null, troubledSince: Millis, now: Millis): void {
     if (movedFor === null) return this.resumed(session, this.#linkWords, now, troubledSince);
     const seconds = ((now - troubledSince) / 1_000).toFixed(1);
     const text = `${this.#linkWords.connection} continues at "${session.serverName}" after ${seconds} s`;
@@ -211,7 +230,7 @@ export class Destination extends ResumableRemote<never> {
   }
 
   /** The socket of this dial no longer counts as a use of its URL. */
-  release(dial: Dial): void {
+  release(dial: SocketDial): void {
     this.#uses.get(urlKey(dial.url))?.delete(dial);
   }
 

@@ -7,10 +7,12 @@ import { type DialFailure, reasonOfDial } from "../sessions/common/close.ts";
 import type { Outage } from "../sessions/dialing/outage.ts";
 import type { ServerUrl } from "../sessions/dialing/server-url.ts";
 import { tlsNameOf } from "../sessions/dialing/tls-name.ts";
-import type { DialRequest } from "../sessions/gateway-common/dial-request.ts";
 import { urlKey } from "../sessions/gateway-common/options.ts";
-import type { Destination } from "./destination.ts";
+import type { Side } from "./addresses.ts";
+import type { TunnelContext } from "./context.ts";
 import type { DialedSession } from "./dialed-session.ts";
+import type { SocketDial } from "./owners.ts";
+import type { TunnelSession } from "./session.ts";
 
 export interface DialEvents {
   /** The receiver owns the session from now on, and must close it. */
@@ -18,7 +20,17 @@ export interface DialEvents {
   failed(failure: DialFailure, now: Millis): void;
 }
 
-export class Dial implements DialRequest {
+/** What a dial uses of its Destination. */
+interface DialTarget {
+  readonly tunnel: TunnelContext;
+  readonly name: string;
+  readonly side: Side;
+  readonly isHome: boolean;
+  readonly urls: readonly ServerUrl[];
+  readonly outage: Outage;
+}
+
+export class Dial implements SocketDial {
   readonly remote: string;
   readonly outage: Outage;
   readonly tlsName: string;
@@ -28,13 +40,13 @@ export class Dial implements DialRequest {
   /** Dials at once. `firstLine` is a CONNECT to send before the peer's INFO. A tunnel that gets it sends its
    *  INFO without dialing its own cluster. */
   constructor(
-    readonly destination: Destination,
+    readonly destination: DialTarget,
     readonly url: ServerUrl,
     private readonly events: DialEvents,
     readonly firstLine: string | null = null,
   ) {
     // The name selects the TLS settings, and that of our region selects those of the loopback hop.
-    this.remote = destination === destination.tunnel.home ? "" : destination.name;
+    this.remote = destination.isHome ? "" : destination.name;
     this.outage = destination.outage;
     this.tlsName = tlsNameOf(url.host, destination.urls);
     destination.tunnel.host.world.dial(this);
@@ -61,8 +73,9 @@ export class Dial implements DialRequest {
     this.#fail({ reason, why: hint }, now);
   }
 
-  greeted(session: DialedSession, now: Millis): void {
+  greeted(now: Millis): void {
     if (this.#isOver) return;
+    const session = this.#session!;
     const fault = this.#faultOf(session);
     if (fault !== null) {
       session.lastError = fault;
@@ -81,7 +94,7 @@ export class Dial implements DialRequest {
     return isForCluster && peerTunnel !== null ? `it is the tunnel "${peerTunnel.name}"` : null;
   }
 
-  closed({ closing, lastError }: DialedSession, now: Millis): void {
+  closed({ closing, lastError }: TunnelSession, now: Millis): void {
     const hint = closing === "TLS Handshake Failure" ? " (see gateway.tls)" : "";
     this.#fail({ reason: closing!, why: `${urlKey(this.url)}: ${lastError || closing}${hint}` }, now);
   }

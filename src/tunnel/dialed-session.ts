@@ -18,16 +18,12 @@ import { type CloseReason, reasonOfError } from "../sessions/common/close.ts";
 import { aliveAt } from "../sessions/common/keepalive.ts";
 import { Kind } from "../sessions/common/kind.ts";
 import type { Successor } from "../sessions/common/resumable-state.ts";
-import type { Address, Connection } from "../sessions/common/session.ts";
-import type { GatewayLogin } from "../sessions/gateway-common/admission.ts";
+import type { Address, Connection, Session } from "../sessions/common/session.ts";
 import { optionsOf } from "../sessions/gateway-common/options.ts";
 import { type ActionOf, Handshake, type HandshakeTable } from "../sessions/inter-server/handshake.ts";
 import { carriedBy } from "../wan/resumable/line-owners.ts";
 import { isPlain, type ResumableOptions } from "../wan/resumable/options.ts";
-import type { AcceptedSession } from "./accepted-session.ts";
-import type { TunnelConnection } from "./connection.ts";
-import type { Dial } from "./dial.ts";
-import { TunnelFailover } from "./failover.ts";
+import type { TunnelLogin } from "./admission.ts";
 import {
   NOTICE_FIELD,
   type Purpose,
@@ -37,8 +33,8 @@ import {
   type TunnelGreeting,
 } from "./greeting.ts";
 import { lineOf } from "./known-fields.ts";
-import { TunnelSession } from "./session.ts";
-import type { Sightings } from "./sightings.ts";
+import type { DialedOwner, SocketDial, SocketFailover } from "./owners.ts";
+import { type SocketContext, TunnelSession } from "./session.ts";
 
 /** Maximum time until the peer's first INFO. A nats-server sends it at once. A tunnel across the WAN gets
  *  more time, because it must first dial its own cluster, and may wait there for a server that does not
@@ -49,6 +45,12 @@ const GREETING_MILLIS = { cluster: 2_000, wan: 8_000 } as const;
  *  at their sender, which can still prioritize them. */
 const UNSORTED_BYTES_MAX = 4 * 1024 * 1024;
 
+export interface DialedContext extends SocketContext {
+  /** Is told each INFO of a nats-server of our cluster. */
+  readonly home: { heard(info: Fields, now: Millis): void };
+  forget(session: Session): void;
+}
+
 export class DialedSession extends TunnelSession implements Successor {
   readonly kind = Kind.GatewayOutbound;
   /** The number of messages that the socket is known to have taken. It grows to `#markedMessages` when the
@@ -57,7 +59,7 @@ export class DialedSession extends TunnelSession implements Successor {
   #markedMessages = 0;
   #markedPosition = 0;
   /** null: the socket is not part of a connection, or not yet. */
-  connection: TunnelConnection | null = null;
+  connection: DialedOwner | null = null;
   /** The peer's first INFO; null before. */
   greeting: Fields | null = null;
   /** null: the peer is no tunnel. */
@@ -68,8 +70,6 @@ export class DialedSession extends TunnelSession implements Successor {
   isOpen = false;
   /** True once the peer has accepted the login, which it shows by sending any line other than -ERR. */
   confirmed = false;
-  /** Set at the login, on a socket that crosses the WAN. */
-  failover: TunnelFailover | null = null;
   /** The CONNECT that asks the peer to resume the link on a new socket; null without such a link. */
   resumeLine: string | null = null;
   /** If set, it gets the peer's further lines, and nothing is passed on. */
@@ -83,11 +83,12 @@ export class DialedSession extends TunnelSession implements Successor {
   /** `local`: our end of the socket. */
   constructor(
     socket: Connection,
-    public dial: Dial,
+    readonly tunnel: DialedContext,
+    public dial: SocketDial,
     public local: Address,
   ) {
-    const { tunnel, side } = dial.destination;
-    super(socket, tunnel.options, tunnel.host, side);
+    const { side } = dial.destination;
+    super(socket, tunnel, side);
     this.#handshake = this.#begin("AwaitingInfo", socket.now + GREETING_MILLIS[side]);
   }
 
@@ -105,16 +106,16 @@ export class DialedSession extends TunnelSession implements Successor {
     return this.closing === null && this.isOpen;
   }
 
-  get opposite(): AcceptedSession | null {
+  get opposite(): TunnelSession | null {
     return this.connection?.accepted ?? null;
   }
 
-  override get soleSource(): AcceptedSession | null {
+  override get soleSource(): TunnelSession | null {
     return this.opposite;
   }
 
-  protected get unknown(): Sightings {
-    return this.dial.destination.tunnel.unknown;
+  get failover(): SocketFailover | null {
+    return this.connection?.failover ?? null;
   }
 
   /** Whether the other socket leads to the same process. */
@@ -149,9 +150,9 @@ export class DialedSession extends TunnelSession implements Successor {
   }
 
   /** Passes the dialer's CONNECT on. `isOpen` is set at once, or when the resumable link has begun. */
-  logIn({ asked, fields }: GatewayLogin & { readonly fields: Fields }, now: Millis): void {
-    const { url, destination } = this.dial;
-    const { options } = destination.tunnel;
+  logIn({ asked, fields }: TunnelLogin, now: Millis): void {
+    const { url } = this.dial;
+    const { options } = this.tunnel;
     // Replace the credentials if the URL has its own, if the peer used a login specific to its region, or if
     // it is the nats-server of this host, which has none.
     const isOwnLogin = options.logins.has(asked.gateway) || (options.hop !== null && this.side === "wan");
@@ -166,7 +167,6 @@ export class DialedSession extends TunnelSession implements Successor {
         ...resumableField(isResumable),
       });
     this.egress.text(lineFor("connect"));
-    if (this.side === "wan") this.failover ??= new TunnelFailover(this, this.connection!.relay!);
     this.resumeLine = isResumable ? lineFor("resume") : null;
     if (isResumable) this.continueLink(null);
     else this.#handshake.on("Open", now);
@@ -180,8 +180,7 @@ export class DialedSession extends TunnelSession implements Successor {
   }
 
   get resumableOptions(): ResumableOptions {
-    const { tunnel, name } = this.dial.destination;
-    return optionsOf(tunnel.options.resumable, name);
+    return optionsOf(this.tunnel.options.resumable, this.dial.destination.name);
   }
 
   /** Closes a socket on which no login was sent. Anyone can cause such sockets. After an orderly close each
@@ -201,19 +200,19 @@ export class DialedSession extends TunnelSession implements Successor {
   }
 
   get takesSocket(): boolean {
-    return this.closing === null && this.failover!.state === "Gone";
+    return this.closing === null && this.failover!.takesSocket;
   }
 
   tookSocket(donor: DialedSession, now: Millis): void {
     const { dial, local, remote, greeting, peerTunnel, serverId, serverName, version } = donor;
+    const earlier = this.dial;
     this.failover!.sent.settle();
     this.#forgetTransport();
-    dial.destination.moved(this.dial, donor, now);
     Object.assign(this, { dial, local, remote, greeting, peerTunnel, serverId, serverName, version });
     Object.assign(this, { report: null, confirmed: false, lastError: "", lastActivity: now });
     this.#handshake = this.#begin("AwaitingLogin", NEVER);
-    this.failover!.moved(now);
-    this.logIn(this.opposite!.login!, now);
+    this.failover!.moved(earlier, now);
+    this.logIn(this.connection!.accepted.login!, now);
   }
 
   override survives(reason: CloseReason, now: Millis): boolean {
@@ -249,7 +248,7 @@ export class DialedSession extends TunnelSession implements Successor {
     if (op === Op.Broken) return this.closeForFault(this.reader.fault);
     if (this.listener !== null) return this.listener(op, now);
     if (!this.confirmed) this.#handshake.on("Answered", now);
-    if (this.failover?.state === "Doubted" && this.resumable === null) this.failover.on("Heard", now);
+    if (this.failover?.isDoubted && this.resumable === null) this.failover.on("Heard", now);
     // A server that stops withdraws the interest of its routes, which is still there for the others.
     if (this.connection?.farEnd?.isReturning && op !== Op.Pong) return;
     if (this.#handshake.takes(op, now)) return;
@@ -277,7 +276,7 @@ export class DialedSession extends TunnelSession implements Successor {
 
   override linkOverdue(isOverdue: boolean): void {
     if (isOverdue) this.failover!.on("Silent", this.core.now());
-    else if (this.failover!.state === "Doubted") this.failover!.on("Heard", this.core.now());
+    else if (this.failover!.isDoubted) this.failover!.on("Heard", this.core.now());
   }
 
   override get disconnectedAt(): Millis {
@@ -310,7 +309,7 @@ export class DialedSession extends TunnelSession implements Successor {
   }
 
   protected onEnd(reason: CloseReason, now: Millis): void {
-    if (this.connection === null) this.dial.destination.tunnel.forget(this);
+    if (this.connection === null) this.tunnel.forget(this);
     else this.connection.ended(this, reason, now);
   }
 }
@@ -345,7 +344,7 @@ class DialedHandshake extends Handshake<DialedSession, DialedStep, DialedResult>
     session.peerTunnel = readGreeting(fields);
     this.deadline = NEVER;
     this.#tellHome(fields, now);
-    session.dial.greeted(session, now);
+    session.dial.greeted(now);
   }
 
   open(now: Millis): void {
@@ -374,8 +373,8 @@ class DialedHandshake extends Handshake<DialedSession, DialedStep, DialedResult>
   }
 
   #tellHome(info: Fields, now: Millis): void {
-    const { side, dial, peerTunnel } = this.session;
-    if (side === "cluster" && peerTunnel === null) dial.destination.tunnel.home.heard(info, now);
+    const { side, tunnel, peerTunnel } = this.session;
+    if (side === "cluster" && peerTunnel === null) tunnel.home.heard(info, now);
   }
 
   override timeOut(): void {

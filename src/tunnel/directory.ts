@@ -6,13 +6,16 @@ import { IMPLICIT_REMOTE_MAX, KEPT_TEXT_MAX } from "../lib/limits.ts";
 import { printable } from "../lib/printable.ts";
 import { type Fields, number, text } from "../protocol/documents.ts";
 import { realUrlsIn } from "./addresses.ts";
-import { Destination } from "./destination.ts";
+import { Destination, type DestinationContext } from "./destination.ts";
 import { Sightings } from "./sightings.ts";
-import type { Tunnel } from "./tunnel.ts";
 
 /** How long an unlisted region is remembered. A refused region dials again each second, but gossip names a
  *  region again only with each new connection. */
 const UNLISTED_MILLIS = { refused: 30_000, gossip: 3_600_000 } as const;
+
+interface DirectoryContext extends DestinationContext {
+  connectionsOf(region: string, direction: "inbound"): readonly unknown[];
+}
 
 export class Directory {
   readonly all = new Map<string, Destination>();
@@ -20,7 +23,7 @@ export class Directory {
    *  if only gossip named it. */
   readonly unlisted: Sightings;
 
-  constructor(private readonly tunnel: Tunnel) {
+  constructor(private readonly tunnel: DirectoryContext) {
     this.unlisted = new Sightings((name) =>
       tunnel.host.world.log.warn(`Region "${name}" has no entry in gateway.gateways, and is not connected`),
     );

@@ -6,63 +6,14 @@ import { type Millis, NEVER } from "../lib/clock.ts";
 import { flag, number } from "../protocol/documents.ts";
 import type { CloseReason, DialFailure } from "../sessions/common/close.ts";
 import { DOUBT_MILLIS } from "../wan/resumable/timeouts.ts";
-import type { LastFailover } from "./destination.ts";
+import type { Destination, LastFailover } from "./destination.ts";
 import type { DialedSession } from "./dialed-session.ts";
 import { type Notice, noticeLine } from "./greeting.ts";
+import type { SocketDial, SocketFailover } from "./owners.ts";
 import type { Relay } from "./relay.ts";
 import { Search } from "./search.ts";
 import { SentMessages } from "./sent-messages.ts";
-
-/**
- * Connected: messages flow.
- * Leaving: they still do, but the far server is in lame duck mode.
- * Stalled: the far tunnel gets no answer from its server.
- * Doubted: the peer has been silent for seconds.
- * Broken: the resumable link has no socket.
- * Draining: the far tunnel finishes, and returns the messages that it has not passed on.
- * Gone: the peer is given up, and there is no other one yet.
- * Joining: the login at another peer is under way.
- * Settling: the earlier server may still be passing messages on by its routes.
- */
-export type FailoverState =
-  | "Connected"
-  | "Leaving"
-  | "Stalled"
-  | "Doubted"
-  | "Broken"
-  | "Draining"
-  | "Gone"
-  | "Joining"
-  | "Settling";
-
-/**
- * leaving, stalled, recovered, stopped: the far tunnel's notices.
- * Silent: the peer owes an answer. Heard: it answers again, on this socket or a new one.
- * Cut: the socket of a resumable link has failed. Ended: the link is over, or a plain socket is closed.
- * Unreachable: the peer does not answer, though another one does. Found: another peer has sent its INFO.
- * Moved: the session has that peer's socket. Confirmed: the login is accepted. Late: the state's time is up.
- */
-export type FailoverEvent =
-  | Exclude<Notice, "release" | "delivered" | `slow ${string}`>
-  | ("Silent" | "Heard" | "Cut" | "Ended" | "Unreachable" | "Found" | "Moved" | "Confirmed" | "Late");
-
-const WORKING = { Silent: "Doubted", Cut: "Broken", Ended: "Gone", stopped: "Draining" } as const;
-
-/** The next state for each event; an event without a cell changes nothing. A connection that cannot continue
- *  elsewhere is closed instead of Draining or Gone, and stays Connected instead of Leaving. */
-export const FAILOVER: Readonly<
-  Record<FailoverState, Partial<Record<FailoverEvent, FailoverState | "Closed">>>
-> = {
-  Connected: { ...WORKING, leaving: "Leaving", stalled: "Stalled" },
-  Leaving: { ...WORKING, stalled: "Stalled", Found: "Draining" },
-  Stalled: { ...WORKING, recovered: "Connected", Found: "Draining", Late: "Closed" },
-  Doubted: { Heard: "Connected", Cut: "Broken", Unreachable: "Gone", Ended: "Gone", Late: "Closed" },
-  Broken: { Heard: "Connected", Unreachable: "Gone", Ended: "Gone", Late: "Closed" },
-  Draining: { Ended: "Gone", Cut: "Gone", Silent: "Gone", Late: "Gone" },
-  Gone: { Found: "Gone", Moved: "Joining", Late: "Closed" },
-  Joining: { Confirmed: "Settling", Ended: "Gone", Cut: "Gone", Silent: "Gone", Late: "Closed" },
-  Settling: { Late: "Connected", Ended: "Gone", Cut: "Gone" },
-};
+import { FAILOVER, type FailoverEvent, type FailoverState } from "./states.ts";
 
 /** Messages wait in all other states. */
 const FLOWING: ReadonlySet<FailoverState> = new Set(["Connected", "Leaving"]);
@@ -102,7 +53,13 @@ const CAUSES: Readonly<Partial<Record<FailoverEvent, string>>> = {
   Silent: "Stale Connection",
 };
 
-export class TunnelFailover {
+interface FailingConnection {
+  readonly destination: Destination;
+  readonly ready: boolean;
+  askOwnServer(now: Millis): void;
+}
+
+export class TunnelFailover implements SocketFailover {
   state: FailoverState = "Connected";
   /** Since when messages wait for a peer; NEVER while they flow. */
   heldSince: Millis = NEVER;
@@ -131,6 +88,7 @@ export class TunnelFailover {
   readonly #told: DialedSession["greeting"];
 
   constructor(
+    private readonly connection: FailingConnection,
     private readonly session: DialedSession,
     private readonly relay: Relay,
   ) {
@@ -155,7 +113,7 @@ export class TunnelFailover {
   /** Returns why the connection cannot continue at another server; null if it can. */
   #obstacle(now: Millis): string | null {
     const moves = this.#movedAt;
-    if (!this.session.connection!.ready || (moves.length === 0 && !this.session.confirmed))
+    if (!this.connection.ready || (moves.length === 0 && !this.session.confirmed))
       return "its login is not finished";
     if (this.session.resumableOptions.resumeMillisMax === 0) return "link.resume is false";
     if (moves.length >= MOVES_MAX && now - moves[0]! < FLAP_MILLIS)
@@ -174,7 +132,7 @@ export class TunnelFailover {
     if (state !== "Settling") this.#enteredAt = now;
     this.#hold(!FLOWING.has(state), before, now);
     if (NOT_SEARCHING.has(state)) this.stop();
-    else this.#search ??= new Search(session, this, now);
+    else this.#search ??= new Search(this.connection.destination, session, this, now);
     if (state === "Draining") session.egress.text(noticeLine("release"));
     else if (state === "Gone") this.#moveToCandidate(now);
     else if (state === "Settling") this.tick(now);
@@ -188,8 +146,9 @@ export class TunnelFailover {
   #hold(isHeld: boolean, before: FailoverState, now: Millis): void {
     if (isHeld === (this.heldSince !== NEVER)) return;
     const { session } = this;
-    const { destination } = session.dial;
-    if (!isHeld) destination.continued(session, before === "Settling" ? this.#cause : null, now);
+    const { destination } = this.connection;
+    const movedFor = before === "Settling" ? this.#cause : null;
+    if (!isHeld) destination.continued(session, movedFor, this.troubledSince, now);
     if (this.#failed !== null)
       destination.lastFailover = {
         ...this.#failed,
@@ -237,6 +196,15 @@ export class TunnelFailover {
   /** Whether the peer itself is dialed, to resume the link or to see that it is alive. */
   get seeksPeer(): boolean {
     return this.state === "Doubted" || this.state === "Broken";
+  }
+
+  get isDoubted(): boolean {
+    return this.state === "Doubted";
+  }
+
+  /** Whether the session waits for the socket of another peer. */
+  get takesSocket(): boolean {
+    return this.state === "Gone";
   }
 
   /** Whether a message from the peer is one that it returns. */
@@ -288,8 +256,9 @@ export class TunnelFailover {
     return !isExpired;
   }
 
-  /** The session has the socket of another peer, and logs in there. */
-  moved(now: Millis): void {
+  /** The session has left the socket of `earlier` for that of another peer, and logs in there. */
+  moved(earlier: SocketDial, now: Millis): void {
+    this.connection.destination.moved(earlier, this.session, now);
     this.#notice = null;
     this.#isPeerLeaving = false;
     this.slowAt.server = this.slowAt.tunnel = Number.NEGATIVE_INFINITY;
@@ -345,7 +314,7 @@ export class TunnelFailover {
 
   get #nextHeartbeatAt(): Millis {
     const { session } = this;
-    if (!FLOWING.has(this.state) || !session.confirmed || !session.connection!.ready) return NEVER;
+    if (!FLOWING.has(this.state) || !session.confirmed || !this.connection.ready) return NEVER;
     const isBusy = session.sentMessages !== this.#heartbeatMessages;
     return this.#heartbeatAt + HEARTBEAT_MILLIS[isBusy ? "busy" : "idle"];
   }
@@ -356,7 +325,7 @@ export class TunnelFailover {
     else if (now >= this.#nextHeartbeatAt) {
       this.#heartbeatAt = now;
       this.relay.toAcceptor.ask(this.sent.mark(), now);
-      this.session.connection!.askOwnServer(now);
+      this.connection.askOwnServer(now);
       this.#heartbeatMessages = this.session.sentMessages;
     }
     this.#search?.tick(now);

@@ -1,16 +1,16 @@
 // The far tunnel's part in a failover. It tells the near tunnel when its nats-server is leaving, stalled or
 // stopped, and returns the messages that it can no longer pass on. The near tunnel decides: failover.ts.
 
-import { latin1TextOf } from "../lib/bytes.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
-import type { Frame } from "../protocol/frame.ts";
+import type { CloseReason } from "../sessions/common/close.ts";
 import type { AcceptedSession } from "./accepted-session.ts";
 import { takeUnsentMessages } from "./copy.ts";
+import type { Destination } from "./destination.ts";
 import { Dial } from "./dial.ts";
 import type { DialedSession } from "./dialed-session.ts";
 import { type Notice, noticeLine } from "./greeting.ts";
+import type { OwnLoad } from "./own-load.ts";
 import type { Pings } from "./pings.ts";
-import type { Tunnel } from "./tunnel.ts";
 
 /** A server that has been silent for this long is probed with a new socket. A busy server greets it. */
 const SILENT_MILLIS: Millis = 1_000;
@@ -23,6 +23,12 @@ const RELEASE_MILLIS: Millis = 10_000;
 const SLOW_MILLIS: Millis = 500;
 const EXPLAINED_MILLIS: Millis = 2_000;
 
+interface FarConnection {
+  readonly tunnel: { readonly load: OwnLoad };
+  readonly destination: Destination;
+  abort(reason: CloseReason): void;
+}
+
 export class FarEnd {
   #state: "passing" | "stalled" | "returning" = "passing";
   /** When the state or the probe began. */
@@ -33,6 +39,7 @@ export class FarEnd {
   #explainedAt: Millis = Number.NEGATIVE_INFINITY;
 
   constructor(
+    private readonly connection: FarConnection,
     private readonly accepted: AcceptedSession,
     private readonly dialed: DialedSession,
     private readonly pings: Pings,
@@ -55,7 +62,7 @@ export class FarEnd {
   /** Tells the near tunnel if this end delays its messages, which it would blame on the WAN. */
   explainDelay(now: Millis): void {
     if (!this.isPassing || now - this.#explainedAt < EXPLAINED_MILLIS) return;
-    const isOverloaded = this.accepted.connection.tunnel.load.overloadedAt > now - EXPLAINED_MILLIS;
+    const isOverloaded = this.connection.tunnel.load.overloadedAt > now - EXPLAINED_MILLIS;
     if (!isOverloaded && this.pings.roundTrips.pendingMillis(now) < SLOW_MILLIS) return;
     this.#explainedAt = now;
     this.tell(isOverloaded ? "slow tunnel" : "slow server");
@@ -131,7 +138,7 @@ export class FarEnd {
   tick(now: Millis): void {
     if (now < this.deadline) return;
     if (this.#isBacklogStale) return this.dialed.reset("Released");
-    if (this.isReturning) return this.accepted.connection.abort("Destination Down");
+    if (this.isReturning) return this.connection.abort("Destination Down");
     if (this.#state === "passing" && this.#probe === null) return this.#beginProbe(now);
     const wasStalled = this.#state === "stalled";
     const isSilent = this.dialed.silentSince < this.#since;
@@ -146,39 +153,6 @@ export class FarEnd {
       probe.reset("Client Closed");
     };
     this.#since = now;
-    this.#probe = new Dial(dialed.dial.destination, dialed.dial.url, { greeted, failed() {} });
-  }
-}
-
-/** Both events have a subject of this length, besides the server's id. */
-const EVENT_BYTES = "$SYS.SERVER..LAMEDUCK".length;
-
-/** More than a cluster has servers in lame duck mode at one time. */
-const LEAVING_MAX = 32;
-
-/** Learns from the events of our nats-servers that they are about to stop. */
-export class Departures {
-  /** The ids of the servers that have entered lame duck mode. */
-  readonly leaving = new Set<string>();
-
-  constructor(private readonly tunnel: Tunnel) {}
-
-  /** @hot Call it for each message of the system account that the server with this id sends. */
-  observe(frame: Frame, serverId: string, now: Millis): void {
-    if (frame.subjectTo - frame.subjectFrom === EVENT_BYTES + serverId.length)
-      this.#read(frame, serverId, now);
-  }
-
-  #read({ buf, subjectFrom, subjectTo }: Frame, serverId: string, now: Millis): void {
-    const subject = latin1TextOf(buf, subjectFrom, subjectTo);
-    const isLeaving = subject === `$SYS.SERVER.${serverId}.LAMEDUCK`;
-    if (!isLeaving && subject !== `$SYS.SERVER.${serverId}.SHUTDOWN`) return;
-    const { leaving } = this;
-    if (leaving.add(serverId).size > LEAVING_MAX) leaving.delete(leaving.values().next().value!);
-    for (const { farEnd, dialed } of this.tunnel.connections) {
-      if (dialed?.serverId !== serverId) continue;
-      if (isLeaving) farEnd?.tell("leaving");
-      else farEnd?.stop(now);
-    }
+    this.#probe = new Dial(this.connection.destination, dialed.dial.url, { greeted, failed() {} });
   }
 }

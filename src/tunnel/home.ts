@@ -20,6 +20,7 @@ export interface HomeServer {
 }
 
 export class Home extends Destination {
+  override readonly isHome = true;
   /** null until a server has greeted this tunnel. */
   server: HomeServer | null = null;
   /** The servers of this region at which this tunnel's rules do not hold. */

@@ -52,14 +52,12 @@ function disuse({ unusedSince: since, tunnel }: Destination): RemoteOutage | nul
   return tunnel.host.now() - since < REFUSAL_MILLIS ? null : { ...UNUSED, since };
 }
 
-/** The open sockets on which the destination has accepted a login. `withMoving`: also those that log in at
- *  their next peer. */
-export function socketsTo(destination: Destination, withMoving = false): DialedSession[] {
+/** The open sockets on which the destination has accepted a login. */
+export function socketsTo(destination: Destination): DialedSession[] {
   return [...destination.tunnel.connections]
     .filter((connection) => connection.ready && connection.destination === destination)
     .map(({ dialed }) => dialed!)
-    .filter(({ confirmed, failover }) => confirmed || (withMoving && failover?.state === "Joining"))
-    .filter(({ closing }) => closing === null);
+    .filter(({ confirmed, closing }) => confirmed && closing === null);
 }
 
 function isWorking({ disconnectedAt, progress }: DialedSession): boolean {

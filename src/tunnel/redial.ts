@@ -11,18 +11,24 @@ import { REDIAL_MILLIS } from "../lib/limits.ts";
 import type { Connect } from "../protocol/connect.ts";
 import { type Fields, membersOf, text } from "../protocol/documents.ts";
 import type { TunnelConnection } from "./connection.ts";
+import type { TunnelContext } from "./context.ts";
+import type { Destination } from "./destination.ts";
 import { Dial } from "./dial.ts";
 import type { DialedSession } from "./dialed-session.ts";
 import { TUNNEL_FIELD } from "./greeting.ts";
 import { lineOf } from "./known-fields.ts";
-import type { Tunnel } from "./tunnel.ts";
 
 /** The field of a CONNECT that announces a new connection. */
 const REDIAL_FIELD = "isthmus_redial";
 
+interface RedialContext extends TunnelContext {
+  readonly cluster: Destination;
+  connectionsOf(region: string, direction: TunnelConnection["direction"]): TunnelConnection[];
+}
+
 /** Call it when the dialer of a new connection has sent its INFO. */
-export function endEarlierConnections(connection: TunnelConnection): void {
-  const { tunnel, accepted, region, direction } = connection;
+export function endEarlierConnections(tunnel: RedialContext, connection: TunnelConnection): void {
+  const { accepted, region, direction } = connection;
   const { asked } = accepted.login!;
   const server = { server: asked.name, name: accepted.serverName };
   for (const other of tunnel.connectionsOf(region, direction))
@@ -32,7 +38,7 @@ export function endEarlierConnections(connection: TunnelConnection): void {
 
 /** Sends the notice to each tunnel of this region, and waits for no answer. It logs in as the new connection
  *  did, because our own password may be a hash, unless only that connection's region has that login. */
-function notifyTunnels({ options, cluster }: Tunnel, redial: object, asked: Connect): void {
+function notifyTunnels({ options, cluster }: RedialContext, redial: object, asked: Connect): void {
   if (options.hop !== null || options.ownUrls.length < 2) return;
   const mine = options.logins.has(asked.gateway) ? options : { user: asked.user, password: asked.pass };
   const events = { greeted: (session: DialedSession) => session.close("Client Closed"), failed() {} };
@@ -45,7 +51,7 @@ function notifyTunnels({ options, cluster }: Tunnel, redial: object, asked: Conn
 }
 
 /** Call it for the CONNECT of each notice, once its login is accepted. */
-export function redialAnnounced(tunnel: Tunnel, connect: Fields, login: Connect, now: Millis): void {
+export function redialAnnounced(tunnel: RedialContext, connect: Fields, login: Connect, now: Millis): void {
   const redial = membersOf(connect.get(REDIAL_FIELD));
   if (redial === null || text(redial, "tunnel") === tunnel.options.identity.serverId) return;
   const direction = text(redial, "direction") === "outbound" ? "outbound" : "inbound";

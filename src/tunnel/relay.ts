@@ -14,10 +14,13 @@ import { denyWaiting } from "../sessions/gateway-common/waiting-denied.ts";
 import type { AcceptedSession } from "./accepted-session.ts";
 import { type AccountRules, type TunnelAccount, TunnelAccounts } from "./accounts.ts";
 import { addressesTowards, hasAddresses } from "./addresses.ts";
-import type { TunnelConnection } from "./connection.ts";
+import type { TunnelContext } from "./context.ts";
 import { copyLine, copyMessage } from "./copy.ts";
+import type { Destination } from "./destination.ts";
 import type { DialedSession } from "./dialed-session.ts";
+import type { Directory } from "./directory.ts";
 import type { TunnelHost } from "./host.ts";
+import type { TunnelInterestCache } from "./interest-cache.ts";
 import { isUnknownCommand, lineOf } from "./known-fields.ts";
 import { Pings } from "./pings.ts";
 import type { TunnelSession } from "./session.ts";
@@ -28,6 +31,22 @@ const CROSSINGS = {
   inbound: { passed: Crossing.Received, denied: Crossing.DeniedInbound },
   direct: { passed: Crossing.ReceivedDirect, denied: Crossing.DeniedInbound },
 } as const;
+
+export interface RelayContext extends TunnelContext {
+  readonly interestCache: TunnelInterestCache;
+  readonly directory: Pick<Directory, "heard" | "unlisted">;
+  /** These two read the messages that our nats-servers send in the system account. */
+  readonly visits: { observe(frame: Frame, now: Millis): void } | null;
+  readonly departures: { observe(frame: Frame, serverId: string, now: Millis): void };
+}
+
+interface RelayedConnection {
+  readonly tunnel: RelayContext;
+  readonly direction: "outbound" | "inbound";
+  readonly region: string;
+  readonly destination: Destination;
+  readonly isDirect: boolean;
+}
 
 export class Relay {
   readonly accounts: TunnelAccounts;
@@ -41,7 +60,7 @@ export class Relay {
   readonly #crossings: (typeof CROSSINGS)[keyof typeof CROSSINGS];
 
   constructor(
-    private readonly connection: TunnelConnection,
+    private readonly connection: RelayedConnection,
     private readonly accepted: AcceptedSession,
     private readonly dialed: DialedSession,
     readonly budget: RegionBudget,

@@ -4,7 +4,9 @@
 import { isSameSecret } from "../lib/digest.ts";
 import type { Fields } from "../protocol/documents.ts";
 import type { AcceptedSession } from "./accepted-session.ts";
-import type { Tunnel } from "./tunnel.ts";
+import type { TunnelContext } from "./context.ts";
+import type { Destination } from "./destination.ts";
+import type { Home } from "./home.ts";
 
 export const REQUEST_FIELD = "isthmus_request";
 
@@ -19,6 +21,11 @@ const OPEN_REQUESTS_MAX = 32;
 /** Responds to a request of a tunnel that has logged in for `region`. It must not reject. */
 export type Responder = (request: unknown, region: string) => Promise<Uint8Array>;
 
+interface RequestsContext extends TunnelContext {
+  readonly home: Pick<Home, "server">;
+  readonly cluster: Pick<Destination, "provenLogin">;
+}
+
 export class EstateRequests {
   /** null: no request is answered. */
   responder: Responder | null = null;
@@ -27,7 +34,7 @@ export class EstateRequests {
   /** The open sockets, each with the number of its unanswered requests. */
   readonly #sockets = new Map<AcceptedSession, number>();
 
-  constructor(private readonly tunnel: Tunnel) {}
+  constructor(private readonly tunnel: RequestsContext) {}
 
   /** Call it once the login of a socket with the purpose "ask" is accepted. */
   opened(session: AcceptedSession): void {

@@ -6,9 +6,10 @@ import { type Millis, NEVER } from "../lib/clock.ts";
 import type { DialFailure } from "../sessions/common/close.ts";
 import type { ServerUrl } from "../sessions/dialing/server-url.ts";
 import { urlKey } from "../sessions/gateway-common/options.ts";
+import type { Destination } from "./destination.ts";
 import { Dial } from "./dial.ts";
 import type { DialedSession } from "./dialed-session.ts";
-import type { TunnelFailover } from "./failover.ts";
+import type { FailoverState } from "./states.ts";
 
 /** The interval of the rounds. They overlap, so that a lost SYN or a silent URL delays nothing. A server in
  *  lame duck mode may be the only one for minutes, so that search slows down. */
@@ -32,6 +33,14 @@ const CANDIDATE_MILLIS: Millis = 1_000;
 /** If a resumption ends without a result, the rounds begin again after this time. */
 const RESUMPTION_MILLIS: Millis = 15_000;
 
+/** The failover for which a search runs. */
+interface Searcher {
+  readonly state: FailoverState;
+  readonly seeksPeer: boolean;
+  accepts(candidate: DialedSession): boolean;
+  on(event: "Unreachable" | "Found", now: Millis, cause?: string): void;
+}
+
 export class Search {
   /** When the next round begins. */
   deadline: Millis = NEVER;
@@ -50,8 +59,9 @@ export class Search {
 
   /** Begins the first round. */
   constructor(
+    private readonly destination: Destination,
     private readonly session: DialedSession,
-    private readonly failover: TunnelFailover,
+    private readonly failover: Searcher,
     private readonly startedAt: Millis,
   ) {
     this.#beginRound(startedAt);
@@ -97,8 +107,8 @@ export class Search {
 
   /** Once the peer is given up, its URL may lead to its next process, or to another server. */
   #otherUrls(now: Millis): ServerUrl[] {
-    const { destination, url } = this.session.dial;
-    const others = destination.inOrder(now).filter((each) => urlKey(each) !== urlKey(url));
+    const { url } = this.session.dial;
+    const others = this.destination.inOrder(now).filter((each) => urlKey(each) !== urlKey(url));
     return this.failover.seeksPeer ? others : [...others, url];
   }
 
@@ -118,7 +128,7 @@ export class Search {
       if (isProof && this.#candidate !== null) this.#peerIsUnreachable(now);
       else if (this.#misses > 0) this.#missed(now);
     };
-    const dial = new Dial(first.destination, first.url, { greeted, failed }, resumeLine);
+    const dial = new Dial(this.destination, first.url, { greeted, failed }, resumeLine);
     this.#ownDials.add(dial);
   }
 
@@ -165,7 +175,7 @@ export class Search {
       this.#otherDials.delete(urlKey(url));
       this.#note(failure);
     };
-    this.#otherDials.set(urlKey(url), new Dial(session.dial.destination, url, { greeted, failed }));
+    this.#otherDials.set(urlKey(url), new Dial(this.destination, url, { greeted, failed }));
   }
 
   #note(failure: DialFailure): void {
@@ -185,8 +195,8 @@ export class Search {
   }
 
   #peerIsUnreachable(now: Millis): void {
-    const { destination, url } = this.session.dial;
-    destination.avoid(url, now);
+    const { url } = this.session.dial;
+    this.destination.avoid(url, now);
     const why = `${urlKey(url)} does not answer, but "${this.#candidate!.session.peerName}" does`;
     this.failover.on("Unreachable", now, why);
   }

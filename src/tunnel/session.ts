@@ -9,9 +9,9 @@ import { aliveAt } from "../sessions/common/keepalive.ts";
 import { ProtocolSession } from "../sessions/common/protocol-session.ts";
 import type { Connection } from "../sessions/common/session.ts";
 import type { Side } from "./addresses.ts";
+import type { TunnelContext } from "./context.ts";
 import type { TunnelHost } from "./host.ts";
 import { isUnknownCommand, type JsonVerb, READERS, unknownParts } from "./known-fields.ts";
-import type { TunnelOptions } from "./options.ts";
 import type { Sightings } from "./sightings.ts";
 
 /** This many messages or interest lines count as one line towards the limit of lines per event loop turn,
@@ -21,6 +21,11 @@ const COPIED_LINES = 256;
 /** A tunnel closes a connection that has been silent for this long, in case both nats-servers are gone. They
  *  send at least four PINGs a minute. */
 const SILENT_MILLIS: Millis = 300_000;
+
+export interface SocketContext extends TunnelContext {
+  /** What the tunnel has left out of INFO and CONNECT. */
+  readonly unknown: Sightings;
+}
 
 export abstract class TunnelSession extends ProtocolSession<TunnelHost> {
   readonly label = "gid";
@@ -32,19 +37,18 @@ export abstract class TunnelSession extends ProtocolSession<TunnelHost> {
   peerError: string | null = null;
   /** The other socket of the connection; null while there is none. */
   abstract readonly opposite: TunnelSession | null;
-  /** The tunnel's list of what it has left out of INFO and CONNECT. */
-  protected abstract readonly unknown: Sightings;
   /** The opposite socket is paused while more bytes than this are pending for this socket outside its
    *  queue. */
   abstract readonly unsortedBytesMax: number;
+  readonly #unknown: Sightings;
 
   constructor(
     connection: Connection,
-    options: TunnelOptions,
-    core: TunnelHost,
+    tunnel: SocketContext,
     readonly side: Side,
   ) {
-    super(connection, options, core, GATEWAY);
+    super(connection, tunnel.options, tunnel.host, GATEWAY);
+    this.#unknown = tunnel.unknown;
   }
 
   /** Whether lines of the opposite socket may be written to this one now. */
@@ -106,7 +110,7 @@ export abstract class TunnelSession extends ProtocolSession<TunnelHost> {
 
   /** Logs what will not be passed on, unless the tunnel has logged it before. */
   logUnknown(verb: JsonVerb, fields: Fields): void {
-    for (const part of unknownParts(verb, fields)) this.unknown.note(part, this.name, this.core.now());
+    for (const part of unknownParts(verb, fields)) this.#unknown.note(part, this.name, this.core.now());
   }
 
   /** The peer has sent the -ERR in the frame. */

@@ -14,13 +14,13 @@ import { type CertificateNames, CLEAR } from "../sessions/common/transport.ts";
 import type { DialRequest } from "../sessions/gateway-common/dial-request.ts";
 import { isRemoved, optionsOf, pendingMaxOf } from "../sessions/gateway-common/options.ts";
 import { type BudgetUser, RegionBudgets } from "../sessions/gateway-common/region-budgets.ts";
-import { refusalAt } from "./admission.ts";
+import { refusalAt, type TunnelLogin } from "./admission.ts";
 import { DIAL_DELAY_MILLIS, TunnelConnection } from "./connection.ts";
+import { Departures } from "./departures.ts";
 import { Destination } from "./destination.ts";
 import type { Dial } from "./dial.ts";
 import { DialedSession } from "./dialed-session.ts";
 import { Directory } from "./directory.ts";
-import { Departures } from "./far-end.ts";
 import { Home } from "./home.ts";
 import type { TunnelHost } from "./host.ts";
 import { TunnelInterestCache } from "./interest-cache.ts";
@@ -28,7 +28,7 @@ import { hopAddress } from "./loopback.ts";
 import type { TunnelOptions } from "./options.ts";
 import { OwnLoad } from "./own-load.ts";
 import { type Demand, RateShares } from "./rate-shares.ts";
-import { endEarlierConnections } from "./redial.ts";
+import { endEarlierConnections, redialAnnounced } from "./redial.ts";
 import { EstateRequests } from "./requests.ts";
 import { Sightings } from "./sightings.ts";
 import { Visits } from "./visits.ts";
@@ -39,7 +39,7 @@ const CONNECTION_BYTES = 64 * 1024;
 export class Tunnel {
   readonly cluster: Destination;
   readonly home: Home;
-  readonly directory = new Directory(this);
+  readonly directory: Directory = new Directory(this);
   /** The other regions, by name. */
   readonly regions: ReadonlyMap<string, Destination> = this.directory.all;
   /** null for a tunnel on a host of its own. */
@@ -47,14 +47,14 @@ export class Tunnel {
   /** All connections, from the accept until both of their sockets have ended. */
   readonly connections = new Set<TunnelConnection>();
   /** What the tunnel has left out of INFO and CONNECT. The detail names the socket that received it. */
-  readonly unknown = new Sightings((part, peer) =>
+  readonly unknown: Sightings = new Sightings((part, peer) =>
     this.host.world.log.warn(`${peer} - This version does not know ${part}, and leaves it out (logged once)`),
   );
   readonly budgets: RegionBudgets;
   readonly interestCache: TunnelInterestCache;
-  readonly departures = new Departures(this);
+  readonly departures: Departures = new Departures(this.connections);
   readonly load = new OwnLoad();
-  readonly requests = new EstateRequests(this);
+  readonly requests: EstateRequests = new EstateRequests(this);
   readonly rateShares = new RateShares();
   /** Called for each connection that was ready and has ended, while it still has its counts. */
   onEnded: (connection: TunnelConnection, now: Millis) => void = () => {};
@@ -117,11 +117,10 @@ export class Tunnel {
   dialed(request: DialRequest, remote: Address, now: Millis, local: Address): Session {
     const dial = request as Dial;
     const { name, side } = dial.destination;
-    const link =
-      side === "wan" && dial.destination !== this.home ? optionsOf(this.options.links, name) : undefined;
+    const link = side === "wan" && !dial.destination.isHome ? optionsOf(this.options.links, name) : undefined;
     const socket = this.host.connection({ remote, now }, pendingMaxOf(this.options, name), link, true);
     if (socket.egress.queue !== null) socket.egress.queue.drops.gateway = name;
-    const session = new DialedSession(socket, dial, local);
+    const session = new DialedSession(socket, this, dial, local);
     this.#dialed.add(session);
     if (this.#isStarted) dial.opened(session);
     else session.close("Server Shutdown");
@@ -267,7 +266,7 @@ export class Tunnel {
     if (login === null || accepted.closing !== null) return;
     const { password } = before.logins.get(login.asked.gateway) ?? before;
     this.host.logins.passwords.repeat(accepted, before.verifyAndMap ? null : password, (check) => {
-      const refusal = refusalAt(connection, login, check);
+      const refusal = refusalAt(this, connection, login, check);
       if (refusal === null || refusal === "waits") return;
       accepted.refuse(refusal.reason, `Closed after the reload: ${refusal.why}`, refusal.answer);
     });
@@ -325,10 +324,15 @@ export class Tunnel {
    *  connections. */
   identified(connection: TunnelConnection): void {
     const { accepted, region, direction } = connection;
-    endEarlierConnections(connection);
+    endEarlierConnections(this, connection);
     this.reviewPort(connection.destination);
     if (this.connectionsOf(region, direction).length <= REGION_CONNECTIONS_MAX) return;
     accepted.refuse("Maximum Connections Exceeded", `maximum connections exceeded for "${region}"`);
+  }
+
+  /** Another tunnel of this region has got a new connection. Only tunnels on hosts of their own say so. */
+  redialAnnounced({ fields, asked }: TunnelLogin, now: Millis): void {
+    if (this.visits === null) redialAnnounced(this, fields, asked, now);
   }
 
   /** Removes an ended session that never passed messages, without counting it in the statistics. */

@@ -14,13 +14,14 @@ import { number, text } from "../protocol/documents.ts";
 import type { Frame } from "../protocol/frame.ts";
 import { Op } from "../protocol/op.ts";
 import { realUrlsIn } from "./addresses.ts";
+import type { TunnelContext } from "./context.ts";
 import type { Destination } from "./destination.ts";
 import { Dial } from "./dial.ts";
 import type { DialedSession } from "./dialed-session.ts";
+import type { Directory } from "./directory.ts";
 import { lineOf } from "./known-fields.ts";
 import { hopUrls, type LoopbackHop } from "./loopback.ts";
 import { type RouteStatistics, routesIn } from "./statsz.ts";
-import type { Tunnel } from "./tunnel.ts";
 
 /** The gateway name of a visit that only asks. Its INFO has no URL, so the server does not dial back. */
 const ASKER = "isthmus-tunnel";
@@ -43,6 +44,13 @@ const STATSZ = /^\$SYS\.SERVER\.\w+\.STATSZ$/;
 const STATSZ_BYTES_MAX = 256 * 1024;
 const LAST_OF_STATSZ = "Z".charCodeAt(0);
 
+interface VisitsContext extends TunnelContext {
+  readonly cluster: Destination;
+  readonly regions: ReadonlyMap<string, Destination>;
+  readonly directory: Pick<Directory, "learn" | "forgetExcept">;
+  connectionsOf(region: string, direction: "outbound"): readonly unknown[];
+}
+
 export class Visits {
   #serverId = "";
   /** For each region: its `reconnects` when the running server was given its URLs. */
@@ -61,7 +69,7 @@ export class Visits {
   readonly #visits = new Map<DialedSession, Millis>();
 
   constructor(
-    private readonly tunnel: Tunnel,
+    private readonly tunnel: VisitsContext,
     private readonly hop: LoopbackHop,
   ) {
     this.#askedAt = tunnel.host.now();

@@ -18,10 +18,10 @@ test("no files import each other, except for types", () => {
   expect(cyclesOf(values.map(({ path, file }) => [path, file]))).toEqual([]);
 });
 
-test("no files of config/blocks import each other, not even types", () => {
-  const blocks = imports.filter(({ path }) => path.startsWith("src/config/blocks/"));
-  expect(blocks.length).toBeGreaterThan(100);
-  expect(cyclesOf(blocks.map(({ path, file }) => [path, file]))).toEqual([]);
+test.each(["config/blocks", "tunnel"])("no files of %s import each other, not even types", (folder) => {
+  const inside = imports.filter(({ path }) => path.startsWith(`src/${folder}/`));
+  expect(inside.length).toBeGreaterThan(100);
+  expect(cyclesOf(inside.map(({ path, file }) => [path, file]))).toEqual([]);
 });
 
 test("no part of the server imports a core", () => {

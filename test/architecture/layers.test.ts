@@ -64,6 +64,13 @@ test("the rest of src imports two files of failover", () => {
   ]);
 });
 
+test("the tunnel imports nothing of a router, not even its gateway sessions", () => {
+  const tunnel = sources.filter(({ path }) => folderOf(path) === "tunnel");
+  const used = tunnel.flatMap(({ imports }) => imports.map(({ file }) => file).filter((file) => file !== ""));
+  const above = used.map(folderOf).filter((folder) => layerOf(folder) < layerOf("sessions/gateway-common"));
+  expect([...new Set(above)]).toEqual(["tunnel"]);
+});
+
 test("sessions/common has at most 20 files", () => {
   // What only some kinds of sessions use belongs in another folder of sessions.
   expect(filesOf("src/sessions/common").length).toBeLessThanOrEqual(20);

@@ -250,7 +250,7 @@ export const MUTATIONS: readonly Mutation[] = [
     {
       what: "the old backlog is still sent after a nats-server has dialed anew",
       file: "src/tunnel/tunnel.ts",
-      from: "endEarlierConnections(connection);",
+      from: "endEarlierConnections(this, connection);",
       to: "",
     },
     "with 1 tunnels",

@@ -109,7 +109,7 @@ describe("a far tunnel", () => {
       world.publish(500, 10);
       world.pass(1_000);
       expect(world.inOrder).toEqual(Array.from({ length: world.sentCount }, (_, i) => i));
-      expect([world.session.failover!.state, world.dialer.isClosed]).toEqual(["Connected", false]);
+      expect([world.connection.failover!.state, world.dialer.isClosed]).toEqual(["Connected", false]);
     };
     fc.assert(fc.property(fc.array(notice, { maxLength: 6 }), holds), { numRuns: 20 });
   });

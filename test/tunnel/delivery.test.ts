@@ -125,7 +125,7 @@ test("a tunnel that was frozen blames itself, and none of its peers", () => {
 
 test("one heartbeat to the own server tells for all its connections", () => {
   const world = calm();
-  const asks = world.session.connection!.siblings.map(({ relay }) => spyOn(relay!.toDialer, "ask"));
+  const asks = world.connection.siblings.map(({ relay }) => spyOn(relay!.toDialer, "ask"));
   world.pass(50_000);
   expect(asks.map(({ mock }) => mock.calls.length)).toEqual([10, 0]);
   world.dialer.onLine = world.toNorth.history[0]!.onLine = () => {};

@@ -71,8 +71,8 @@ function explainRegion(core: TunnelCore, region: Destination, asked: Asked, cost
   const { account, subject, reply, size } = asked;
   const sockets = socketsTo(region);
   const id = core.accounts.idOf(account);
-  const states =
-    id === 0 ? [] : sockets.flatMap(({ connection }) => connection!.relay!.accounts.all.get(id) ?? []);
+  const connections = [...core.tunnel.connections].filter(({ dialed }) => sockets.includes(dialed!));
+  const states = id === 0 ? [] : connections.flatMap(({ relay }) => relay!.accounts.all.get(id) ?? []);
   const mode = [...new Set(states.map((state) => shownMode(state.mode)))].join(", ");
   const rule = denyingRule(core, name, "out", asked);
   const outage = outageAt(region);

@@ -15,10 +15,10 @@ import type { GatewayAccount } from "../../server/statistics/region-connection.t
 import { InterestKind } from "../../sessions/common/kind.ts";
 import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import type { InboundAccount } from "../../sessions/gateway/inbound-account.ts";
-import { changesOf } from "../../sessions/gateway-common/mode-history.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { type OutboundAccount, shownMode } from "../../sessions/gateway/outbound-account.ts";
 import type { OutboundAccounts } from "../../sessions/gateway/outbound-accounts.ts";
+import { changesOf } from "../../sessions/gateway-common/mode-history.ts";
 import { pick } from "../common/pick.ts";
 import type { Subs } from "../common/query.ts";
 import { type Budget, omitEmpty } from "../common/response.ts";

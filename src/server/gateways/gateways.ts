@@ -7,10 +7,18 @@ import type { GatewayInfo } from "../../protocol/documents.ts";
 import { CommandWriter, gossipLine, infoLine, PONG_LINE } from "../../protocol/gateway-writer.ts";
 import type { Forwarder } from "../../routing/forward.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
-import { type GatewayLogin, type GatewayRefusal, refusalOf } from "../../sessions/gateway-common/admission.ts";
-import type { DialRequest } from "../../sessions/gateway-common/dial-request.ts";
 import type { GatewayHost, OwnInfo } from "../../sessions/gateway/host.ts";
 import { GatewayInbound } from "../../sessions/gateway/inbound.ts";
+import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
+import { RegionLimits } from "../../sessions/gateway/region-limits.ts";
+import { GatewayRemotes } from "../../sessions/gateway/remotes.ts";
+import { mayGossip } from "../../sessions/gateway/trust.ts";
+import {
+  type GatewayLogin,
+  type GatewayRefusal,
+  refusalOf,
+} from "../../sessions/gateway-common/admission.ts";
+import type { DialRequest } from "../../sessions/gateway-common/dial-request.ts";
 import {
   entryOf,
   type GatewayOptions,
@@ -19,11 +27,7 @@ import {
   pendingMaxOf,
   urlKey,
 } from "../../sessions/gateway-common/options.ts";
-import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { type BudgetUser, RegionBudgets } from "../../sessions/gateway-common/region-budgets.ts";
-import { RegionLimits } from "../../sessions/gateway/region-limits.ts";
-import { GatewayRemotes } from "../../sessions/gateway/remotes.ts";
-import { mayGossip } from "../../sessions/gateway/trust.ts";
 import type { LeafRemotes } from "../../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";

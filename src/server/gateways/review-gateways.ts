@@ -7,9 +7,12 @@ import { INTEREST_KEY, MEMORY_KEY } from "../../border/budgets/region-budget.ts"
 import { configuredRules, rulesOf } from "../../border/rules.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { configuredFor, isOwnRegion } from "../../lib/region-name.ts";
-import { refusalOf } from "../../sessions/gateway-common/admission.ts";
 import { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import { changeInboundRules } from "../../sessions/gateway/inbound-rules.ts";
+import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
+import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
+import { withLogin } from "../../sessions/gateway/trust.ts";
+import { refusalOf } from "../../sessions/gateway-common/admission.ts";
 import {
   comparesAccounts,
   type GatewayOptions,
@@ -19,9 +22,6 @@ import {
   pendingMaxOf,
   urlKey,
 } from "../../sessions/gateway-common/options.ts";
-import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
-import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
-import { withLogin } from "../../sessions/gateway/trust.ts";
 import type { PasswordChecks } from "../auth/password-checks.ts";
 import type { PeerContext } from "../common/context.ts";
 import type { GatewayState } from "./reached-regions.ts";

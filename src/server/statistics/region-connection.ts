@@ -4,9 +4,9 @@
 import type { Session } from "../../sessions/common/session.ts";
 import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import type { InboundAccount } from "../../sessions/gateway/inbound-account.ts";
-import type { ModeHistory } from "../../sessions/gateway-common/mode-history.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import type { OutboundAccount } from "../../sessions/gateway/outbound-account.ts";
+import type { ModeHistory } from "../../sessions/gateway-common/mode-history.ts";
 import { TunnelAccount } from "../../tunnel/accounts.ts";
 import type { TunnelConnection } from "../../tunnel/connection.ts";
 

@@ -9,8 +9,8 @@ import type { CommandWriter } from "../../protocol/gateway-writer.ts";
 import type { ResumableOptions } from "../../wan/resumable/options.ts";
 import type { CloseReason } from "../common/close.ts";
 import type { GatewayLogin, GatewayRefusal } from "../gateway-common/admission.ts";
-import type { GatewayInbound } from "./inbound.ts";
 import type { GatewayOptions } from "../gateway-common/options.ts";
+import type { GatewayInbound } from "./inbound.ts";
 import type { GatewayOutbound } from "./outbound.ts";
 import type { GatewayRemotes } from "./remotes.ts";
 

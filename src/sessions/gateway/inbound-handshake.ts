@@ -10,11 +10,11 @@ import { gatewayInfo } from "../../protocol/documents.ts";
 import { HEARTBEAT_FIELD } from "../../protocol/gateway-writer.ts";
 import { carriedBy } from "../../wan/resumable/line-owners.ts";
 import type { ResumableOptions } from "../../wan/resumable/options.ts";
-import { type ActionOf, BEFORE_LOGIN, Handshake, type HandshakeTable } from "../inter-server/handshake.ts";
 import { ownerOf } from "../gateway-common/admission.ts";
+import { limitsKeyOf, offersResumable } from "../gateway-common/options.ts";
+import { type ActionOf, BEFORE_LOGIN, Handshake, type HandshakeTable } from "../inter-server/handshake.ts";
 import type { GatewayInbound } from "./inbound.ts";
 import { InboundMemory } from "./inbound-memory.ts";
-import { limitsKeyOf, offersResumable } from "../gateway-common/options.ts";
 import { sharingRegionOf } from "./region-limits.ts";
 
 type InboundStep = "AwaitingConnect" | "AwaitingInfo" | "Done";

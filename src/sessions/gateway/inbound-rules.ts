@@ -3,8 +3,8 @@
 
 import type { SubjectRules } from "../../border/rules.ts";
 import { bytesOf } from "../../lib/bytes.ts";
-import type { GatewayInbound } from "./inbound.ts";
 import type { TransitionCause } from "../gateway-common/mode-history.ts";
+import type { GatewayInbound } from "./inbound.ts";
 
 /** An unused subject, for which we send an RS- before a snapshot. A nats-server before 2.9 stays optimistic
  *  during a snapshot only if it has already received an RS- or a queue group for the account. Otherwise it

@@ -17,6 +17,8 @@ import { ProtocolSession } from "../common/protocol-session.ts";
 import type { Connection, Session } from "../common/session.ts";
 import type { GroupChange } from "../common/switchover-group.ts";
 import type { GatewayLogin } from "../gateway-common/admission.ts";
+import { ModeHistory, type TransitionCause } from "../gateway-common/mode-history.ts";
+import type { GatewayOptions } from "../gateway-common/options.ts";
 import type { GatewayHost } from "./host.ts";
 import {
   type InboundAccount,
@@ -29,9 +31,7 @@ import { InboundAccounts } from "./inbound-accounts.ts";
 import { InboundHandshake } from "./inbound-handshake.ts";
 import { InboundMemory } from "./inbound-memory.ts";
 import { GatewayInterestSender, type SnapshotContent } from "./interest-sender.ts";
-import { ModeHistory, type TransitionCause } from "../gateway-common/mode-history.ts";
 import { addNoInterest, clearNoInterest, removeNoInterest } from "./no-interest.ts";
-import type { GatewayOptions } from "../gateway-common/options.ts";
 
 /** Length of `RMSG ` and `HMSG `. */
 const VERB_BYTES = 5;

@@ -1,10 +1,10 @@
 // The state of one account on an outbound gateway connection: the interest received, and the messages sent.
 
 import type { RuleHits, SubjectRules } from "../../border/rules.ts";
-import type { InboundMode } from "./inbound-account.ts";
 import { type ModeChange, Transitions } from "../gateway-common/mode-history.ts";
-import { NO_SUBJECTS } from "./no-interest.ts";
 import type { OutboundMode } from "../gateway-common/outbound-modes.ts";
+import type { InboundMode } from "./inbound-account.ts";
+import { NO_SUBJECTS } from "./no-interest.ts";
 
 /** The state of one account on an outbound connection. */
 export interface OutboundAccount {

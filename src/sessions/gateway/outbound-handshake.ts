@@ -11,8 +11,8 @@ import { connectLine, HEARTBEAT_FIELD } from "../../protocol/gateway-writer.ts";
 import { REPORT_FIELD, readReport } from "../../protocol/report.ts";
 import { carriedBy } from "../../wan/resumable/line-owners.ts";
 import { isPlain, type ResumableOptions } from "../../wan/resumable/options.ts";
-import { type ActionOf, Handshake, type HandshakeTable } from "../inter-server/handshake.ts";
 import { comparesAccounts, urlKey } from "../gateway-common/options.ts";
+import { type ActionOf, Handshake, type HandshakeTable } from "../inter-server/handshake.ts";
 import type { GatewayOutbound } from "./outbound.ts";
 
 type OutboundStep = "AwaitingInfo" | "Connecting" | "AwaitingAnswer" | "Done";

@@ -18,9 +18,10 @@ import { Kind } from "../common/kind.ts";
 import { ProtocolSession } from "../common/protocol-session.ts";
 import type { Connection } from "../common/session.ts";
 import type { ServerUrl } from "../dialing/server-url.ts";
-import type { GatewayHost } from "./host.ts";
 import type { ModeHistory } from "../gateway-common/mode-history.ts";
 import type { GatewayOptions } from "../gateway-common/options.ts";
+import { denyWaiting } from "../gateway-common/waiting-denied.ts";
+import type { GatewayHost } from "./host.ts";
 import { OrderedPongs } from "./ordered-pongs.ts";
 import type { OutboundAccount } from "./outbound-account.ts";
 import type { OutboundAccounts } from "./outbound-accounts.ts";
@@ -29,7 +30,6 @@ import { OutboundMemory } from "./outbound-memory.ts";
 import { sharingRegionOf } from "./region-limits.ts";
 import { RemoteInterest } from "./remote-interest.ts";
 import { RemoteRows } from "./remote-rows.ts";
-import { denyWaiting } from "../gateway-common/waiting-denied.ts";
 
 export class GatewayOutbound extends ProtocolSession {
   readonly kind = Kind.GatewayOutbound;

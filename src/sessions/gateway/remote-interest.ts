@@ -12,13 +12,18 @@ import { NO_INTEREST_COUNT_MAX } from "../../lib/limits.ts";
 import type { LineReader } from "../../protocol/line-reader.ts";
 import type { SessionCore } from "../common/core.ts";
 import { ModeHistory, ModeSwitchLog, type TransitionCause } from "../gateway-common/mode-history.ts";
+import {
+  causeOfStart,
+  nextOutbound,
+  type OutboundAction,
+  type OutboundEvent,
+} from "../gateway-common/outbound-modes.ts";
+import type { RulesChange } from "../gateway-common/waiting-denied.ts";
 import { addNoInterest, clearNoInterest, removeNoInterest } from "./no-interest.ts";
 import type { GatewayOutbound } from "./outbound.ts";
 import { newAccount, type OutboundAccount } from "./outbound-account.ts";
 import { OutboundAccounts } from "./outbound-accounts.ts";
-import { causeOfStart, nextOutbound, type OutboundAction, type OutboundEvent } from "../gateway-common/outbound-modes.ts";
 import type { RemoteRows } from "./remote-rows.ts";
-import type { RulesChange } from "../gateway-common/waiting-denied.ts";
 
 const R = 0x52;
 const S = 0x53;

@@ -149,8 +149,8 @@ export class LinkGaps {
   /** A tunneled connection has ended. The nats-server that dialed it drops its messages until it has
    *  reconnected. Nothing is lost if the connection ended because that server stopped. */
   #tunneledEnded(accepted: AcceptedSession, now: Millis): void {
-    const { closing, connection, serverId } = accepted;
-    const { region: about, closedBy, tunnel } = connection;
+    const { closing, connection, serverId, tunnel } = accepted;
+    const { region: about, closedBy } = connection;
     if (!tunnel.regions.has(about) || closing === "Released") return;
     this.#redials.expect(about, serverId, now);
     if (closing === "Server Shutdown") this.log.add({ about, cause: "stop", at: now });

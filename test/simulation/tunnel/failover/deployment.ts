@@ -72,7 +72,7 @@ export class FailoverDeployment extends Regions {
     if (fault === undefined) return;
     const { clock } = this;
     const [kind, millis, when = 0, at] = fault;
-    const isDue = typeof when === "string" && this.session.failover!.state === when;
+    const isDue = typeof when === "string" && this.connection.failover!.state === when;
     if (!isDue && clock.now() - since < (typeof when === "number" ? when : WAIT_MILLIS))
       return void clock.after(1, () => this.#plan([fault, ...later], since));
     this.cause(kind, millis, at === undefined ? this.current : { server: at, host: at });
@@ -104,7 +104,7 @@ export class FailoverDeployment extends Regions {
 
   /** The messages that the near tunnel has read, and that have not arrived. */
   get #lostCount(): number {
-    const read = [...this.sessions].reduce((sum, { counters }) => sum + counters[Count.OutMessages]!, 0);
+    const read = this.sessions.reduce((sum, { counters }) => sum + counters[Count.OutMessages]!, 0);
     return read - this.ledger.arrivedCount;
   }
 
@@ -120,7 +120,7 @@ export class FailoverDeployment extends Regions {
     const isHarmless = isOutage || areAll("busy") || (hasSpare && (isAnnounced || areAll("stop tunnel")));
     if (isHarmless && lost + counted > 0) this.fail(`lost: ${lost} messages, and ${counted} counted`);
     const maySurvive = isHarmless || (hasSpare && !areAll("partition"));
-    if (maySurvive && this.sessions.size > 1) this.fail("closed: the nats-server had to dial again");
+    if (maySurvive && this.connections.size > 1) this.fail("closed: the nats-server had to dial again");
   }
 
   #checkDialers(): void {
@@ -133,7 +133,8 @@ export class FailoverDeployment extends Regions {
       else if (told !== wanted) this.fail(`interest: ${region.name} has ${wanted}, but east knows ${told}`);
       if (current.unansweredPings > 0) this.fail(`pong: ${current.unansweredPings} are missing`);
     }
-    if (this.session.failover!.state !== "Connected") this.fail(`stuck: in ${this.session.failover!.state}`);
+    if (this.connection.failover!.state !== "Connected")
+      this.fail(`stuck: in ${this.connection.failover!.state}`);
   }
 
   #checkLeaks(): void {

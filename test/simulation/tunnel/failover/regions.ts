@@ -4,6 +4,7 @@
 //                    ═══ north1
 
 import type { Millis } from "../../../../src/lib/clock.ts";
+import type { TunnelConnection } from "../../../../src/tunnel/connection.ts";
 import type { DialedSession } from "../../../../src/tunnel/dialed-session.ts";
 import { infoLine } from "../../../lab/raw/raw-gateway.ts";
 import { CLUSTER_PORT, Peer, SimulatedTunnel, TUNNEL_PORT } from "../../../tunnel/tunneled.ts";
@@ -47,7 +48,7 @@ export class Regions extends World {
   readonly near: SimulatedTunnel;
   readonly far: SimulatedTunnel[] = [];
   /** Each socket to west on which a dialer has logged in. */
-  readonly sessions = new Set<DialedSession>();
+  readonly connections = new Set<TunnelConnection>();
   readonly wan: Path[];
 
   constructor(readonly layout: Layout) {
@@ -82,7 +83,7 @@ export class Regions extends World {
     const { tunnel } = this.near;
     const identified = tunnel.identified.bind(tunnel);
     tunnel.identified = (connection) => {
-      if (connection.destination.name === "west") this.sessions.add(connection.dialed!);
+      if (connection.destination.name === "west") this.connections.add(connection);
       identified(connection);
     };
   }
@@ -99,13 +100,21 @@ export class Regions extends World {
     return this;
   }
 
+  get connection(): TunnelConnection {
+    return [...this.connections].at(-1)!;
+  }
+
   get session(): DialedSession {
-    return [...this.sessions].at(-1)!;
+    return this.connection.dialed!;
+  }
+
+  get sessions(): DialedSession[] {
+    return [...this.connections].map(({ dialed }) => dialed!);
   }
 
   /** The messages to west that the near tunnel counts as lost. */
   get countedLost(): number {
-    return [...this.sessions].reduce((sum, { egress }) => sum + egress.queue!.drops.losses.messages, 0);
+    return this.sessions.reduce((sum, { egress }) => sum + egress.queue!.drops.losses.messages, 0);
   }
 
   /** The positions of the server and of the host that the connection leads to. */
