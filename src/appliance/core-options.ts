@@ -14,7 +14,7 @@ import type { CoreOptions } from "../server/options.ts";
 import { urlKey } from "../sessions/gateway-common/options.ts";
 import type { LeafListenOptions } from "../sessions/leaf/options.ts";
 import type { RouteOptions } from "../sessions/route/options.ts";
-import type { TunnelOptions } from "../tunnel/options.ts";
+import type { TunnelOptions } from "../tunnel/common/options.ts";
 import { gatewayAddress } from "./gateway-address.ts";
 import { type CredentialsSet, readCredentials } from "./secrets/credentials.ts";
 

@@ -12,7 +12,7 @@ import type { TunnelCore } from "../server/tunnel-core.ts";
 import { tlsNameOf } from "../sessions/dialing/tls-name.ts";
 import type { ProbeTarget } from "../status/login-probes.ts";
 import { isAccountUp } from "../status/problems/links.ts";
-import { outageAt, socketsTo } from "../tunnel/outages.ts";
+import { outageAt, socketsTo } from "../tunnel/dialing/outages.ts";
 
 export function probeTargets(core: AnyCore, driver: Driver, configuration: Configuration): ProbeTarget[] {
   const gateways = core.isTunnel ? tunnelDestinations(core, driver) : ownGateways(core, driver);

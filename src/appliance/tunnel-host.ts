@@ -14,7 +14,7 @@ import type { Loaded } from "../config/read/read.ts";
 import { type BoundAddress, formatAddress } from "../config/schema/address.ts";
 import { causeOf, listenError } from "../lib/system-error.ts";
 import { issue, newKey } from "../net/tls/issue.ts";
-import { hopAddress } from "../tunnel/loopback.ts";
+import { hopAddress } from "../tunnel/common/loopback.ts";
 import { gatewayAddress } from "./gateway-address.ts";
 
 /** The first line of each file that a tunnel has written begins with this. */

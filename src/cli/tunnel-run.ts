@@ -8,7 +8,7 @@ import { lameDuckMillisOf, monitorUrlOf } from "../config/nats-conf/server-file.
 import { formatAddress } from "../config/schema/address.ts";
 import { formatDiagnostic } from "../config/schema/diagnostic.ts";
 import type { CheckedTunnel } from "../systemd/preflight.ts";
-import { LOOPBACK_PORT } from "../tunnel/loopback.ts";
+import { LOOPBACK_PORT } from "../tunnel/common/loopback.ts";
 import type { Flag, Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 import { loaderOf, overridesOf, runServer, SERVER_FLAGS } from "./serve.ts";

@@ -11,7 +11,7 @@ import type { Estatez } from "../monitoring-api/shapes/estatez.ts";
 import { PERIODS, type Trafficz } from "../monitoring-api/shapes/trafficz.ts";
 import { countOf } from "../protocol/report-fields.ts";
 import type { TrafficQuery } from "../status/traffic/report.ts";
-import type { Destination } from "../tunnel/destination.ts";
+import type { Destination } from "../tunnel/dialing/destination.ts";
 import type { Demand } from "../tunnel/rate-shares.ts";
 import { encodedResponse } from "./encoding.ts";
 import { findingsOfEstate, isSplit } from "./findings.ts";

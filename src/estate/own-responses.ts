@@ -11,7 +11,7 @@ import { sortedRows, sumOfVolumes } from "../monitoring-api/traffic.ts";
 import { readGroup } from "../protocol/report.ts";
 import { RulesDigest } from "../server/gateways/rules-digest.ts";
 import type { TunnelCore } from "../server/tunnel-core.ts";
-import { deliveriesOf } from "../status/delivery.ts";
+import { deliveriesOf } from "../status/delivery/delivery.ts";
 import type { IncidentLog } from "../status/incidents/incident-log.ts";
 import { problemsOfRegions, reportsByRegion } from "../status/problems/all-regions.ts";
 import type { Found } from "../status/problems/kinds.ts";

@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from "node:util";
 import { Stage, type Staged, takePort } from "../lib/staged.ts";
 import type { Address, Session } from "../sessions/common/session.ts";
 import type { SessionTransport } from "../sessions/common/transport.ts";
-import type { HopEntrance } from "../tunnel/host.ts";
+import type { HopEntrance } from "../tunnel/common/host.ts";
 import type { Driver } from "./driver.ts";
 import { Listener } from "./listener.ts";
 import { TlsContext } from "./tls/context.ts";

@@ -6,7 +6,7 @@ import type { Report } from "../protocol/report.ts";
 import type { GatewayOutbound } from "../sessions/gateway/outbound.ts";
 import type { GatewayRemote } from "../sessions/gateway/remotes.ts";
 import { type GatewayOptions, optionsOf } from "../sessions/gateway-common/options.ts";
-import type { Destination } from "../tunnel/destination.ts";
+import type { Destination } from "../tunnel/dialing/destination.ts";
 import type { LinkOptions } from "../wan/flows/options.ts";
 import type { RegionState } from "./gateways/region-states.ts";
 import type { Direction, RegionConnection } from "./statistics/region-connection.ts";

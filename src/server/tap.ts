@@ -10,8 +10,8 @@ import type { Session } from "../sessions/common/session.ts";
 import { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import { GatewayOutbound } from "../sessions/gateway/outbound.ts";
 import { LeafSession } from "../sessions/leaf/session.ts";
-import { AcceptedSession } from "../tunnel/accepted-session.ts";
-import { DialedSession } from "../tunnel/dialed-session.ts";
+import { AcceptedSession } from "../tunnel/sockets/accepted-session.ts";
+import { DialedSession } from "../tunnel/sockets/dialed-session.ts";
 import type { PeerContext } from "./common/context.ts";
 import { readEvent, type TapEvent, writtenEvents } from "./tap-events.ts";
 

@@ -6,7 +6,7 @@ import { Arena } from "../lib/arena.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { base62 } from "../lib/random.ts";
 import type { Session } from "../sessions/common/session.ts";
-import type { TunnelHost } from "../tunnel/host.ts";
+import type { TunnelHost } from "../tunnel/common/host.ts";
 import { Tunnel } from "../tunnel/tunnel.ts";
 import { PasswordChecks } from "./auth/password-checks.ts";
 import { BaseCore } from "./base-core.ts";

@@ -4,7 +4,7 @@
 import { type Clock, dateOf, type Millis } from "../lib/clock.ts";
 import type { NameTable } from "../lib/intern.ts";
 import type { TunnelConnection } from "../tunnel/connection.ts";
-import { outageAt } from "../tunnel/outages.ts";
+import { outageAt } from "../tunnel/dialing/outages.ts";
 import type { Tunnel } from "../tunnel/tunnel.ts";
 import type { RegionState } from "./gateways/region-states.ts";
 import { RegionView, type ServerReport } from "./region-view.ts";

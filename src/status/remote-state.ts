@@ -4,8 +4,8 @@ import { NEVER } from "../lib/clock.ts";
 import type { RegionRemote } from "../server/region-view.ts";
 import { GatewayOutbound } from "../sessions/gateway/outbound.ts";
 import type { LeafRemote } from "../sessions/leaf/remotes.ts";
-import { Destination } from "../tunnel/destination.ts";
-import { outageAt, type RemoteOutage } from "../tunnel/outages.ts";
+import { Destination } from "../tunnel/dialing/destination.ts";
+import { outageAt, type RemoteOutage } from "../tunnel/dialing/outages.ts";
 
 export type AnyRemote = RegionRemote | LeafRemote;
 

@@ -5,7 +5,7 @@ import { printable, printableName } from "../lib/printable.ts";
 import type { DeniedMessages } from "../monitoring-api/shapes/statusz.ts";
 import { partsOfAccountKey } from "../server/statistics/totals.ts";
 import type { TunnelCore } from "../server/tunnel-core.ts";
-import type { TunnelSession } from "../tunnel/session.ts";
+import type { TunnelSession } from "../tunnel/sockets/session.ts";
 import type { Tunnel } from "../tunnel/tunnel.ts";
 
 /** Maximum number of accounts that an entry of denied messages names. */

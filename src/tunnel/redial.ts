@@ -10,13 +10,13 @@ import { isSameSecret } from "../lib/digest.ts";
 import { REDIAL_MILLIS } from "../lib/limits.ts";
 import type { Connect } from "../protocol/connect.ts";
 import { type Fields, membersOf, text } from "../protocol/documents.ts";
+import type { TunnelContext } from "./common/context.ts";
 import type { TunnelConnection } from "./connection.ts";
-import type { TunnelContext } from "./context.ts";
-import type { Destination } from "./destination.ts";
-import { Dial } from "./dial.ts";
-import type { DialedSession } from "./dialed-session.ts";
-import { TUNNEL_FIELD } from "./greeting.ts";
-import { lineOf } from "./known-fields.ts";
+import type { Destination } from "./dialing/destination.ts";
+import { Dial } from "./dialing/dial.ts";
+import { TUNNEL_FIELD } from "./lines/greeting.ts";
+import { lineOf } from "./lines/known-fields.ts";
+import type { DialedSession } from "./sockets/dialed-session.ts";
 
 /** The field of a CONNECT that announces a new connection. */
 const REDIAL_FIELD = "isthmus_redial";

@@ -3,10 +3,10 @@
 
 import { isSameSecret } from "../lib/digest.ts";
 import type { Fields } from "../protocol/documents.ts";
-import type { AcceptedSession } from "./accepted-session.ts";
-import type { TunnelContext } from "./context.ts";
-import type { Destination } from "./destination.ts";
-import type { Home } from "./home.ts";
+import type { TunnelContext } from "./common/context.ts";
+import type { Destination } from "./dialing/destination.ts";
+import type { Home } from "./dialing/home.ts";
+import type { AcceptedSession } from "./sockets/accepted-session.ts";
 
 export const REQUEST_FIELD = "isthmus_request";
 

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import type { ListedConnection } from "../../src/net/linux/socket-diag.ts";
-import { RouteWatch } from "../../src/status/route-watch.ts";
+import { RouteWatch } from "../../src/status/delivery/route-watch.ts";
 
 const IDLE = { queuedBytes: 0, unsentBytes: 0, rttMillis: 1, acknowledgedBytes: 0, busyMillis: 0 };
 

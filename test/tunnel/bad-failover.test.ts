@@ -2,7 +2,7 @@
 
 import { describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import fc from "fast-check";
-import { type Notice, noticeLine } from "../../src/tunnel/greeting.ts";
+import { type Notice, noticeLine } from "../../src/tunnel/lines/greeting.ts";
 import { Failing } from "./failing.ts";
 import { message } from "./tunneled.ts";
 

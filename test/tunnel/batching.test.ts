@@ -4,7 +4,7 @@ import { describe, expect, spyOn, test } from "bun:test";
 import { coreOptions } from "../../src/appliance/core-options.ts";
 import { readConfiguration } from "../../src/config/read/read.ts";
 import { BATCH_BYTES, BURST_WRITES } from "../../src/net/link/batch-window.ts";
-import type { DialedSession } from "../../src/tunnel/dialed-session.ts";
+import type { DialedSession } from "../../src/tunnel/sockets/dialed-session.ts";
 import { wholeInterest } from "../lab/raw/raw-gateway.ts";
 import { READS_MILLIS } from "../simulation/process.ts";
 import { CLIENT_PORT, SimulatedServer } from "../simulation/server.ts";

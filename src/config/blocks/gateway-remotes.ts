@@ -9,7 +9,7 @@ import {
 } from "../../border/rules.ts";
 import { namesServer, regionOf } from "../../lib/region-name.ts";
 import type { ByRemote, GatewayOptions } from "../../sessions/gateway-common/options.ts";
-import { isOnHop } from "../../tunnel/loopback.ts";
+import { isOnHop } from "../../tunnel/common/loopback.ts";
 import { type Parsed, parseGatewayUrl, type WrittenGatewayUrl } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { flag, name, port } from "../schema/kinds.ts";

@@ -3,7 +3,7 @@
 
 import { dirname, relative, resolve } from "node:path";
 import { isAddress } from "../../sessions/dialing/tls-name.ts";
-import { hopAddress, hopUrls } from "../../tunnel/loopback.ts";
+import { hopAddress, hopUrls } from "../../tunnel/common/loopback.ts";
 import type { GatewayConfiguration } from "../blocks/gateway.ts";
 import { type BoundAddress, formatAddress, parseListen } from "../schema/address.ts";
 import { parseDurationMillis } from "../schema/units.ts";

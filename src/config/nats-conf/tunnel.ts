@@ -5,7 +5,7 @@ import { isDeepStrictEqual } from "node:util";
 import { isRefusal } from "../../accounts/jwt/refusal.ts";
 import { operatorOf } from "../../accounts/jwt/trust.ts";
 import { SERVER_LINE_BYTES, SERVER_PAYLOAD_BYTES } from "../../lib/limits.ts";
-import { hopAddress, LOOPBACK_PORT, type LoopbackHop } from "../../tunnel/loopback.ts";
+import { hopAddress, LOOPBACK_PORT, type LoopbackHop } from "../../tunnel/common/loopback.ts";
 import { checkAccountNames } from "../blocks/gateway-tunnel.ts";
 import { isLoopback } from "../blocks/listeners.ts";
 import { JWT_PREFIX } from "../blocks/operator.ts";

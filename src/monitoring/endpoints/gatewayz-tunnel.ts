@@ -18,7 +18,7 @@ import type { Direction, RegionConnection } from "../../server/statistics/region
 import { urlKey } from "../../sessions/gateway-common/options.ts";
 import { serverNameOf, sumOf } from "../../status/tunnel-status.ts";
 import type { TunnelConnection } from "../../tunnel/connection.ts";
-import type { Destination } from "../../tunnel/destination.ts";
+import type { Destination } from "../../tunnel/dialing/destination.ts";
 import type { Tunnel } from "../../tunnel/tunnel.ts";
 import { type LinkAccount, linkAccounts, totalsOfAccount } from "../common/account-totals.ts";
 import { pick } from "../common/pick.ts";

@@ -10,7 +10,7 @@ import type { RegionReport, RegionStatus, Statusz } from "../../monitoring-api/s
 import type { ServerReport } from "../../server/region-view.ts";
 import type { TunnelCore } from "../../server/tunnel-core.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
-import { deliveriesOf } from "../../status/delivery.ts";
+import { deliveriesOf } from "../../status/delivery/delivery.ts";
 import { problemsOfRegions, reportsByRegion } from "../../status/problems/all-regions.ts";
 import { type ProblemSource, problemsOfServer } from "../../status/problems/problems.ts";
 import { lossesOfRegions } from "../../status/problems/region-losses.ts";

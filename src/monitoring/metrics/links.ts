@@ -6,7 +6,7 @@ import { countAt, type LedgerTotals } from "../../estate/ledgers.ts";
 import type { Delivery } from "../../monitoring-api/shapes/delivery.ts";
 import { GB } from "../../monitoring-api/traffic.ts";
 import type { TunnelCore } from "../../server/tunnel-core.ts";
-import { deliveriesOf } from "../../status/delivery.ts";
+import { deliveriesOf } from "../../status/delivery/delivery.ts";
 import type { MetricsWriter } from "./catalogue.ts";
 import { type Labels, labelsOf, withLabels } from "./text.ts";
 

@@ -13,7 +13,7 @@ import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
 import { LeafSession } from "../../sessions/leaf/session.ts";
 import { RouteSession } from "../../sessions/route/session.ts";
-import { TunnelSession } from "../../tunnel/session.ts";
+import { TunnelSession } from "../../tunnel/sockets/session.ts";
 
 /** A closed connection, as monitoring shows it. */
 export interface Closed {

@@ -7,8 +7,8 @@ import type { InboundAccount } from "../../sessions/gateway/inbound-account.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import type { OutboundAccount } from "../../sessions/gateway/outbound-account.ts";
 import type { ModeHistory } from "../../sessions/gateway-common/mode-history.ts";
-import { TunnelAccount } from "../../tunnel/accounts.ts";
 import type { TunnelConnection } from "../../tunnel/connection.ts";
+import { TunnelAccount } from "../../tunnel/relay/accounts.ts";
 
 export type Direction = "outbound" | "inbound";
 

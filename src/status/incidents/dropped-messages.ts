@@ -7,7 +7,7 @@ import type { AnyCore } from "../../server/any-core.ts";
 import { ClientSession } from "../../sessions/client/session.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { LeafSession } from "../../sessions/leaf/session.ts";
-import { DialedSession } from "../../tunnel/dialed-session.ts";
+import { DialedSession } from "../../tunnel/sockets/dialed-session.ts";
 import type { IncidentCause, IncidentLog } from "./incident-log.ts";
 import { aboutOf, useOf } from "./link-use.ts";
 

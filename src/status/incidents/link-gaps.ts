@@ -9,7 +9,7 @@ import type { Session } from "../../sessions/common/session.ts";
 import { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { HubSession } from "../../sessions/leaf/hub-session.ts";
-import { AcceptedSession } from "../../tunnel/accepted-session.ts";
+import { AcceptedSession } from "../../tunnel/sockets/accepted-session.ts";
 import { About, type IncidentLog } from "./incident-log.ts";
 import { aboutOf, silentSince, useOf } from "./link-use.ts";
 import { Redials } from "./redials.ts";

@@ -9,8 +9,8 @@ import type { Session } from "../../sessions/common/session.ts";
 import { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { HubSession } from "../../sessions/leaf/hub-session.ts";
-import { AcceptedSession } from "../../tunnel/accepted-session.ts";
-import { DialedSession } from "../../tunnel/dialed-session.ts";
+import { AcceptedSession } from "../../tunnel/sockets/accepted-session.ts";
+import { DialedSession } from "../../tunnel/sockets/dialed-session.ts";
 import { About } from "./incident-log.ts";
 
 /** "idle": one end of the link is a standby. "replaced": the remote server has failed, and the other server

@@ -5,8 +5,8 @@ import { dayText, type Millis } from "../../lib/clock.ts";
 import { timeText } from "../../lib/go-time.ts";
 import type { AnyCore } from "../../server/any-core.ts";
 import { EXPIRY_WARNING_MILLIS } from "../../server/auth/credentials-problems.ts";
-import type { SelfCheckResults } from "../self-check-results.ts";
 import type { Found } from "./kinds.ts";
+import type { SelfCheckResults } from "./self-check-results.ts";
 import { routeProblems } from "./tunnel.ts";
 
 /** `date`: the current time in milliseconds since 1970. */

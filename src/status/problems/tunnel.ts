@@ -4,12 +4,12 @@ import type { Millis } from "../../lib/clock.ts";
 import { timeText } from "../../lib/go-time.ts";
 import { namesText } from "../../monitoring-api/format.ts";
 import type { TunnelCore } from "../../server/tunnel-core.ts";
-import { outageAt, recentRefusal, socketsTo } from "../../tunnel/outages.ts";
-import { judgementsOf } from "../delivery.ts";
-import { failoverFault, freezeFault, secondsText } from "../delivery-faults.ts";
-import { faultOfCluster } from "../outage-faults.ts";
+import { outageAt, recentRefusal, socketsTo } from "../../tunnel/dialing/outages.ts";
+import { judgementsOf } from "../delivery/delivery.ts";
+import { failoverFault, freezeFault, secondsText } from "../delivery/delivery-faults.ts";
+import { faultOfCluster } from "../delivery/outage-faults.ts";
+import type { RouteFault } from "../delivery/route-watch.ts";
 import { outageText } from "../remote-state.ts";
-import type { RouteFault } from "../route-watch.ts";
 import type { Found } from "./kinds.ts";
 
 export const TUNNEL_CHECKS = [

@@ -1,7 +1,7 @@
 // What can happen to the packets between a site and the rest of a WAN, in both directions. Each function
 // begins a fault and returns its repair.
 
-import { LOOPBACK_PORT } from "../../../src/tunnel/loopback.ts";
+import { LOOPBACK_PORT } from "../../../src/tunnel/common/loopback.ts";
 import type { Member } from "../member.ts";
 import type { Conditions, Direction } from "../wan/uplink.ts";
 import type { Site } from "../wan/wan.ts";

@@ -2,8 +2,8 @@
 // shows one.
 
 import { afterAll, expect, setDefaultTimeout, spyOn, test } from "bun:test";
-import { TunnelFailover } from "../../../../src/tunnel/failover.ts";
-import { FAILOVER } from "../../../../src/tunnel/states.ts";
+import { TunnelFailover } from "../../../../src/tunnel/failover/failover.ts";
+import { FAILOVER } from "../../../../src/tunnel/failover/states.ts";
 import { seeds } from "../../support.ts";
 import { FailoverDeployment } from "./deployment.ts";
 import { failoverTrialOf, STORIES } from "./trial.ts";

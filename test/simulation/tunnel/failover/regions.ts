@@ -5,7 +5,7 @@
 
 import type { Millis } from "../../../../src/lib/clock.ts";
 import type { TunnelConnection } from "../../../../src/tunnel/connection.ts";
-import type { DialedSession } from "../../../../src/tunnel/dialed-session.ts";
+import type { DialedSession } from "../../../../src/tunnel/sockets/dialed-session.ts";
 import { infoLine } from "../../../lab/raw/raw-gateway.ts";
 import { CLUSTER_PORT, Peer, SimulatedTunnel, TUNNEL_PORT } from "../../../tunnel/tunneled.ts";
 import type { Path } from "../../network.ts";

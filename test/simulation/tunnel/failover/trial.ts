@@ -3,7 +3,7 @@
 
 import type { Millis } from "../../../../src/lib/clock.ts";
 import { below, type Random, SeededRandom } from "../../../../src/lib/random.ts";
-import { FAILOVER, type FailoverState } from "../../../../src/tunnel/states.ts";
+import { FAILOVER, type FailoverState } from "../../../../src/tunnel/failover/states.ts";
 import { pick } from "../trial.ts";
 import { FAULT_KINDS, type FaultKind, type Layout } from "./regions.ts";
 

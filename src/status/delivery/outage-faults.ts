@@ -1,0 +1,106 @@
+// Finds the hop at fault when a tunnel has no connection to a region, or cannot dial its own cluster.
+
+import { type Millis, NEVER } from "../../lib/clock.ts";
+import { NEVER_TRIED } from "../../monitoring-api/links.ts";
+import type { Hop } from "../../monitoring-api/shapes/delivery.ts";
+import type { Problem } from "../../monitoring-api/shapes/servers.ts";
+import { REFUSED_CERTIFICATE } from "../../sessions/common/close.ts";
+import { SILENT_MILLIS } from "../../tunnel/delays/round-trips.ts";
+import type { Destination, Suspect } from "../../tunnel/dialing/destination.ts";
+import { outageAt, type RemoteOutage, UNUSED } from "../../tunnel/dialing/outages.ts";
+import type { Tunnel } from "../../tunnel/tunnel.ts";
+import { outageText, SILENT_HANDSHAKE } from "../remote-state.ts";
+
+export interface DeliveryFault extends Pick<Problem, "about" | "reason" | "code"> {
+  readonly kind:
+    | `${"region" | "cluster"} down`
+    | `${"server" | "tunnel"} ${"not responding" | "overloaded"}`
+    | ("no progress" | "slow round trip" | "heavy packet loss" | "link too slow" | "backlog full")
+    | ("tunnel was frozen" | "recent failover");
+  readonly state: "late" | "stopped";
+  readonly hop: Hop;
+  readonly since?: Millis;
+}
+
+type Failure = Pick<RemoteOutage, "reason" | "why">;
+
+/** The far end has answered, but with a refusal. */
+export function isRefusal({ reason, why }: Failure): boolean {
+  if (reason === "Dial Failed") return why.includes("connection refused");
+  return reason !== NEVER_TRIED && !/Stale|Timeout/.test(reason) && !SILENT_HANDSHAKE.test(why);
+}
+
+/** Returns null for a tunnel on a host of its own that is merely idle. */
+export function faultWithoutConnection(tunnel: Tunnel, region: Destination): DeliveryFault | null {
+  const outage = outageAt(region);
+  const ofCluster = faultOfCluster(tunnel);
+  if (ofCluster !== null && (tunnel.visits !== null || outage === null)) return ofCluster;
+  if (outage === null && tunnel.visits === null && !isRedialing(tunnel, region)) return null;
+  const fault = faultOfDial(tunnel, region, outage ?? UNUSED, region.suspect);
+  return outage?.since == null ? fault : { ...fault, since: outage.since };
+}
+
+/** Whether a nats-server whose connection has failed is still trying this tunnel, or is about to. */
+function isRedialing(tunnel: Tunnel, region: Destination): boolean {
+  const { suspect, lastCloseAt } = region;
+  const isDialing = tunnel.connections.values().some(({ destination }) => destination === region);
+  return suspect !== null && (isDialing || tunnel.host.now() - lastCloseAt < SILENT_MILLIS);
+}
+
+/** One failed dial proves nothing: this process may have been too slow. A server that has a connection to us
+ *  runs, and its heartbeats tell whether it works. */
+export function faultOfCluster({ cluster, connections, host, load }: Tunnel): DeliveryFault | null {
+  const { name: about, reason: code, lastError: why, outage, everConnected } = cluster;
+  if (cluster.state === "connected" || (everConnected && outage.attempts < 2)) return null;
+  if (connections.values().some(({ ready, direction }) => ready && direction === "outbound")) return null;
+  if (host.now() - load.overloadedAt < SILENT_MILLIS) {
+    const reason = "this tunnel lacks processor time, so that its dials time out";
+    return { state: "stopped", hop: "local tunnel", kind: "tunnel overloaded", reason };
+  }
+  const reason = outageText(`the nats-servers of ${about}`, { reason: code, why });
+  const since = outage.since === null ? {} : { since: outage.since };
+  return { state: "stopped", hop: "local server", kind: "cluster down", about, code, reason, ...since };
+}
+
+/** `suspect`: the cause of the silence of the last connection; null if it was not silent. */
+export function faultOfDial(
+  tunnel: Tunnel,
+  region: Destination,
+  failure: Failure,
+  suspect: Suspect | null,
+): DeliveryFault {
+  const { name: about } = region;
+  const fault = { state: "stopped", kind: "region down", about, code: failure.reason } as const;
+  const silentHop = suspect === "network" || suspect === "mtu" ? "WAN" : suspect;
+  if (failure.reason === NEVER_TRIED && silentHop !== null) {
+    const reason = `not connected to ${about}: the last connection has failed, and there is no new one yet`;
+    return { ...fault, hop: silentHop, code: "Stale Connection", reason };
+  }
+  if (failure.reason === "Dial Failed" && isHeardFrom(tunnel, about) && silentHop === "WAN") {
+    const cause = `${about} connects to this tunnel, but its own gateway port cannot be reached`;
+    return { ...fault, hop: "WAN", reason: `${cause}: ${failure.why}` };
+  }
+  return { ...fault, hop: hopOf(region, failure, silentHop), reason: outageText(about, failure) };
+}
+
+/** Whether a connection from the region works. One from a tunnel brings a heartbeat at least every 5 s. */
+export function isHeardFrom(tunnel: Tunnel, region: string): boolean {
+  const since = tunnel.host.now() - SILENT_MILLIS;
+  return tunnel
+    .connectionsOf(region, "inbound")
+    .some(
+      ({ accepted }) =>
+        accepted.lastActivity > since && accepted.disconnectedAt === NEVER && !accepted.isOverdue,
+    );
+}
+
+function hopOf({ state, hasTunnel }: Destination, failure: Failure, silentHop: Hop | null): Hop {
+  const { reason, why } = failure;
+  if (reason === NEVER_TRIED) return state === "connected" ? "local server" : "WAN";
+  if (reason === "Destination Down") return "far server";
+  if (!isRefusal(failure)) return silentHop ?? "WAN";
+  // A tunnel closes its port while its nats-server is down.
+  if (reason === "Dial Failed") return silentHop ?? "far server";
+  if (reason === "Wrong Gateway" || why.includes(REFUSED_CERTIFICATE)) return "local tunnel";
+  return hasTunnel ? "far tunnel" : "far server";
+}

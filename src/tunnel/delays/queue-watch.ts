@@ -1,0 +1,40 @@
+// Remembers what the queue of an outbound connection has done to its messages. Even under a steady overload
+// the backlog comes and goes, so one look would not tell.
+
+import type { Millis } from "../../lib/clock.ts";
+import type { FlowQueue } from "../../wan/flows/flow-queue.ts";
+import { type Overdue, overdueIn } from "../../wan/flows/overdue.ts";
+
+const CHECK_MILLIS: Millis = 500;
+
+/** Messages must be overdue for this long, with no gap longer than KEPT_MILLIS. One burst is no overload. */
+const LASTING_MILLIS: Millis = 3_000;
+const KEPT_MILLIS: Millis = 5_000;
+
+/** The socket of the nats-server is paused and resumed while the link holds about its bound. */
+const FULL_SHARE = 0.9;
+
+export class QueueWatch {
+  /** When the link last held all that `max_backlog` allows it. */
+  fullAt: Millis = Number.NEGATIVE_INFINITY;
+  #overdue: (Overdue & { readonly since: Millis; readonly lastAt: Millis }) | null = null;
+  #checksAt: Millis = 0;
+  /** A wait for a peer is not the fault of the queue. */
+  #heldAt: Millis = 0;
+
+  /** The messages that have been overdue for a while; null if there are none. */
+  get overdue(): (Overdue & { readonly since: Millis }) | null {
+    const overdue = this.#overdue;
+    return overdue !== null && overdue.lastAt - overdue.since >= LASTING_MILLIS ? overdue : null;
+  }
+
+  tick(queue: FlowQueue, now: Millis): void {
+    if (queue.isHeld) this.#heldAt = now;
+    if (now - (this.#overdue?.lastAt ?? now) >= KEPT_MILLIS) this.#overdue = null;
+    if (queue.bytes === 0 || now < this.#checksAt) return;
+    this.#checksAt = now + CHECK_MILLIS;
+    if (queue.heldBytes >= FULL_SHARE * queue.host.backlogBound.linkBytesMax()) this.fullAt = now;
+    const found = overdueIn(queue, this.#heldAt, now);
+    if (found !== null) this.#overdue = { ...found, since: this.#overdue?.since ?? now, lastAt: now };
+  }
+}

@@ -1,0 +1,107 @@
+// One attempt to reach a URL of a region or of our cluster. It reports exactly one result: the peer's first
+// INFO, if that comes from the expected gateway, or else the reason for the failure.
+
+import type { Millis } from "../../lib/clock.ts";
+import { text } from "../../protocol/documents.ts";
+import { type DialFailure, reasonOfDial } from "../../sessions/common/close.ts";
+import type { Outage } from "../../sessions/dialing/outage.ts";
+import type { ServerUrl } from "../../sessions/dialing/server-url.ts";
+import { tlsNameOf } from "../../sessions/dialing/tls-name.ts";
+import { urlKey } from "../../sessions/gateway-common/options.ts";
+import type { TunnelContext } from "../common/context.ts";
+import type { Side } from "../lines/addresses.ts";
+import type { DialedSession } from "../sockets/dialed-session.ts";
+import type { SocketDial } from "../sockets/owners.ts";
+import type { TunnelSession } from "../sockets/session.ts";
+
+export interface DialEvents {
+  /** The receiver owns the session from now on, and must close it. */
+  greeted(session: DialedSession, now: Millis): void;
+  failed(failure: DialFailure, now: Millis): void;
+}
+
+/** What a dial uses of its Destination. */
+interface DialTarget {
+  readonly tunnel: TunnelContext;
+  readonly name: string;
+  readonly side: Side;
+  readonly isHome: boolean;
+  readonly urls: readonly ServerUrl[];
+  readonly outage: Outage;
+}
+
+export class Dial implements SocketDial {
+  readonly remote: string;
+  readonly outage: Outage;
+  readonly tlsName: string;
+  #session: DialedSession | null = null;
+  #isOver = false;
+
+  /** Dials at once. `firstLine` is a CONNECT to send before the peer's INFO. A tunnel that gets it sends its
+   *  INFO without dialing its own cluster. */
+  constructor(
+    readonly destination: DialTarget,
+    readonly url: ServerUrl,
+    private readonly events: DialEvents,
+    readonly firstLine: string | null = null,
+  ) {
+    // The name selects the TLS settings, and that of our region selects those of the loopback hop.
+    this.remote = destination.isHome ? "" : destination.name;
+    this.outage = destination.outage;
+    this.tlsName = tlsNameOf(url.host, destination.urls);
+    destination.tunnel.host.world.dial(this);
+  }
+
+  /** Aborts the attempt. Neither greeted() nor failed() is called afterwards. */
+  cancel(): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#session?.reset("Client Closed");
+  }
+
+  /** The socket is open, TLS handshake included. */
+  opened(session: DialedSession): void {
+    this.#session = session;
+    if (this.#isOver) session.reset("Client Closed");
+    else if (this.firstLine !== null) session.egress.text(this.firstLine);
+  }
+
+  /** The socket could not be opened. `why` is the error text from the network layer. */
+  notOpened(why: string, now: Millis): void {
+    const reason = reasonOfDial(why);
+    const hint = reason === "TLS Handshake Failure" ? `${urlKey(this.url)}: ${why} (see gateway.tls)` : why;
+    this.#fail({ reason, why: hint }, now);
+  }
+
+  greeted(now: Millis): void {
+    if (this.#isOver) return;
+    const session = this.#session!;
+    const fault = this.#faultOf(session);
+    if (fault !== null) {
+      session.lastError = fault;
+      return session.close("Wrong Gateway");
+    }
+    this.#isOver = true;
+    this.events.greeted(session, now);
+  }
+
+  #faultOf({ greeting, peerTunnel }: DialedSession): string | null {
+    const gateway = text(greeting!, "gateway");
+    if (gateway === "") return "it is no gateway port";
+    const { name } = this.destination;
+    if (gateway !== name) return `it leads to "${gateway}", not to "${name}"`;
+    const isForCluster = this.destination.side === "cluster" && this.firstLine === null;
+    return isForCluster && peerTunnel !== null ? `it is the tunnel "${peerTunnel.name}"` : null;
+  }
+
+  closed({ closing, lastError }: TunnelSession, now: Millis): void {
+    const hint = closing === "TLS Handshake Failure" ? " (see gateway.tls)" : "";
+    this.#fail({ reason: closing!, why: `${urlKey(this.url)}: ${lastError || closing}${hint}` }, now);
+  }
+
+  #fail(failure: DialFailure, now: Millis): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.events.failed(failure, now);
+  }
+}

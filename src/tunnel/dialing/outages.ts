@@ -1,0 +1,65 @@
+// Determines whether a tunnel can connect to another region, or to its own cluster. On a host of its own,
+// a tunnel without connections may be healthy, because the nats-servers may have chosen other tunnels.
+
+import { type Millis, NEVER } from "../../lib/clock.ts";
+import { type DownReason, reasonOfError } from "../../sessions/common/close.ts";
+import type { DialedSession } from "../sockets/dialed-session.ts";
+import type { Destination } from "./destination.ts";
+
+/**
+ * How long a refusal counts as an outage. A refused nats-server retries every second. So if there was no
+ * refusal for this long, the nats-servers have moved to other tunnels.
+ */
+const REFUSAL_MILLIS: Millis = 15_000;
+
+export interface RemoteOutage {
+  readonly reason: DownReason;
+  /** Details for people; "" if there is nothing to add to `reason`. */
+  readonly why: string;
+  /** Start of the outage; null while the first dial is still in progress. */
+  readonly since: Millis | null;
+}
+
+/** Returns why messages cannot reach the destination; null if no outage is known. */
+export function outageAt(destination: Destination): RemoteOutage | null {
+  const { state, reason, lastError, outage, history } = destination;
+  const sockets = socketsTo(destination);
+  if (sockets.some(isWorking)) return null;
+  if (state !== "connected") return { reason, why: lastError, since: outage.since };
+  if (sockets.length === 0) return recentRefusal(destination) ?? disuse(destination);
+  const since = Math.min(
+    ...sockets.map(({ disconnectedAt, progress }) => Math.min(disconnectedAt, progress.stalledSince)),
+  );
+  if (sockets.some(({ disconnectedAt }) => disconnectedAt === NEVER))
+    return { reason: "Stale Connection", why: "what is sent is not acknowledged", since };
+  const cause = history.toArray().findLast(({ what }) => what === "paused")?.why ?? "";
+  const why = `the connection is lost (${cause}), and messages wait for the next one`;
+  return { reason: reasonOfError(cause) ?? "Read Error", why, since };
+}
+
+/** Returns the destination's refusal of a login within the last REFUSAL_MILLIS; null if there was none, or if
+ *  it has accepted a login since. */
+export function recentRefusal({ refusal, tunnel }: Destination): RemoteOutage | null {
+  return refusal !== null && tunnel.host.now() - refusal.lastAt < REFUSAL_MILLIS ? refusal : null;
+}
+
+export const UNUSED = {
+  reason: "Not Connected Yet",
+  why: "the tunnel reaches it, but the nats-server keeps no connection; see that server's log",
+} as const;
+
+function disuse({ unusedSince: since, tunnel }: Destination): RemoteOutage | null {
+  return tunnel.host.now() - since < REFUSAL_MILLIS ? null : { ...UNUSED, since };
+}
+
+/** The open sockets on which the destination has accepted a login. */
+export function socketsTo(destination: Destination): DialedSession[] {
+  return [...destination.tunnel.connections]
+    .filter((connection) => connection.ready && connection.destination === destination)
+    .map(({ dialed }) => dialed!)
+    .filter(({ confirmed, closing }) => confirmed && closing === null);
+}
+
+function isWorking({ disconnectedAt, progress }: DialedSession): boolean {
+  return disconnectedAt === NEVER && !progress.isStalled;
+}

@@ -1,0 +1,333 @@
+// Decides when the WAN socket of an outbound connection is resumed, when the connection continues at another
+// server of the region, and when it is closed. Its nats-server notices only the last. Specification:
+// docs/develop/protocol/tunnel.md §6.
+
+import { type Millis, NEVER } from "../../lib/clock.ts";
+import { flag, number } from "../../protocol/documents.ts";
+import type { CloseReason, DialFailure } from "../../sessions/common/close.ts";
+import { DOUBT_MILLIS } from "../../wan/resumable/timeouts.ts";
+import type { Destination, LastFailover } from "../dialing/destination.ts";
+import { type Notice, noticeLine } from "../lines/greeting.ts";
+import type { Relay } from "../relay/relay.ts";
+import type { DialedSession } from "../sockets/dialed-session.ts";
+import type { SocketDial, SocketFailover } from "../sockets/owners.ts";
+import { Search } from "./search.ts";
+import { SentMessages } from "./sent-messages.ts";
+import { FAILOVER, type FailoverEvent, type FailoverState } from "./states.ts";
+
+/** Messages wait in all other states. */
+const FLOWING: ReadonlySet<FailoverState> = new Set(["Connected", "Leaving"]);
+const FAILING: ReadonlySet<FailoverState> = new Set(["Stalled", "Doubted", "Broken"]);
+const NOT_SEARCHING: ReadonlySet<FailoverState> = new Set(["Connected", "Joining", "Settling"]);
+
+/** The time for each step of a move. Meanwhile requests time out, where gateways answer "no responders". */
+const STEP_MILLIS: Millis = 5_000;
+/** From a move until the first message. */
+const SETTLING_MILLIS: Millis = 50;
+/** A nats-server closes a silent gateway connection after at least this time, by default. */
+const STALE_MILLIS: Millis = 30_000;
+
+/** The interval of heartbeats while messages flow, and otherwise. */
+const HEARTBEAT_MILLIS = { busy: 1_000, idle: 5_000 } as const;
+
+/** More moves than this in FLAP_MILLIS close the connection. */
+const MOVES_MAX = 10;
+const FLAP_MILLIS: Millis = 30_000;
+/** So do more notices than this, since each may begin a search. A server needs seconds for each stall. */
+const NOTICES_MAX = 64;
+
+/** The ends of a socket that say nothing against another server. */
+const SURVIVED: ReadonlySet<CloseReason> = new Set([
+  "Client Closed",
+  "Read Error",
+  "Write Error",
+  "Not Resumed",
+]);
+
+const CANNOT_CONTINUE = "the connection cannot continue elsewhere";
+
+const CAUSES: Readonly<Partial<Record<FailoverEvent, string>>> = {
+  leaving: "its server is in lame duck mode",
+  stalled: "its server does not answer",
+  stopped: "its server or tunnel has stopped",
+  Silent: "Stale Connection",
+};
+
+interface FailingConnection {
+  readonly destination: Destination;
+  readonly ready: boolean;
+  askOwnServer(now: Millis): void;
+}
+
+export class TunnelFailover implements SocketFailover {
+  state: FailoverState = "Connected";
+  /** Since when messages wait for a peer; NEVER while they flow. */
+  heldSince: Millis = NEVER;
+  /** While they wait: when the fault began, which is before it was noticed. */
+  troubledSince: Millis = NEVER;
+  /** When the peer was last heard again after a silence or a cut. */
+  resumedAt: Millis = Number.NEGATIVE_INFINITY;
+  /** When the far tunnel last said that it, or its server, is slow. */
+  readonly slowAt = { tunnel: Number.NEGATIVE_INFINITY, server: Number.NEGATIVE_INFINITY };
+  readonly sent: SentMessages;
+  /** What the far tunnel has last said of its server; null if all is well. */
+  #notice: "stalled" | "stopped" | null = null;
+  #isPeerLeaving = false;
+  /** Why the connection has left the state Connected. */
+  #cause = "";
+  /** The peer that it is leaving, if that has failed without announcing a stop. */
+  #failed: Pick<LastFailover, "server" | "suspect"> | null = null;
+  #search: Search | null = null;
+  #enteredAt: Millis = 0;
+  #goneAt: Millis = NEVER;
+  readonly #movedAt: Millis[] = [];
+  readonly #noticedAt: Millis[] = [];
+  #heartbeatAt: Millis;
+  #heartbeatMessages = 0;
+  /** The first INFO, by which the nats-server has chosen how it speaks. */
+  readonly #told: DialedSession["greeting"];
+
+  constructor(
+    private readonly connection: FailingConnection,
+    private readonly session: DialedSession,
+    private readonly relay: Relay,
+  ) {
+    this.sent = new SentMessages(session);
+    this.#told = session.greeting;
+    this.#heartbeatAt = session.core.now();
+  }
+
+  /** `cause` is shown in the log, and in the -ERR if the connection is closed. */
+  on(event: FailoverEvent, now: Millis, cause = CAUSES[event] ?? ""): void {
+    const next = FAILOVER[this.state][event];
+    if (next === undefined || this.session.closing !== null) return;
+    const obstacle = ["Leaving", "Draining", "Gone"].includes(next) ? this.#obstacle(now) : null;
+    if (next === "Leaving" && obstacle !== null) return;
+    if (cause !== "" && this.state !== "Draining") this.#cause = cause;
+    if (event === "Heard") this.resumedAt = now;
+    if (next === "Closed") this.#close(this.#lateText);
+    else if (obstacle !== null) this.#close(`${CANNOT_CONTINUE}: ${obstacle}`);
+    else this.#enter(next, now);
+  }
+
+  /** Returns why the connection cannot continue at another server; null if it can. */
+  #obstacle(now: Millis): string | null {
+    const moves = this.#movedAt;
+    if (!this.connection.ready || (moves.length === 0 && !this.session.confirmed))
+      return "its login is not finished";
+    if (this.session.resumableOptions.resumeMillisMax === 0) return "link.resume is false";
+    if (moves.length >= MOVES_MAX && now - moves[0]! < FLAP_MILLIS)
+      return `it has moved ${MOVES_MAX} times in ${FLAP_MILLIS / 1_000} s`;
+    return this.relay.interest.gap;
+  }
+
+  #enter(state: FailoverState, now: Millis): void {
+    const { session } = this;
+    const before = this.state;
+    this.state = state;
+    if ((state === "Gone" || state === "Draining") && FAILING.has(before)) {
+      const suspect = session.peerTunnel === null || this.isServerAtFault ? "far server" : "far tunnel";
+      this.#failed ??= { server: session.serverName || session.serverId, suspect };
+    }
+    if (state !== "Settling") this.#enteredAt = now;
+    this.#hold(!FLOWING.has(state), before, now);
+    if (NOT_SEARCHING.has(state)) this.stop();
+    else this.#search ??= new Search(this.connection.destination, session, this, now);
+    if (state === "Draining") session.egress.text(noticeLine("release"));
+    else if (state === "Gone") this.#moveToCandidate(now);
+    else if (state === "Settling") this.tick(now);
+    else if (state === "Connected") {
+      this.#goneAt = NEVER;
+      const notice = this.#notice ?? (this.#isPeerLeaving ? "leaving" : null);
+      if (notice !== null) this.on(notice, now);
+    }
+  }
+
+  #hold(isHeld: boolean, before: FailoverState, now: Millis): void {
+    if (isHeld === (this.heldSince !== NEVER)) return;
+    const { session } = this;
+    const { destination } = this.connection;
+    const movedFor = before === "Settling" ? this.#cause : null;
+    if (!isHeld) destination.continued(session, movedFor, this.troubledSince, now);
+    if (this.#failed !== null)
+      destination.lastFailover = {
+        ...this.#failed,
+        why: this.#cause,
+        since: this.troubledSince,
+        endedAt: now,
+      };
+    this.#failed = null;
+    this.heldSince = isHeld ? now : NEVER;
+    const noticedMillis = this.state === "Doubted" ? DOUBT_MILLIS : 0;
+    this.troubledSince = isHeld ? Math.min(now - noticedMillis, this.relay.toAcceptor.owedSince) : NEVER;
+    session.egress.holdMessages(isHeld);
+    this.relay.interest.setAway(isHeld);
+    if (isHeld) destination.interrupted(session, this.#cause, this.state === "Draining", now);
+  }
+
+  #moveToCandidate(now: Millis): void {
+    this.#goneAt = Math.min(this.#goneAt, now);
+    const candidate = this.#search!.takeCandidate(now);
+    if (candidate === null) return this.#search!.retry(now);
+    if (this.#fits(candidate)) return candidate.giveSocketTo(this.session);
+    candidate.reset("Client Closed");
+    this.#close(`the connection cannot continue at "${candidate.serverName}", which is older`);
+  }
+
+  /** Whether the server understands all that our nats-server sends by the first INFO. */
+  #fits({ greeting }: DialedSession): boolean {
+    const told = this.#told!;
+    const isAlike = (name: string): boolean => flag(greeting!, name) === flag(told, name);
+    return (
+      ["headers", "gateway_nrp", "gateway_iom"].every(isAlike) &&
+      number(greeting!, "proto") >= number(told, "proto")
+    );
+  }
+
+  /** Whether the connection would move to this peer, in its current state. */
+  accepts(candidate: DialedSession): boolean {
+    const { state, session } = this;
+    const isSameServer = candidate.serverId === session.serverId;
+    if (state === "Leaving")
+      return !isSameServer && !candidate.peerTunnel?.isLeaving && this.#fits(candidate);
+    return !(isSameServer && (state === "Stalled" || (state === "Draining" && session.hasPeerOf(candidate))));
+  }
+
+  /** Whether the peer itself is dialed, to resume the link or to see that it is alive. */
+  get seeksPeer(): boolean {
+    return this.state === "Doubted" || this.state === "Broken";
+  }
+
+  get isDoubted(): boolean {
+    return this.state === "Doubted";
+  }
+
+  /** Whether the session waits for the socket of another peer. */
+  get takesSocket(): boolean {
+    return this.state === "Gone";
+  }
+
+  /** Whether a message from the peer is one that it returns. */
+  get takesReturned(): boolean {
+    return this.#notice === "stopped" || this.state === "Draining" || this.state === "Gone";
+  }
+
+  /** Whether the far tunnel has said that its server is stalled or has stopped. */
+  get isServerAtFault(): boolean {
+    return this.#notice !== null;
+  }
+
+  /** Whether the socket has failed for another reason than silence. */
+  get wasReset(): boolean {
+    return this.state === "Broken" && this.#cause !== CAUSES.Silent;
+  }
+
+  /** See Search.failure. */
+  get dialFailure(): DialFailure | null {
+    return this.#search?.failure ?? null;
+  }
+
+  noticed(notice: Notice, now: Millis): void {
+    if (notice === "slow server" || notice === "slow tunnel") {
+      this.slowAt[notice === "slow server" ? "server" : "tunnel"] = now;
+      return;
+    }
+    if (this.#noticedAt.push(now) > NOTICES_MAX && now - this.#noticedAt.shift()! < FLAP_MILLIS)
+      return this.session.transportFault(`more than ${NOTICES_MAX} notices in ${FLAP_MILLIS / 1_000} s`);
+    if (notice === "delivered") this.sent.isDelivered = true;
+    if (notice === "delivered" || notice === "release" || this.#notice === "stopped") return;
+    if (notice === "leaving") this.#isPeerLeaving = true;
+    else this.#notice = notice === "recovered" ? null : notice;
+    this.on(notice, now);
+  }
+
+  /** The transport has closed. Returns whether the session stays, to get another one. */
+  survives(reason: CloseReason, now: Millis): boolean {
+    const { session } = this;
+    if (!SURVIVED.has(reason)) return false;
+    const isExpired = this.state === "Broken" && now >= this.#lateAt;
+    const obstacle = isExpired ? null : this.#obstacle(now);
+    if (obstacle !== null) {
+      if (session.confirmed) session.lastError ||= `${CANNOT_CONTINUE}: ${obstacle}`;
+      return false;
+    }
+    this.sent.settle();
+    this.on(isExpired ? "Late" : "Ended", now, this.state === "Gone" ? "" : session.lastError || reason);
+    return !isExpired;
+  }
+
+  /** The session has left the socket of `earlier` for that of another peer, and logs in there. */
+  moved(earlier: SocketDial, now: Millis): void {
+    this.connection.destination.moved(earlier, this.session, now);
+    this.#notice = null;
+    this.#isPeerLeaving = false;
+    this.slowAt.server = this.slowAt.tunnel = Number.NEGATIVE_INFINITY;
+    if (this.#movedAt.push(now) > MOVES_MAX) this.#movedAt.shift();
+    this.relay.interest.restart();
+    this.on("Moved", now);
+  }
+
+  /** An attempt to resume has failed. `refusal`: the peer's error, if no later attempt can succeed. */
+  notResumed(refusal: string | null, now: Millis): void {
+    if (refusal === null) this.#search?.retry(now);
+    else this.#close(refusal);
+  }
+
+  #close(detail: string): void {
+    this.session.lastError = `${this.#cause}; ${detail}`;
+    this.session.close("Not Resumed", null, true);
+  }
+
+  get #lateText(): string {
+    const failure = this.#search?.failure?.why ?? "";
+    if (this.state === "Joining") return `"${this.session.serverName}" does not answer the login`;
+    return `no other server answers${failure === "" ? "" : `: ${failure}`}`;
+  }
+
+  /** Ends the search, if there is one. */
+  stop(): void {
+    this.#search?.stop();
+    this.#search = null;
+  }
+
+  // ---- time ----
+
+  get deadline(): Millis {
+    return Math.min(this.#lateAt, this.#silentAt, this.#nextHeartbeatAt, this.#search?.deadline ?? NEVER);
+  }
+
+  get #lateAt(): Millis {
+    const { state } = this;
+    if (FLOWING.has(state)) return NEVER;
+    if (state === "Gone") return this.#goneAt + STEP_MILLIS;
+    if (state === "Settling") return this.#enteredAt + SETTLING_MILLIS;
+    if (state === "Draining" || state === "Joining") return this.#enteredAt + STEP_MILLIS;
+    const { resumeMillisMax } = this.session.resumableOptions;
+    return this.#enteredAt + Math.max(resumeMillisMax, state === "Broken" ? 0 : STALE_MILLIS);
+  }
+
+  /** A resumable link reports silence by itself, from its acknowledgements. */
+  get #silentAt(): Millis {
+    const isJudged = FLOWING.has(this.state) && this.session.resumable === null;
+    return isJudged ? this.session.silentSince + DOUBT_MILLIS : NEVER;
+  }
+
+  get #nextHeartbeatAt(): Millis {
+    const { session } = this;
+    if (!FLOWING.has(this.state) || !session.confirmed || !this.connection.ready) return NEVER;
+    const isBusy = session.sentMessages !== this.#heartbeatMessages;
+    return this.#heartbeatAt + HEARTBEAT_MILLIS[isBusy ? "busy" : "idle"];
+  }
+
+  tick(now: Millis): void {
+    if (now >= this.#lateAt) this.on("Late", now);
+    else if (now >= this.#silentAt) this.on("Silent", now);
+    else if (now >= this.#nextHeartbeatAt) {
+      this.#heartbeatAt = now;
+      this.relay.toAcceptor.ask(this.sent.mark(), now);
+      this.connection.askOwnServer(now);
+      this.#heartbeatMessages = this.session.sentMessages;
+    }
+    this.#search?.tick(now);
+  }
+}

@@ -1,0 +1,203 @@
+// Dials a region for a connection whose peer is failing: that peer, which alone can resume the link, and the
+// other ones, at which the connection could continue. A peer counts as unreachable only if it fails while
+// another one answers. Otherwise the network may be at fault, and a move would lose what a resumption saves.
+
+import { type Millis, NEVER } from "../../lib/clock.ts";
+import type { DialFailure } from "../../sessions/common/close.ts";
+import type { ServerUrl } from "../../sessions/dialing/server-url.ts";
+import { urlKey } from "../../sessions/gateway-common/options.ts";
+import type { Destination } from "../dialing/destination.ts";
+import { Dial } from "../dialing/dial.ts";
+import type { DialedSession } from "../sockets/dialed-session.ts";
+import type { FailoverState } from "./states.ts";
+
+/** The interval of the rounds. They overlap, so that a lost SYN or a silent URL delays nothing. A server in
+ *  lame duck mode may be the only one for minutes, so that search slows down. */
+const ROUND_MILLIS = { urgent: 250, slow: 2_000 } as const;
+const URGENT_MILLIS: Millis = 5_000;
+
+/** How many other URLs a round dials, and how many dials to the peer may be pending. */
+const OTHERS_PER_ROUND = 2;
+const OWN_DIALS_MAX = 4;
+
+/** Behind a load balancer, the peer of a broken link is given up when this many dials have missed it.
+ *  All but the first are made at once. */
+const BALANCED_DIALS = 8;
+
+/** A silent peer gets this much longer to answer than another one has needed. */
+const GRACE_MILLIS: Millis = 800;
+
+/** An acceptor waits 2 s for a login, by default. */
+const CANDIDATE_MILLIS: Millis = 1_000;
+
+/** If a resumption ends without a result, the rounds begin again after this time. */
+const RESUMPTION_MILLIS: Millis = 15_000;
+
+/** The failover for which a search runs. */
+interface Searcher {
+  readonly state: FailoverState;
+  readonly seeksPeer: boolean;
+  accepts(candidate: DialedSession): boolean;
+  on(event: "Unreachable" | "Found", now: Millis, cause?: string): void;
+}
+
+export class Search {
+  /** When the next round begins. */
+  deadline: Millis = NEVER;
+  /** The first failure of a dial that needs an operator, or else the last one; null if none has failed. */
+  failure: DialFailure | null = null;
+  readonly #ownDials = new Set<Dial>();
+  /** The pending dials to other URLs, by `urlKey`. */
+  readonly #otherDials = new Map<string, Dial>();
+  /** The URLs that the next rounds dial. */
+  #untried: ServerUrl[] = [];
+  #candidate: { readonly session: DialedSession; readonly at: Millis } | null = null;
+  /** The first and the last answer of other peers, in a series without a gap. */
+  #answers: { readonly firstAt: Millis; readonly lastAt: Millis } | null = null;
+  /** The dials that have missed the peer, from the first one that another process has answered. */
+  #misses = 0;
+
+  /** Begins the first round. */
+  constructor(
+    private readonly destination: Destination,
+    private readonly session: DialedSession,
+    private readonly failover: Searcher,
+    private readonly startedAt: Millis,
+  ) {
+    this.#beginRound(startedAt);
+  }
+
+  tick(now: Millis): void {
+    if (now >= this.deadline) this.#beginRound(now);
+  }
+
+  /** A resumption has failed, or the peer is given up. */
+  retry(now: Millis): void {
+    this.deadline = Math.min(this.deadline, now + ROUND_MILLIS.urgent);
+  }
+
+  stop(): void {
+    for (const dial of [...this.#ownDials, ...this.#otherDials.values()]) dial.cancel();
+    this.#ownDials.clear();
+    this.#otherDials.clear();
+    this.#candidate?.session.reset("Client Closed");
+    this.#candidate = this.#answers = null;
+    this.#misses = 0;
+    this.deadline = NEVER;
+  }
+
+  /** Returns the socket of the peer that has answered last, if it can still take a login. */
+  takeCandidate(now: Millis): DialedSession | null {
+    const candidate = this.#candidate;
+    if (candidate === null || candidate.session.closing !== null) return null;
+    if (now - candidate.at > CANDIDATE_MILLIS) return null;
+    this.#candidate = null;
+    return candidate.session;
+  }
+
+  #beginRound(now: Millis): void {
+    const { seeksPeer, state } = this.failover;
+    const isSlow = state === "Leaving" && now - this.startedAt >= URGENT_MILLIS;
+    this.deadline = now + ROUND_MILLIS[isSlow ? "slow" : "urgent"];
+    if (seeksPeer && this.#ownDials.size < OWN_DIALS_MAX) this.#dialOwn(now);
+    if (this.#untried.length === 0) this.#untried = this.#otherUrls(now);
+    for (const url of this.#untried.splice(0, OTHERS_PER_ROUND))
+      if (!this.#otherDials.has(urlKey(url))) this.#dialOther(url, now);
+  }
+
+  /** Once the peer is given up, its URL may lead to its next process, or to another server. */
+  #otherUrls(now: Millis): ServerUrl[] {
+    const { url } = this.session.dial;
+    const others = this.destination.inOrder(now).filter((each) => urlKey(each) !== urlKey(url));
+    return this.failover.seeksPeer ? others : [...others, url];
+  }
+
+  #dialOwn(dialedAt: Millis): void {
+    const { dial: first, resumeLine } = this.session;
+    const greeted = (next: DialedSession, now: Millis): void => {
+      this.#ownDials.delete(dial);
+      this.#peerUrlAnswered(next, now);
+    };
+    const failed = (failure: DialFailure, now: Millis): void => {
+      const { why } = failure;
+      this.#ownDials.delete(dial);
+      this.#note(failure);
+      // A refusal proves something only after another peer has shown that the network works.
+      if (/timeout$|no INFO/.test(why)) return;
+      const isProof = dialedAt >= (this.#answers?.firstAt ?? NEVER);
+      if (isProof && this.#candidate !== null) this.#peerIsUnreachable(now);
+      else if (this.#misses > 0) this.#missed(now);
+    };
+    const dial = new Dial(this.destination, first.url, { greeted, failed }, resumeLine);
+    this.#ownDials.add(dial);
+  }
+
+  #peerUrlAnswered(next: DialedSession, now: Millis): void {
+    const { session, failover } = this;
+    if (session.hasPeerOf(next) && failover.seeksPeer) return this.#peerAnswered(next, now);
+    next.reset("Client Closed");
+    const why = `another process, "${next.peerName}", answers at ${urlKey(next.dial.url)}`;
+    // Behind a load balancer the peer may be well, unless it has restarted.
+    if (next.peerName === session.peerName) failover.on("Unreachable", now, why);
+    else if (failover.state === "Broken") this.#missed(now);
+  }
+
+  /** A load balancer has not led to the peer. */
+  #missed(now: Millis): void {
+    const { session, failover } = this;
+    if (++this.#misses === 1) for (let i = 1; i < BALANCED_DIALS; i++) this.#dialOwn(now);
+    if (this.#misses !== BALANCED_DIALS) return;
+    failover.on("Unreachable", now, `only other processes answer at ${urlKey(session.dial.url)}`);
+    if (failover.state === "Gone") this.#beginRound(now);
+  }
+
+  #peerAnswered(next: DialedSession, now: Millis): void {
+    const { session } = this;
+    if (session.resumeLine === null) {
+      next.reset("Client Closed");
+      return session.provenAlive(now);
+    }
+    this.stop();
+    this.deadline = now + RESUMPTION_MILLIS;
+    if (next.dial.firstLine === null) next.egress.text(session.resumeLine);
+    next.continueLink(session);
+  }
+
+  #dialOther(url: ServerUrl, dialedAt: Millis): void {
+    const { session, failover } = this;
+    const greeted = (next: DialedSession, now: Millis): void => {
+      this.#otherDials.delete(urlKey(url));
+      if (session.hasPeerOf(next) && failover.seeksPeer) this.#peerAnswered(next, now);
+      else if (failover.accepts(next)) this.#found(next, now - dialedAt, now);
+      else next.reset("Client Closed");
+    };
+    const failed = (failure: DialFailure): void => {
+      this.#otherDials.delete(urlKey(url));
+      this.#note(failure);
+    };
+    this.#otherDials.set(urlKey(url), new Dial(this.destination, url, { greeted, failed }));
+  }
+
+  #note(failure: DialFailure): void {
+    const kept = this.failure?.reason;
+    if (kept !== "Wrong Gateway" && kept !== "TLS Handshake Failure") this.failure = failure;
+  }
+
+  #found(session: DialedSession, dialMillis: Millis, now: Millis): void {
+    this.#candidate?.session.reset("Client Closed");
+    this.#candidate = { session, at: now };
+    if (!this.failover.seeksPeer) return this.failover.on("Found", now);
+    const timeoutMillis = GRACE_MILLIS + dialMillis;
+    const isSeries = this.#answers !== null && now - this.#answers.lastAt <= 2 * timeoutMillis;
+    this.#answers = { firstAt: isSeries ? this.#answers!.firstAt : now, lastAt: now };
+    if (!isSeries) this.#dialOwn(now);
+    else if (now - this.#answers.firstAt >= timeoutMillis) this.#peerIsUnreachable(now);
+  }
+
+  #peerIsUnreachable(now: Millis): void {
+    const { url } = this.session.dial;
+    this.destination.avoid(url, now);
+    const why = `${urlKey(url)} does not answer, but "${this.#candidate!.session.peerName}" does`;
+    this.failover.on("Unreachable", now, why);
+  }
+}

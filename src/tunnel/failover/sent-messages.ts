@@ -1,0 +1,77 @@
+// What has become of the messages that a connection has sent to its far server. When it moves, those that
+// certainly were not delivered go back into the queue, and those in doubt are counted as lost.
+
+import type { Frame } from "../../protocol/frame.ts";
+import { copyOfMessage, takeUnsentMessages } from "../lines/copy.ts";
+import type { DialedSession } from "../sockets/dialed-session.ts";
+
+/** Far more than a link has under way. Further returned messages count as lost. */
+const RETURNED_BYTES_MAX = 128 * 1024 * 1024;
+/** An estimate of the memory for one of them, without its bytes. */
+const RETURNED_OVERHEAD_BYTES = 128;
+
+export class SentMessages {
+  /** The far tunnel has said that its server has read each message that was not returned. */
+  isDelivered = false;
+  /** The number of messages that a far server is known to have read. */
+  #confirmed = 0;
+  /** The bytes that had been sent before the others. */
+  #confirmedBytes = 0;
+  #returned: Uint8Array[] = [];
+  #returnedBytes = 0;
+
+  constructor(private readonly session: DialedSession) {}
+
+  /** Call it before a PING is written. Returns the function to call at its PONG. */
+  mark(): () => void {
+    const { egress } = this.session;
+    // The PING overtakes what moves to the queue later.
+    if (egress.pendingBytes > 0) egress.sort(egress.queue!);
+    const [count, bytes] = [this.session.sentMessages, this.#bytesBeforeBegun];
+    return () => {
+      this.#confirmed = count;
+      this.#confirmedBytes = bytes;
+    };
+  }
+
+  /** The first parts of a large message belong to the bytes after a PING, as the message does. */
+  get #bytesBeforeBegun(): number {
+    const { sentBytes, queue } = this.session.egress;
+    return queue!.begun.all.values().reduce((rest, begun) => rest - begun.sentBytes, sentBytes);
+  }
+
+  /** Keeps the message in the frame. Returns false if we cannot have sent it. */
+  returned(frame: Frame): boolean {
+    const { sentMessages, egress } = this.session;
+    this.#returnedBytes += frame.end - frame.lineFrom;
+    const isTooMany = this.#returned.length >= sentMessages - this.#confirmed;
+    const isTooMuch = this.#returnedBytes > egress.sentBytes - this.#confirmedBytes;
+    if (isTooMany || isTooMuch || !frame.tailCanonical) return false;
+    if (this.#hasRoom) this.#returned.push(copyOfMessage(frame));
+    return true;
+  }
+
+  get #hasRoom(): boolean {
+    return this.#returnedBytes + this.#returned.length * RETURNED_OVERHEAD_BYTES <= RETURNED_BYTES_MAX;
+  }
+
+  /** Call it when the transport is given up. */
+  settle(): void {
+    const { session } = this;
+    const { egress } = session;
+    const queue = egress.queue!;
+    egress.holdMessages(true);
+    queue.putBack([...this.#returned, ...takeUnsentMessages(egress)]);
+    const inDoubt = this.isDelivered && this.#hasRoom ? 0 : session.sentMessages - this.#confirmed;
+    queue.drops.unconfirmed(inDoubt);
+    if (inDoubt > 0) {
+      const text = `${inDoubt} messages may not have reached "${session.serverName}", and count as lost`;
+      session.log.warn(`${session.name} - ${text}`, session.fields);
+    }
+    this.#confirmed = session.sentMessages;
+    this.#confirmedBytes = egress.sentBytes;
+    this.#returned = [];
+    this.#returnedBytes = 0;
+    this.isDelivered = false;
+  }
+}

@@ -1,0 +1,41 @@
+// Tells whether the network or the far end is the cause when the peer of an outbound connection is silent.
+
+import type { Suspect } from "../dialing/destination.ts";
+import { realUrlsIn } from "../lines/addresses.ts";
+import type { Relay } from "../relay/relay.ts";
+import type { DialedSession } from "../sockets/dialed-session.ts";
+import type { TunnelFailover } from "./failover.ts";
+
+/** TCP ends at a proxy if its round trip is that of a LAN, and that of each heartbeat was not. */
+const LAN_MILLIS = { tcp: 2, heartbeat: 10 } as const;
+
+/** An outbound connection after its login, when none of these is null. */
+interface Evidence {
+  readonly dialed: DialedSession | null;
+  readonly failover: TunnelFailover | null;
+  readonly relay: Relay | null;
+}
+
+/** The kernel of a frozen process still acknowledges what it is sent. */
+export function suspectOf(connection: Evidence): Suspect {
+  const { dialed, failover, relay } = connection;
+  const { progress, greeting, peerTunnel, lastError } = dialed!;
+  if (failover!.isServerAtFault) return "far server";
+  if (failover!.resumedAt > relay!.toAcceptor.owedSince && progress.tcp?.isStuck) return "mtu";
+  // If only this process were frozen, the connection would have moved to another one.
+  const hasOthers = realUrlsIn(greeting!).length > 1;
+  // A frozen process resets no socket, and the host of a dead one refuses the next dial.
+  const isRefused = (failover!.dialFailure?.why ?? lastError).includes("connection refused");
+  const isUnreachable = failover!.wasReset && !isRefused;
+  if (progress.tcp?.isStuck !== false || isUnreachable || hasOthers || isBehindProxy(connection))
+    return "network";
+  return peerTunnel === null ? "far server" : "far tunnel";
+}
+
+/** Whether TCP's statistics describe only a part of the way. */
+export function isBehindProxy({ dialed, relay }: Evidence): boolean {
+  const { progress } = dialed!;
+  const { shortestMillis } = relay!.toAcceptor.roundTrips;
+  if (progress.tcp === null) return true;
+  return progress.tcp.shortestRttMillis < LAN_MILLIS.tcp && shortestMillis > LAN_MILLIS.heartbeat;
+}

@@ -1,0 +1,52 @@
+// Rewrites the addresses in each INFO that passes. A nats-server dials whatever URL it learns, and spreads it
+// in its cluster. Source: gateway.md §5.2.
+
+import { authority } from "../../lib/system-error.ts";
+import { type Fields, gatewayInfo, text } from "../../protocol/documents.ts";
+import { urlKey } from "../../sessions/gateway-common/options.ts";
+import { hopUrls, isOnHop, type LoopbackHop } from "../common/loopback.ts";
+import type { TunnelOptions } from "../common/options.ts";
+
+/** The side of the tunnel that a line goes to. */
+export type Side = "cluster" | "wan";
+
+export function hasAddresses(info: Fields): boolean {
+  return info.has("gateway_urls") || info.has("gateway_url");
+}
+
+/** Returns the URLs in the INFO, as `host:port`, without those of any host's loopback hop. */
+export function realUrlsIn(info: Fields): string[] {
+  return gatewayInfo(info).urls.filter((url) => !isOnHop(url));
+}
+
+/** Returns the fields to replace in an INFO that goes to this side. Returns null if the tunnel cannot lead to
+ *  the region that the INFO names. */
+export function addressesTowards(side: Side, info: Fields, options: TunnelOptions): object | null {
+  if (options.hop !== null) return besideServer(side, info, options.hop, options);
+  const urls = configuredUrls(side, text(info, "gateway"), options);
+  // The list must not be empty: only a non-empty list makes a nats-server forget the URLs that it has
+  // learned.
+  return (
+    urls && { gateway_urls: urls, ...(text(info, "gateway_url") === "" ? {} : { gateway_url: urls[0] }) }
+  );
+}
+
+/** The real URLs stay in the list, because the nats-server passes it on to its cluster, whose other servers
+ *  may have no tunnel. The WAN sees the INFO that the nats-server would send without a tunnel. */
+function besideServer(side: Side, info: Fields, hop: LoopbackHop, { identity }: TunnelOptions): object {
+  const [region, real] = [text(info, "gateway"), realUrlsIn(info)];
+  if (side === "cluster") return { gateway_urls: [...hopUrls(hop, region), ...real] };
+  if (region !== identity.gateway) return { gateway_urls: real };
+  const [tls, auth] = [identity.tlsRequired || undefined, identity.authRequired || undefined];
+  return { gateway_urls: real, auth_required: auth, tls_required: tls, tls_verify: tls };
+}
+
+/** On a host of its own, a tunnel cannot keep the nats-servers from dialing, so they must never learn a URL
+ *  that leads around the tunnels. */
+function configuredUrls(side: Side, region: string, options: TunnelOptions): string[] | null {
+  const { ports, hosts, identity, ownUrls, remotes } = options;
+  const port = ports.get(region);
+  if (side === "cluster") return port === undefined ? null : hosts.map((host) => authority(host, port));
+  const urls = region === identity.gateway ? ownUrls : remotes.find(({ name }) => name === region)?.urls;
+  return urls?.map(urlKey) ?? null;
+}

@@ -1,0 +1,81 @@
+// Copies the line in the frame to the other side. Lines in nats-server's format are copied unchanged. Other
+// lines are normalized to single spaces and an upper-case verb, because the queue parses the output again and
+// expects that format.
+
+import { CR, LF, SP } from "../../lib/ascii.ts";
+import { bytesOf, copyBytes } from "../../lib/bytes.ts";
+import type { Frame } from "../../protocol/frame.ts";
+import { Op } from "../../protocol/op.ts";
+import type { Egress } from "../../sessions/common/egress.ts";
+import { WrittenLine } from "../../wan/flows/written-line.ts";
+
+const RMSG = bytesOf("RMSG");
+const HMSG = bytesOf("HMSG");
+/** Bytes for the space after the verb and for two CRLFs. */
+const SEPARATOR_BYTES = 5;
+
+const VERBS: Readonly<Partial<Record<Op, Uint8Array>>> = {
+  [Op.Ok]: bytesOf("+OK"),
+  [Op.Subscribe]: bytesOf("RS+"),
+  [Op.Unsubscribe]: bytesOf("RS-"),
+  [Op.AccountAdd]: bytesOf("A+"),
+  [Op.AccountRemove]: bytesOf("A-"),
+};
+
+/** @hot Writes the message in the frame, and returns the number of bytes written. */
+export function copyMessage(frame: Frame, egress: Egress): number {
+  const { buf, lineFrom, end } = frame;
+  const verb = frame.headerBytes < 0 ? RMSG : HMSG;
+  const from = egress.reserve(verb.length + SEPARATOR_BYTES + end - lineFrom);
+  const target = egress.buf;
+  let at = copyBytes(verb, 0, verb.length, target, from);
+  if (frame.tailCanonical) at = copyBytes(buf, lineFrom - 1, end, target, at);
+  else {
+    const { tokens, tokenCount } = frame;
+    for (let i = 0; i < tokenCount; i++) {
+      target[at++] = SP;
+      at = copyBytes(buf, tokens[2 * i]!, tokens[2 * i + 1]!, target, at);
+    }
+    at = copyBytes(buf, frame.payloadFrom, end, target, endLine(target, at));
+  }
+  egress.to = at;
+  egress.mark();
+  return at - from;
+}
+
+/** Returns the message in the frame, in a buffer of its own. Its `tailCanonical` must be true. */
+export function copyOfMessage({ buf, lineFrom, end, headerBytes }: Frame): Uint8Array {
+  return Buffer.concat([headerBytes < 0 ? RMSG : HMSG, buf.subarray(lineFrom - 1, end)]);
+}
+
+/** Removes the output that is not in the queue, and returns its messages of which no byte was sent. */
+export function takeUnsentMessages(egress: Egress): Uint8Array[] {
+  const { lines, begunBytes } = egress.takeUnsorted();
+  const messages: Uint8Array[] = [];
+  const line = new WrittenLine();
+  for (let at = 0; at < lines.length; at = line.end) {
+    line.read(lines, at, true);
+    if (line.isMessage && at >= begunBytes) messages.push(lines.subarray(at, line.end));
+  }
+  return messages;
+}
+
+/** @hot Writes the protocol line in the frame. `op` is +OK or a line of interest. */
+export function copyLine(op: Op, { buf, lineFrom, lineTo }: Frame, egress: Egress): void {
+  const verb = VERBS[op]!;
+  const from = egress.reserve(verb.length + SEPARATOR_BYTES + lineTo - lineFrom);
+  const target = egress.buf;
+  let at = copyBytes(verb, 0, verb.length, target, from);
+  if (lineTo > lineFrom) {
+    target[at] = SP;
+    at = copyBytes(buf, lineFrom, lineTo, target, at + 1);
+  }
+  egress.commitLines(endLine(target, at));
+}
+
+/** @hot */
+function endLine(target: Uint8Array, at: number): number {
+  target[at] = CR;
+  target[at + 1] = LF;
+  return at + 2;
+}

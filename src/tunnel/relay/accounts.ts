@@ -1,0 +1,130 @@
+// The accounts of one tunneled connection: their rules, their counts, and their interest modes. The modes
+// are those of the dialing nats-server, by the state table of an outbound gateway connection.
+
+import type { Charge } from "../../border/budgets/allowance.ts";
+import type { SubjectRules } from "../../border/rules.ts";
+import type { Millis } from "../../lib/clock.ts";
+import type { NameTable } from "../../lib/intern.ts";
+import { NO_INTEREST_BYTES_MAX } from "../../lib/limits.ts";
+import { type ModeChange, ModeHistory, Transitions } from "../../sessions/gateway-common/mode-history.ts";
+import {
+  causeOfStart,
+  nextOutbound,
+  type OutboundEvent,
+  type OutboundMode,
+} from "../../sessions/gateway-common/outbound-modes.ts";
+import type { RulesChange } from "../../sessions/gateway-common/waiting-denied.ts";
+
+/** An estimate of the memory for one account, without its name. */
+const ACCOUNT_BYTES = 400;
+
+export class TunnelAccount {
+  mode: OutboundMode = "Unknown";
+  changed: ModeChange | null = null;
+  readonly transitions = new Transitions();
+  messages = 0;
+  /** Payload bytes, including headers. */
+  bytes = 0;
+  /** Bytes including protocol lines, before compression and TLS. */
+  wireBytes = 0;
+  /** Messages by the name of the rule that denied them; null if none was denied. */
+  denied: Map<string, number> | null = null;
+  /** Number of denied messages that were for a queue group. Such a message is lost: the sending nats-server
+   *  has already chosen this region for it, so no other member of the group gets it. */
+  deniedJobs = 0;
+  deniedJobAt: Millis = Number.NEGATIVE_INFINITY;
+  /** Subscriptions that were ever withheld from the dialer, because a rule denies their subjects. */
+  deniedInterest = 0;
+
+  constructor(
+    /** The account's id; 0 stands for all accounts that had no room in the region's budget. */
+    readonly account: number,
+    /** The rules that apply to the account's messages on this connection. */
+    public rules: SubjectRules,
+  ) {}
+
+  /** Whether the dialer has been sent the start of a snapshot, and so stores plain interest. */
+  get hasSnapshot(): boolean {
+    return this.mode === "Transitioning" || this.mode === "InterestOnly";
+  }
+
+  countDenied(rule: number, isJob: boolean, now: Millis): void {
+    const name = this.rules.names[rule]!;
+    this.denied ??= new Map();
+    this.denied.set(name, (this.denied.get(name) ?? 0) + 1);
+    if (!isJob) return;
+    this.deniedJobs++;
+    this.deniedJobAt = now;
+  }
+}
+
+/** The rules of one region and direction. */
+export interface AccountRules {
+  of(account: number): SubjectRules;
+  /** Whether the configuration names the account, so that its rules differ from those of unlisted
+   *  accounts. */
+  names(account: number): boolean;
+}
+
+export class TunnelAccounts {
+  readonly all = new Map<number, TunnelAccount>();
+  readonly modes = new ModeHistory();
+  #last: TunnelAccount | null = null;
+
+  /** `owner`: the id of the region whose share of the name table is charged for new names. */
+  constructor(
+    private readonly names: NameTable,
+    private readonly owner: number,
+    private readonly tables: Charge,
+    private rules: AccountRules,
+  ) {}
+
+  /** @hot Returns the account with the name buf[from, to). `id` is its id, or 0 if it has none yet. */
+  of(id: number, buf: Uint8Array, from: number, to: number): TunnelAccount {
+    if (id !== 0 && this.#last?.account === id) return this.#last;
+    this.#last = (id === 0 ? undefined : this.all.get(id)) ?? this.#add(id, buf, from, to);
+    return this.#last;
+  }
+
+  named(name: Uint8Array, from = 0, to = name.length): TunnelAccount {
+    return this.of(this.names.find(name, from, to), name, from, to);
+  }
+
+  #add(known: number, buf: Uint8Array, from: number, to: number): TunnelAccount {
+    const isConfigured = known !== 0 && this.rules.names(known);
+    const hasRoom =
+      isConfigured || (to - from <= NO_INTEREST_BYTES_MAX && this.tables.take(ACCOUNT_BYTES + to - from));
+    const id = hasRoom ? this.names.internBytes(buf, from, to, this.owner) : 0;
+    const account = this.all.get(id) ?? new TunnelAccount(id, this.rules.of(id));
+    if (id !== 0) this.names.hold(id);
+    this.all.set(id, account);
+    return account;
+  }
+
+  /** Advances the account's interest mode for a line that the accepting nats-server has sent. */
+  heard(state: TunnelAccount, event: OutboundEvent, now: Millis): void {
+    const [mode, action] = nextOutbound(state.mode, event) ?? [state.mode, "none"];
+    if (action === "snapshot") state.transitions.began(causeOfStart(state.mode), now);
+    if (action === "finish") state.transitions.ended(now);
+    this.modes.enter(state.account, state, mode, now);
+  }
+
+  /** Replaces the rules. Returns each account whose rules have changed, with its old and new rules. */
+  setRules(rules: AccountRules): Map<TunnelAccount, RulesChange> {
+    const changes = new Map<TunnelAccount, RulesChange>();
+    this.rules = rules;
+    for (const state of this.all.values()) {
+      const [before, after] = [state.rules, rules.of(state.account)];
+      if (!after.isLike(before)) changes.set(state, { before, after });
+      state.rules = after;
+    }
+    return changes;
+  }
+
+  /** Releases all accounts. Call it when the connection has ended. */
+  clear(): void {
+    for (const id of this.all.keys()) if (id !== 0) this.names.release(id);
+    this.all.clear();
+    this.#last = null;
+  }
+}

@@ -1,0 +1,70 @@
+// The interest that the connections of a tunnel remember, in one store. told-interest.ts has the rows of one
+// connection. Work on many rows runs in slices, so that messages pass in between.
+
+import { InterestStore } from "../../interest/store.ts";
+import { NameTable } from "../../lib/intern.ts";
+import { QUEUE_COUNT_MAX } from "../../lib/limits.ts";
+import type { TunnelHost } from "../common/host.ts";
+
+/** The number of subjects in one slice, which takes a few milliseconds. */
+const SLICE_STEPS = 4_096;
+
+/** What the cache needs of a connection. */
+export interface InterestOwner {
+  readonly region: string;
+  /** Whether our nats-server can send jobs there now. */
+  readonly takesJobs: boolean;
+  isTold(row: number): boolean;
+  /** Called when the queue groups of other connections have changed. */
+  groupsChanged(): void;
+}
+
+export class TunnelInterestCache {
+  readonly queues: NameTable;
+  /** The open connections, by the owner id of their rows. */
+  readonly owners = new Map<number, InterestOwner>();
+  /** Set when a connection has gained or lost a queue group, or has changed `takesJobs`. */
+  haveGroupsChanged = false;
+  #store: InterestStore | null = null;
+  readonly #tasks = new Set<Iterator<void>>();
+
+  constructor(private readonly host: TunnelHost) {
+    this.queues = new NameTable(host.seed, QUEUE_COUNT_MAX);
+  }
+
+  get store(): InterestStore {
+    this.#store ??= new InterestStore(this.host.seed);
+    return this.#store;
+  }
+
+  get rows(): number {
+    return this.#store?.rows() ?? 0;
+  }
+
+  /** Whether another region than this one takes the jobs of the row's queue group and subject. */
+  isServedElsewhere(row: number, region: string): boolean {
+    const { store } = this;
+    for (let other = store.groupFirstRow(store.rowGroup(row)); other !== 0; other = store.nextRow(other)) {
+      const owner = this.owners.get(store.rowOwner(other));
+      if (owner?.takesJobs && owner.region !== region && owner.isTold(other)) return true;
+    }
+    return false;
+  }
+
+  /** Runs the first slice at once, and the others in later ticks. The task yields after each subject. */
+  run(task: Iterator<void>): void {
+    this.#tasks.add(task);
+    this.#runSlice(task);
+  }
+
+  tick(): void {
+    if (this.haveGroupsChanged) for (const owner of this.owners.values()) owner.groupsChanged();
+    this.haveGroupsChanged = false;
+    for (const task of [...this.#tasks]) this.#runSlice(task);
+  }
+
+  #runSlice(task: Iterator<void>): void {
+    for (let i = 0; i < SLICE_STEPS; i++) if (task.next().done) return void this.#tasks.delete(task);
+    this.host.world.wakeIn?.(1);
+  }
+}

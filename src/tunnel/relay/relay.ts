@@ -1,0 +1,200 @@
+// Passes the lines of a connection whose dialer has logged in: messages from the accepted socket to the
+// dialed one, and interest the other way. Rules filter both, and the addresses in each INFO are rewritten.
+
+import { Charge } from "../../border/budgets/allowance.ts";
+import type { RegionBudget } from "../../border/budgets/region-budget.ts";
+import { configuredRules, OPEN_RULES, rulesOf } from "../../border/rules.ts";
+import { Crossing } from "../../border/traffic-meter.ts";
+import type { Millis } from "../../lib/clock.ts";
+import { Count } from "../../lib/counters.ts";
+import { commandAccount, type Fields, flag, gatewayInfo } from "../../protocol/documents.ts";
+import type { Frame } from "../../protocol/frame.ts";
+import { Op } from "../../protocol/op.ts";
+import { denyWaiting } from "../../sessions/gateway-common/waiting-denied.ts";
+import type { TunnelContext } from "../common/context.ts";
+import type { TunnelHost } from "../common/host.ts";
+import type { Destination } from "../dialing/destination.ts";
+import type { Directory } from "../dialing/directory.ts";
+import { addressesTowards, hasAddresses } from "../lines/addresses.ts";
+import { copyLine, copyMessage } from "../lines/copy.ts";
+import { isUnknownCommand, lineOf } from "../lines/known-fields.ts";
+import type { AcceptedSession } from "../sockets/accepted-session.ts";
+import type { DialedSession } from "../sockets/dialed-session.ts";
+import type { TunnelSession } from "../sockets/session.ts";
+import { type AccountRules, type TunnelAccount, TunnelAccounts } from "./accounts.ts";
+import type { TunnelInterestCache } from "./interest-cache.ts";
+import { Pings } from "./pings.ts";
+import { ToldInterest } from "./told-interest.ts";
+
+const CROSSINGS = {
+  outbound: { passed: Crossing.Written, denied: Crossing.DeniedOutbound },
+  inbound: { passed: Crossing.Received, denied: Crossing.DeniedInbound },
+  direct: { passed: Crossing.ReceivedDirect, denied: Crossing.DeniedInbound },
+} as const;
+
+export interface RelayContext extends TunnelContext {
+  readonly interestCache: TunnelInterestCache;
+  readonly directory: Pick<Directory, "heard" | "unlisted">;
+  /** These two read the messages that our nats-servers send in the system account. */
+  readonly visits: { observe(frame: Frame, now: Millis): void } | null;
+  readonly departures: { observe(frame: Frame, serverId: string, now: Millis): void };
+}
+
+interface RelayedConnection {
+  readonly tunnel: RelayContext;
+  readonly direction: "outbound" | "inbound";
+  readonly region: string;
+  readonly destination: Destination;
+  readonly isDirect: boolean;
+}
+
+export class Relay {
+  readonly accounts: TunnelAccounts;
+  readonly interest: ToldInterest;
+  readonly toAcceptor: Pings;
+  readonly toDialer: Pings;
+  readonly #host: TunnelHost;
+  readonly #tables: Charge;
+  /** The id of the system account if the messages come from our cluster; otherwise -1. */
+  readonly #observed: number;
+  readonly #crossings: (typeof CROSSINGS)[keyof typeof CROSSINGS];
+
+  constructor(
+    private readonly connection: RelayedConnection,
+    private readonly accepted: AcceptedSession,
+    private readonly dialed: DialedSession,
+    readonly budget: RegionBudget,
+  ) {
+    const { host, interestCache, options } = connection.tunnel;
+    this.#host = host;
+    const isOutbound = connection.direction === "outbound";
+    this.#observed = isOutbound ? host.accounts.idOf(options.systemAccount) : -1;
+    this.#crossings = CROSSINGS[connection.isDirect ? "direct" : connection.direction];
+    // The messages come from the accepted socket's server, so a warning about them names that server.
+    const { queue } = dialed.egress;
+    if (queue !== null)
+      queue.warn = (text) =>
+        accepted.log.warn(`${accepted.name} - "${accepted.serverName}": ${text}`, accepted.fields);
+    this.#tables = new Charge(budget.tables);
+    this.toAcceptor = new Pings(accepted, dialed);
+    this.toDialer = new Pings(dialed, accepted);
+    const place = { region: connection.region, budget, dialer: accepted, names: host.accounts };
+    const isKept = isOutbound && flag(dialed.greeting!, "gateway_iom");
+    this.interest = new ToldInterest(interestCache, place, isKept ? null : "its server is older than 2.9");
+    this.accounts = new TunnelAccounts(this.#host.accounts, budget.id, this.#tables, this.#rules());
+  }
+
+  /** Returns the rules for this connection. The system account is exempt, because a super-cluster cannot work
+   *  without its messages. */
+  #rules(): AccountRules {
+    const { tunnel, region, direction } = this.connection;
+    const { accounts } = this.#host;
+    const rules = rulesOf(tunnel.options, region, this.#host);
+    const listed = configuredRules(tunnel.options.rules, region)?.accounts;
+    const isSystem = (id: number): boolean => this.#host.isSystem(id);
+    return {
+      of: (id) => (isSystem(id) ? OPEN_RULES : direction === "outbound" ? rules.out(id) : rules.in(id)),
+      names: (id) => isSystem(id) || listed?.has(accounts.text(id)) === true,
+    };
+  }
+
+  /** Applies the current rules, also to the messages that wait for the region. Returns false if only a new
+   *  connection can correct the dialer's interest. */
+  reviewRules(now: Millis): boolean {
+    const { accounts } = this;
+    const changes = accounts.setRules(this.#rules());
+    if (changes.size === 0) return true;
+    const stateOf = (id: number): TunnelAccount => accounts.all.get(id) ?? accounts.all.get(0)!;
+    denyWaiting(
+      this.dialed.egress,
+      (id) => changes.get(stateOf(id)),
+      (frame, rule) => stateOf(frame.account).countDenied(rule, frame.queuesTo > frame.queuesFrom, now),
+    );
+    this.interest.rulesChanged();
+    return this.interest.forgotten.isDisjointFrom(changes);
+  }
+
+  /** @hot */
+  passMessage(frame: Frame, now: Millis): void {
+    const { dialed } = this;
+    const { buf, subjectFrom, subjectTo, size } = frame;
+    const account = this.accounts.of(frame.account, buf, frame.accountFrom, frame.accountTo);
+    const { rules } = account;
+    const own = rules.isOpen ? -1 : rules.denyingRule(buf, subjectFrom, subjectTo);
+    const rule = own >= 0 ? own : rules.ruleAgainstNamed(frame);
+    const crossing = rule >= 0 ? this.#crossings.denied : this.#crossings.passed;
+    this.#host.meter?.count(crossing, this.connection.region, account.account, frame, 1);
+    if (rule >= 0) return account.countDenied(rule, frame.queuesTo > frame.queuesFrom, now);
+    if (account.account === this.#observed) this.#observe(frame, now);
+    account.messages++;
+    account.bytes += size;
+    account.wireBytes += copyMessage(frame, dialed.egress);
+    dialed.counters[Count.OutMessages]!++;
+    dialed.counters[Count.OutBytes]! += size;
+  }
+
+  /** @hot */
+  #observe(frame: Frame, now: Millis): void {
+    const { visits, departures } = this.connection.tunnel;
+    visits?.observe(frame, now);
+    departures.observe(frame, this.accepted.serverId, now);
+  }
+
+  /** Passes the line in the frame as it is. */
+  passLine(op: Op, from: TunnelSession, now: Millis): void {
+    const isFromDialer = from === this.accepted;
+    if (op === Op.Ping) (isFromDialer ? this.toAcceptor : this.toDialer).passPing(now);
+    else if (op === Op.Pong) (isFromDialer ? this.toDialer : this.toAcceptor).passPong(now);
+    else if (from.opposite!.takesLines) copyLine(op, this.#host.frame, from.opposite!.egress);
+  }
+
+  /** Passes a line from the accepting nats-server to the dialing one. An INFO goes through passInfo()
+   *  instead. */
+  passAnswer(op: Op, now: Millis): void {
+    const { accounts } = this;
+    const { frame } = this.#host;
+    if (op === Op.AccountAdd || op === Op.AccountRemove) {
+      const account = accounts.named(frame.buf, frame.lineFrom, frame.lineTo);
+      if (!this.interest.accountChanged(account)) return;
+      accounts.heard(account, op === Op.AccountAdd ? "A+" : "A-", now);
+    } else if (op === Op.Subscribe || op === Op.Unsubscribe) {
+      const account = accounts.of(frame.account, frame.buf, frame.accountFrom, frame.accountTo);
+      const isAdded = op === Op.Subscribe;
+      if (frame.queuesTo === frame.queuesFrom) accounts.heard(account, isAdded ? "RS+" : "RS-", now);
+      else if (isAdded) accounts.heard(account, "Queue", now);
+      if (!(isAdded ? this.interest.added(account, frame) : this.interest.removed(account, frame))) return;
+    }
+    this.passLine(op, this.dialed, now);
+  }
+
+  /** Passes on the known fields of an INFO. Gossip about a region that the tunnel does not lead to is left
+   *  out: the nats-server would dial that region directly. */
+  passInfo(fields: Fields, to: TunnelSession, now: Millis): void {
+    if (!to.takesLines || isUnknownCommand(fields)) return;
+    const { tunnel } = this.connection;
+    const { gateway, command, commandPayload } = gatewayInfo(fields);
+    const name = to === this.accepted && command >= 2 ? commandAccount(commandPayload) : null;
+    if (name !== null) {
+      const [account, event] = [this.accounts.named(name), command === 2 ? "Start" : "Complete"] as const;
+      if (!this.interest.snapshot(account, event)) return;
+      this.accounts.heard(account, event, now);
+    }
+    if (!hasAddresses(fields)) return to.egress.text(lineOf("INFO", fields));
+    const { direction, destination } = this.connection;
+    const isPassed =
+      to.side === "wan" || tunnel.directory.heard(fields, direction === "outbound" ? destination : null, now);
+    const addresses = isPassed ? addressesTowards(to.side, fields, tunnel.options) : null;
+    if (addresses !== null) to.egress.text(lineOf("INFO", fields, addresses));
+    else if (to.side === "wan") tunnel.directory.unlisted.note(gateway, "", now);
+    // The first INFO of a dialer names its server, so only its URLs are left out.
+    else if (to === this.dialed)
+      to.egress.text(lineOf("INFO", fields, { gateway_urls: undefined, gateway_url: undefined }));
+  }
+
+  /** Frees the relay's state. Call it after the connection has ended and monitoring has taken its counts. */
+  clear(): void {
+    this.accounts.clear();
+    this.interest.clear();
+    this.#tables.clear();
+  }
+}

@@ -1,0 +1,323 @@
+// The interest that the accepting nats-server has announced on one connection, and which of it the dialing
+// one was told. A gateway sends its interest only once, so the tunnel must remember what it may have to
+// correct:
+//
+// - Denied interest is withheld, until a reload allows it. Otherwise a queue group in a denied region would
+//   be chosen for messages that the tunnel drops. Plain interest that has passed stays, whatever the rules.
+// - While a region is away, its queue groups are withdrawn if another region has them too.
+// - After a move, the new server announces all its interest again. Only the difference passes.
+//
+// Only the last needs the plain interest that has passed, so inbound connections do not remember that.
+
+import { Charge } from "../../border/budgets/allowance.ts";
+import { MEMORY_KEY, type RegionBudget } from "../../border/budgets/region-budget.ts";
+import type { InterestRow } from "../../interest/store.ts";
+import { TEXT_BYTES } from "../../interest/wasm/interest-layout.ts";
+import { latin1TextOf } from "../../lib/bytes.ts";
+import type { NameTable } from "../../lib/intern.ts";
+import type { Frame } from "../../protocol/frame.ts";
+import { isValidSubject } from "../../protocol/subject/subject.ts";
+import type { TunnelSession } from "../sockets/session.ts";
+import type { TunnelAccount } from "./accounts.ts";
+import type { InterestOwner, TunnelInterestCache } from "./interest-cache.ts";
+
+/** An upper bound of the memory for one row, without its subject and queue group. */
+const ROW_BYTES = 100;
+
+/** The classes of rows, and their bits in a mask. */
+const [PLAIN, GROUP] = [0, 1];
+const [ALL, GROUPS] = [0b11, 0b10];
+
+/** The flags in a row's weight. PASSED: it is charged as plain interest that has passed. Its tag is the
+ *  number of moves before it was last announced. */
+const [TOLD, PASSED] = [1, 2];
+
+/** How many subjects one step of a walk may skip. */
+const SKIPPED_MAX = 4;
+
+const NOTHING = new Uint8Array(0);
+
+export interface InterestPlace {
+  readonly region: string;
+  readonly budget: RegionBudget;
+  /** The socket of the dialing nats-server. */
+  readonly dialer: TunnelSession;
+  readonly names: NameTable;
+}
+
+export class ToldInterest implements InterestOwner {
+  /** The accounts with a denied line or a queue group that could not be remembered. */
+  readonly forgotten = new Set<TunnelAccount>();
+  readonly region: string;
+  #isAway = false;
+  #moves = 0;
+  /** After a move: whether the new server has begun all its snapshots, and which are not complete. */
+  #hasBegunAll = true;
+  readonly #incomplete = new Set<TunnelAccount>();
+  readonly #accounts = new Set<TunnelAccount>();
+  readonly #charges: readonly [correctable: Charge, passed: Charge];
+  /** The classes that wait for a review. */
+  #dueMask = 0;
+  #isReviewing = false;
+  #isClosed = false;
+  /** The line in the frame. Reused, because a snapshot may have a million lines. */
+  readonly #line: InterestRow;
+
+  /** `gap`: why the rows are not all that the dialer was told, so that it cannot move; null if they are. */
+  constructor(
+    private readonly cache: TunnelInterestCache,
+    private readonly place: InterestPlace,
+    public gap: string | null,
+  ) {
+    const { region, budget, dialer } = place;
+    this.region = region;
+    this.#charges = [new Charge(budget.withheld), new Charge(budget.cached)];
+    const owner = dialer.id;
+    this.#line = { account: 0, buf: NOTHING, from: 0, to: 0, queue: 0, holder: 0, owner, tag: 0, weight: 0 };
+    cache.owners.set(owner, this);
+  }
+
+  // ---- lines of the acceptor; each method returns whether its line passes ----
+
+  /** An RS+ is in the frame. */
+  added(account: TunnelAccount, frame: Frame): boolean {
+    const isGroup = frame.queuesTo > frame.queuesFrom;
+    const isAllowed = account.rules.allowsInterest(frame.buf, frame.subjectFrom, frame.subjectTo);
+    const known = this.#find(account, frame);
+    if (known !== 0) return this.#announcedAgain(account, known);
+    const isCorrectable = isGroup || !isAllowed;
+    // Outside a snapshot's modes, a nats-server does not store plain interest.
+    if (!isCorrectable && (this.gap !== null || !account.hasSnapshot)) return true;
+    const row = this.#add(account, frame, isCorrectable ? 0 : PASSED | TOLD);
+    if (row === 0) {
+      if (isCorrectable) this.forgotten.add(account);
+      this.gap ??= `its interest does not fit into ${MEMORY_KEY}`;
+      return isAllowed;
+    }
+    if (!isAllowed) account.deniedInterest++;
+    return isCorrectable ? this.#setTold(row, this.#isWanted(account, row)) : true;
+  }
+
+  #announcedAgain(account: TunnelAccount, row: number): boolean {
+    this.cache.store.setRowTag(row, this.#moves);
+    if (!this.#isWanted(account, row)) return false;
+    return this.isTold(row) ? this.#moves === 0 : this.#setTold(row, true);
+  }
+
+  /** An RS- is in the frame. */
+  removed(account: TunnelAccount, frame: Frame): boolean {
+    const row = this.#find(account, frame);
+    if (row === 0) return true;
+    const isTold = this.isTold(row);
+    this.#remove(row);
+    return isTold;
+  }
+
+  /** The start or the end of a snapshot. A second start would stop the account's messages until its end. */
+  snapshot(account: TunnelAccount, event: "Start" | "Complete"): boolean {
+    if (account.account === 0) this.gap ??= `its accounts do not fit into ${MEMORY_KEY}`;
+    if (this.#moves === 0 || account.account === 0) return true;
+    if (event === "Start") {
+      if (!this.#isCurrent) this.#incomplete.add(account);
+      return !account.hasSnapshot;
+    }
+    if (this.#incomplete.delete(account) && this.#isCurrent) this.#review(ALL);
+    return account.mode !== "InterestOnly";
+  }
+
+  /** An A+ or A-. After a move it says only that the new server has not loaded the account. */
+  accountChanged(account: TunnelAccount): boolean {
+    if (account.hasSnapshot && this.#moves > 0) return false;
+    if (account.hasSnapshot) this.gap ??= "an account has left the interest-only mode";
+    return true;
+  }
+
+  // ---- events of the connection ----
+
+  /** The connection has moved. What the new server does not announce is withdrawn after begunAll(). */
+  restart(): void {
+    this.#moves++;
+    this.#hasBegunAll = false;
+    this.#incomplete.clear();
+  }
+
+  /** The new server has answered a PING, so it has begun the snapshot of each account that it has. */
+  begunAll(): void {
+    this.#hasBegunAll = true;
+    if (this.#isCurrent) this.#review(ALL);
+  }
+
+  get #isCurrent(): boolean {
+    return this.#hasBegunAll && this.#incomplete.size === 0;
+  }
+
+  setAway(isAway: boolean): void {
+    this.#isAway = isAway;
+    this.cache.haveGroupsChanged = true;
+    this.#review(GROUPS);
+  }
+
+  rulesChanged(): void {
+    this.#review(ALL);
+  }
+
+  groupsChanged(): void {
+    if (this.#isAway) this.#review(GROUPS);
+  }
+
+  get takesJobs(): boolean {
+    const { side, closing } = this.place.dialer;
+    return side === "cluster" && closing === null && !this.#isAway;
+  }
+
+  /** Frees the rows. Call it when the connection has ended. */
+  clear(): void {
+    this.#isClosed = true;
+    this.cache.owners.delete(this.#line.owner);
+    this.#review(ALL);
+  }
+
+  // ---- rows ----
+
+  isTold(row: number): boolean {
+    return (this.cache.store.rowWeight(row) & TOLD) !== 0;
+  }
+
+  #setTold(row: number, isTold: boolean): boolean {
+    const { cache } = this;
+    const { store } = cache;
+    store.setRowWeight(row, (store.rowWeight(row) & ~TOLD) | (isTold ? TOLD : 0));
+    if (!this.#isAway) cache.haveGroupsChanged = true;
+    return isTold;
+  }
+
+  /** Whether the dialer should know the row now. */
+  #isWanted({ rules }: TunnelAccount, row: number): boolean {
+    const { cache } = this;
+    const { store } = cache;
+    const isTold = this.isTold(row);
+    if (store.rowTag(row) !== this.#moves && (this.#isCurrent || !isTold)) return false;
+    const isGroup = store.groupClass(store.rowGroup(row)) === GROUP;
+    if (!isGroup && isTold) return true;
+    if (isGroup && this.#isAway && cache.isServedElsewhere(row, this.region)) return false;
+    const subject = rules.isOpen ? null : this.#subjectOf(row);
+    return subject === null || rules.allowsInterest(subject, 0, subject.length);
+  }
+
+  #subjectOf(row: number): Uint8Array {
+    const { store } = this.cache;
+    const node = store.groupNode(store.rowGroup(row));
+    const subject = new Uint8Array(store.subjectLength(node));
+    store.copySubject(node, subject, 0);
+    return subject;
+  }
+
+  #lineOf({ account }: TunnelAccount, frame: Frame, queue: number): InterestRow {
+    const line = this.#line;
+    line.account = account;
+    line.buf = frame.buf;
+    line.from = frame.subjectFrom;
+    line.to = frame.subjectTo;
+    line.queue = queue;
+    line.holder = queue === 0 ? PLAIN : GROUP;
+    return line;
+  }
+
+  /** Returns the row of the line in the frame; 0 if it has none. */
+  #find(account: TunnelAccount, frame: Frame): number {
+    if (!this.#accounts.has(account)) return 0;
+    const { buf, queuesFrom, queuesTo } = frame;
+    const queue = queuesTo > queuesFrom ? this.cache.queues.find(buf, queuesFrom, queuesTo) : 0;
+    if (queue === 0 && queuesTo > queuesFrom) return 0;
+    return this.cache.store.find(this.#lineOf(account, frame, queue));
+  }
+
+  /** Returns 0 if there is no room for the line in the frame, or the store cannot hold it. */
+  #add(account: TunnelAccount, frame: Frame, flags: number): number {
+    const { store, queues } = this.cache;
+    const { buf, subjectFrom, subjectTo, queuesFrom, queuesTo } = frame;
+    const [subjectBytes, queueBytes] = [subjectTo - subjectFrom, queuesTo - queuesFrom];
+    const isValid = subjectBytes <= TEXT_BYTES && isValidSubject(buf, subjectFrom, subjectTo);
+    if (account.account === 0 || !isValid || !store.hasRoom(account.account)) return 0;
+    const queue = queueBytes === 0 ? 0 : queues.internBytes(buf, queuesFrom, queuesTo, this.place.budget.id);
+    if (queue === 0 && queueBytes > 0) return 0;
+    if (!this.#chargeOf(flags).take(ROW_BYTES + subjectBytes + queueBytes)) return 0;
+    if (queue !== 0) queues.hold(queue);
+    this.#accounts.add(account);
+    const line = this.#lineOf(account, frame, queue);
+    line.tag = this.#moves;
+    line.weight = flags;
+    return store.add(line);
+  }
+
+  #chargeOf(flags: number): Charge {
+    return this.#charges[(flags & PASSED) === 0 ? 0 : 1];
+  }
+
+  #remove(row: number): void {
+    const { store, queues } = this.cache;
+    const group = store.rowGroup(row);
+    const queue = store.groupQueue(group);
+    const bytes = ROW_BYTES + store.subjectLength(store.groupNode(group)) + queues.length(queue);
+    this.#chargeOf(store.rowWeight(row)).add(-bytes);
+    store.remove(row);
+    if (queue === 0) return;
+    queues.release(queue);
+    this.cache.haveGroupsChanged = true;
+  }
+
+  // ---- corrections ----
+
+  /** Tells the dialer what it should know of the rows in these classes, and does not. */
+  #review(classMask: number): void {
+    this.#dueMask |= classMask;
+    if (this.#isReviewing) return;
+    this.#isReviewing = true;
+    this.cache.run(this.#walk());
+  }
+
+  *#walk(): Generator<void, void> {
+    for (let mask = this.#dueMask; mask !== 0; mask = this.#dueMask) {
+      this.#dueMask = 0;
+      for (const account of this.#accounts) {
+        using cursor = this.cache.store.cursor(account.account);
+        for (; !cursor.isDone; yield)
+          for (const row of this.#rowsAt(cursor.nextOf(mask, SKIPPED_MAX))) this.#correct(account, row);
+      }
+    }
+    this.#isReviewing = false;
+  }
+
+  #rowsAt(node: number): number[] {
+    const { store } = this.cache;
+    const rows: number[] = [];
+    for (let group = node && store.nodeFirstGroup(node); group !== 0; group = store.nextGroup(group))
+      for (let row = store.groupFirstRow(group); row !== 0; row = store.nextRow(row))
+        if (store.rowOwner(row) === this.#line.owner) rows.push(row);
+    return rows;
+  }
+
+  #correct(account: TunnelAccount, row: number): void {
+    if (this.#isClosed) return this.#remove(row);
+    const isStale = this.#isCurrent && this.cache.store.rowTag(row) !== this.#moves;
+    const isWanted = this.#isWanted(account, row);
+    if (isWanted !== this.isTold(row)) {
+      this.#tell(account, row, isWanted);
+      this.#setTold(row, isWanted);
+      if (!isWanted && !isStale && !this.#isAway) account.deniedInterest++;
+    }
+    if (isStale) this.#remove(row);
+  }
+
+  #tell(account: TunnelAccount, row: number, isAdded: boolean): void {
+    const { dialer, names } = this.place;
+    const { store, queues } = this.cache;
+    if (dialer.closing !== null) return;
+    const queue = queues.bytes(store.groupQueue(store.rowGroup(row)));
+    const parts = [names.bytes(account.account), this.#subjectOf(row), ...(queue.length > 0 ? [queue] : [])];
+    const words = parts.map((part) => latin1TextOf(part, 0, part.length)).join(" ");
+    // nats-server sends and reads only the weight 1. Source: gateway.md §2.2.
+    const line = isAdded ? `RS+ ${words}${queue.length > 0 ? " 1" : ""}\r\n` : `RS- ${words}\r\n`;
+    dialer.egress.bytes(Buffer.from(line, "latin1"));
+  }
+}

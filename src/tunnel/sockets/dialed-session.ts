@@ -1,0 +1,385 @@
+// The socket of a tunneled connection that leads to the accepting nats-server: it is sent messages, and
+// receives interest. The peer is a server of our cluster, or a tunnel or nats-server of another region. A
+// probe, a visit, a request, a redial notice and a search use such a socket too, up to the peer's first
+// INFO.
+
+import { loginFor } from "../../accounts/passwords.ts";
+import { type Millis, NEVER } from "../../lib/clock.ts";
+import { Count } from "../../lib/counters.ts";
+import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
+import { makeLinkId } from "../../lib/random.ts";
+import { type Fields, gatewayInfo } from "../../protocol/documents.ts";
+import { LineReader } from "../../protocol/line-reader.ts";
+import { Op } from "../../protocol/op.ts";
+import { REPORT_FIELD, type Report, readReport } from "../../protocol/report.ts";
+import { resumableField } from "../../protocol/resumable-field.ts";
+import { GATEWAY } from "../../protocol/verbs.ts";
+import { type CloseReason, reasonOfError } from "../../sessions/common/close.ts";
+import { aliveAt } from "../../sessions/common/keepalive.ts";
+import { Kind } from "../../sessions/common/kind.ts";
+import type { Successor } from "../../sessions/common/resumable-state.ts";
+import type { Address, Connection, Session } from "../../sessions/common/session.ts";
+import { optionsOf } from "../../sessions/gateway-common/options.ts";
+import { type ActionOf, Handshake, type HandshakeTable } from "../../sessions/inter-server/handshake.ts";
+import { carriedBy } from "../../wan/resumable/line-owners.ts";
+import { isPlain, type ResumableOptions } from "../../wan/resumable/options.ts";
+import {
+  NOTICE_FIELD,
+  type Purpose,
+  readGreeting,
+  readNotice,
+  TUNNEL_FIELD,
+  type TunnelGreeting,
+} from "../lines/greeting.ts";
+import { lineOf } from "../lines/known-fields.ts";
+import type { TunnelLogin } from "./admission.ts";
+import type { DialedOwner, SocketDial, SocketFailover } from "./owners.ts";
+import { type SocketContext, TunnelSession } from "./session.ts";
+
+/** Maximum time until the peer's first INFO. A nats-server sends it at once. A tunnel across the WAN gets
+ *  more time, because it must first dial its own cluster, and may wait there for a server that does not
+ *  answer. */
+const GREETING_MILLIS = { cluster: 2_000, wan: 8_000 } as const;
+
+/** The opposite socket is paused while more bytes than this are pending outside the queue. Messages then wait
+ *  at their sender, which can still prioritize them. */
+const UNSORTED_BYTES_MAX = 4 * 1024 * 1024;
+
+export interface DialedContext extends SocketContext {
+  /** Is told each INFO of a nats-server of our cluster. */
+  readonly home: { heard(info: Fields, now: Millis): void };
+  forget(session: Session): void;
+}
+
+export class DialedSession extends TunnelSession implements Successor {
+  readonly kind = Kind.GatewayOutbound;
+  /** The number of messages that the socket is known to have taken. It grows to `#markedMessages` when the
+   *  output is sent up to `#markedPosition`. */
+  #takenMessages = 0;
+  #markedMessages = 0;
+  #markedPosition = 0;
+  /** null: the socket is not part of a connection, or not yet. */
+  connection: DialedOwner | null = null;
+  /** The peer's first INFO; null before. */
+  greeting: Fields | null = null;
+  /** null: the peer is no tunnel. */
+  peerTunnel: TunnelGreeting | null = null;
+  /** The peer's last report, of its rules and certificates; null before the first one. */
+  report: Report | null = null;
+  /** True once the handshake allows the dialing nats-server's lines to be written to this socket. */
+  isOpen = false;
+  /** True once the peer has accepted the login, which it shows by sending any line other than -ERR. */
+  confirmed = false;
+  /** The CONNECT that asks the peer to resume the link on a new socket; null without such a link. */
+  resumeLine: string | null = null;
+  /** If set, it gets the peer's further lines, and nothing is passed on. */
+  listener: ((op: Op, now: Millis) => void) | null = null;
+  onClosed: (() => void) | null = null;
+  #handshake: DialedHandshake;
+  /** When the peer last took output that had waited for it, or greeted a probe. */
+  #aliveAt: Millis = 0;
+  #waitingAtPosition = -1;
+
+  /** `local`: our end of the socket. */
+  constructor(
+    socket: Connection,
+    readonly tunnel: DialedContext,
+    public dial: SocketDial,
+    public local: Address,
+  ) {
+    const { side } = dial.destination;
+    super(socket, tunnel, side);
+    this.#handshake = this.#begin("AwaitingInfo", socket.now + GREETING_MILLIS[side]);
+  }
+
+  #begin(step: DialedStep, deadline: Millis): DialedHandshake {
+    this.reader.messageFault = "message-from-acceptor";
+    this.reader.lineMax = 4 * UNKNOWN_LINE_BYTES;
+    return new DialedHandshake(this, STEPS, step, deadline);
+  }
+
+  get unsortedBytesMax(): number {
+    return this.connection?.farEnd?.isPassing === false ? Number.POSITIVE_INFINITY : UNSORTED_BYTES_MAX;
+  }
+
+  override get takesLines(): boolean {
+    return this.closing === null && this.isOpen;
+  }
+
+  get opposite(): TunnelSession | null {
+    return this.connection?.accepted ?? null;
+  }
+
+  override get soleSource(): TunnelSession | null {
+    return this.opposite;
+  }
+
+  get failover(): SocketFailover | null {
+    return this.connection?.failover ?? null;
+  }
+
+  /** Whether the other socket leads to the same process. */
+  hasPeerOf(other: DialedSession): boolean {
+    return (this.peerTunnel?.id ?? this.serverId) === (other.peerTunnel?.id ?? other.serverId);
+  }
+
+  get peerName(): string {
+    return this.peerTunnel?.name ?? this.serverName;
+  }
+
+  /** Since when the peer has owed a PONG or room for output, without a sign of life; otherwise NEVER. */
+  get silentSince(): Millis {
+    const owedSince = Math.min(this.connection!.relay!.toAcceptor.owedSince, this.blockedSince);
+    return Math.max(owedSince, this.#aliveAt, aliveAt(this, this.core.now()));
+  }
+
+  /** The peer has greeted a probe, so it is slow and not silent. */
+  provenAlive(now: Millis): void {
+    this.#aliveAt = now;
+    this.failover?.on("Heard", now);
+  }
+
+  override get deadline(): Millis {
+    if (this.closing !== null) return NEVER;
+    return Math.min(this.#handshake.deadline, this.silentAt);
+  }
+
+  tick(now: Millis): void {
+    if (now >= this.#handshake.deadline) this.#handshake.on("Late", now);
+    else if (now >= this.silentAt) this.close("Stale Connection", "Stale Connection");
+  }
+
+  /** Passes the dialer's CONNECT on. `isOpen` is set at once, or when the resumable link has begun. */
+  logIn({ asked, fields }: TunnelLogin, now: Millis): void {
+    const { url } = this.dial;
+    const { options } = this.tunnel;
+    // Replace the credentials if the URL has its own, if the peer used a login specific to its region, or if
+    // it is the nats-server of this host, which has none.
+    const isOwnLogin = options.logins.has(asked.gateway) || (options.hop !== null && this.side === "wan");
+    const isReplaced = url.user !== null || (isOwnLogin && options.user !== null);
+    const [user, pass] = loginFor(url, options);
+    const isOffered = this.side === "wan" && gatewayInfo(this.greeting!).resumableVersion > 0;
+    const isResumable = isOffered && !isPlain(this.resumableOptions);
+    const lineFor = (purpose: Purpose): string =>
+      lineOf("CONNECT", fields, {
+        ...(isReplaced ? { user, pass: pass ?? "" } : {}),
+        ...(this.peerTunnel === null ? {} : { [TUNNEL_FIELD]: purpose }),
+        ...resumableField(isResumable),
+      });
+    this.egress.text(lineFor("connect"));
+    this.resumeLine = isResumable ? lineFor("resume") : null;
+    if (isResumable) this.continueLink(null);
+    else this.#handshake.on("Open", now);
+  }
+
+  /** Switches this socket to resumable framing. It continues the link of `earlier`, or a new one if null. */
+  continueLink(earlier: DialedSession | null): void {
+    const options = (): ResumableOptions => this.resumableOptions;
+    const carries = carriedBy(this.core);
+    this.requestResumable({ side: "dialer", id: makeLinkId(this.core.random), earlier, options, carries });
+  }
+
+  get resumableOptions(): ResumableOptions {
+    return optionsOf(this.tunnel.options.resumable, this.dial.destination.name);
+  }
+
+  /** Closes a socket on which no login was sent. Anyone can cause such sockets. After an orderly close each
+   *  would keep its local port in TIME_WAIT for a minute, so 500 a second would use up all ports. */
+  reset(reason: CloseReason): void {
+    this.close(reason);
+    this.abort = true;
+  }
+
+  // ---- moving to another peer ----
+
+  /** Ends this session at the next flush, and lets `successor` log in on its socket. */
+  giveSocketTo(successor: DialedSession): void {
+    this.hold();
+    this.successor = successor;
+    this.egress.mark();
+  }
+
+  get takesSocket(): boolean {
+    return this.closing === null && this.failover!.takesSocket;
+  }
+
+  tookSocket(donor: DialedSession, now: Millis): void {
+    const { dial, local, remote, greeting, peerTunnel, serverId, serverName, version } = donor;
+    const earlier = this.dial;
+    this.failover!.sent.settle();
+    this.#forgetTransport();
+    Object.assign(this, { dial, local, remote, greeting, peerTunnel, serverId, serverName, version });
+    Object.assign(this, { report: null, confirmed: false, lastError: "", lastActivity: now });
+    this.#handshake = this.#begin("AwaitingLogin", NEVER);
+    this.failover!.moved(earlier, now);
+    this.logIn(this.connection!.accepted.login!, now);
+  }
+
+  override survives(reason: CloseReason, now: Millis): boolean {
+    if (this.closing !== null || !this.failover?.survives(reason, now)) return false;
+    this.#forgetTransport();
+    return true;
+  }
+
+  /** After a close by our own side, a working peer still gets all that it was sent. */
+  override lost(reason: CloseReason, now: Millis): void {
+    const hasFailed = this.connection?.closedBy !== this.opposite || this.disconnectedAt !== NEVER;
+    if (hasFailed && !this.ended) this.failover?.sent.settle();
+    super.lost(reason, now);
+  }
+
+  #forgetTransport(): void {
+    this.reader.drop();
+    this.reader = new LineReader(GATEWAY, this.core);
+    this.resumable = this.held = this.unread = null;
+    this.deferredAt = Number.NEGATIVE_INFINITY;
+    this.isOpen = this.isLoginQueued = false;
+  }
+
+  /** Only a far tunnel sends a message, to return it or as a response. */
+  protected onMessage(now: Millis): void {
+    if (this.listener !== null) return this.listener(Op.Message, now);
+    const { takesReturned, sent } = this.failover!;
+    if (!takesReturned || !sent.returned(this.core.frame)) this.closeForFault("message-from-acceptor");
+  }
+
+  protected onLine(op: Op, now: Millis): void {
+    if (op === Op.Err) return this.closeForError();
+    if (op === Op.Broken) return this.closeForFault(this.reader.fault);
+    if (this.listener !== null) return this.listener(op, now);
+    if (!this.confirmed) this.#handshake.on("Answered", now);
+    if (this.failover?.isDoubted && this.resumable === null) this.failover.on("Heard", now);
+    // A server that stops withdraws the interest of its routes, which is still there for the others.
+    if (this.connection?.farEnd?.isReturning && op !== Op.Pong) return;
+    if (this.#handshake.takes(op, now)) return;
+    this.connection!.relay!.passAnswer(op, now);
+  }
+
+  override resumableBegins(now: Millis): void {
+    this.#handshake.on("Open", now);
+  }
+
+  override linkPaused(why: string, now: Millis): void {
+    super.linkPaused(why, now);
+    this.failover!.on("Cut", now, why);
+    this.linkRefused(why, now);
+  }
+
+  override linkRefused(why: string, now: Millis): void {
+    this.failover!.notResumed(reasonOfError(why) === "Authentication Failure" ? why : null, now);
+  }
+
+  override linkResumed(now: Millis): void {
+    super.linkResumed(now);
+    this.failover!.on("Heard", now);
+  }
+
+  override linkOverdue(isOverdue: boolean): void {
+    if (isOverdue) this.failover!.on("Silent", this.core.now());
+    else if (this.failover!.isDoubted) this.failover!.on("Heard", this.core.now());
+  }
+
+  override get disconnectedAt(): Millis {
+    return Math.min(super.disconnectedAt, this.failover?.heldSince ?? NEVER);
+  }
+
+  override flushed(now: Millis): void {
+    super.flushed(now);
+    const { egress } = this;
+    if (this.#waitingAtPosition >= 0 && egress.sentBytes > this.#waitingAtPosition) this.#aliveAt = now;
+    this.#waitingAtPosition = egress.sendableBytes > 0 ? egress.sentBytes : -1;
+    if (egress.sentBytes < this.#markedPosition) return;
+    const written = this.counters[Count.OutMessages]!;
+    this.#takenMessages = egress.pendingBytes === 0 ? written : this.#markedMessages;
+    this.#markedPosition = egress.position;
+    this.#markedMessages = written;
+  }
+
+  /** An upper bound of the messages that the socket had not taken when it ended. It is needed only for
+   *  sockets to our cluster: on a WAN socket, the queue counts the lost messages. */
+  get untakenMessages(): number {
+    return this.lostBytes === 0 ? 0 : this.counters[Count.OutMessages]! - this.#takenMessages;
+  }
+
+  protected onClosing(): void {
+    this.failover?.stop();
+    this.dial.closed(this, this.core.now());
+    this.connection?.closing(this);
+    this.onClosed?.();
+  }
+
+  protected onEnd(reason: CloseReason, now: Millis): void {
+    if (this.connection === null) this.tunnel.forget(this);
+    else this.connection.ended(this, reason, now);
+  }
+}
+
+type DialedStep = "AwaitingInfo" | "AwaitingLogin" | "AwaitingAnswer" | "Done";
+
+/** Open: the CONNECT is written, and the resumable link has begun if there is one. Answered: any line but
+ *  -ERR, since the protocol does not confirm a login. */
+type DialedResult = "Open" | "Answered";
+
+const TOO_EARLY = {
+  CONNECT: ["Closed", "unexpected"],
+  Ping: ["Closed", "unexpected"],
+  Interest: ["Closed", "unexpected"],
+} as const;
+
+const STEPS: HandshakeTable<DialedStep, DialedResult, ActionOf<DialedHandshake>> = {
+  AwaitingInfo: { ...TOO_EARLY, INFO: ["AwaitingLogin", "greeted"], Late: ["Closed", "timeOut"] },
+  AwaitingLogin: { ...TOO_EARLY, INFO: ["AwaitingLogin", "none"], Open: ["AwaitingAnswer", "open"] },
+  AwaitingAnswer: { Answered: ["Done", "confirm"] },
+  Done: { CONNECT: ["Closed", "unexpected"], INFO: ["Done", "passInfo"] },
+};
+
+class DialedHandshake extends Handshake<DialedSession, DialedStep, DialedResult> {
+  greeted(now: Millis): void {
+    const { session } = this;
+    const fields = session.readInfo("first");
+    if (fields === null) return;
+    const { serverId, serverName, version } = gatewayInfo(fields);
+    Object.assign(session, { serverId, serverName, version });
+    session.greeting = fields;
+    session.peerTunnel = readGreeting(fields);
+    this.deadline = NEVER;
+    this.#tellHome(fields, now);
+    session.dial.greeted(now);
+  }
+
+  open(now: Millis): void {
+    const { session } = this;
+    session.isOpen = true;
+    session.useServerLimits();
+    if (session.resumable !== null && session.peerTunnel !== null) session.reader.messageFault = null;
+    session.connection!.opened(now);
+  }
+
+  confirm(now: Millis): void {
+    this.session.confirmed = true;
+    this.session.connection!.confirmed(now);
+  }
+
+  passInfo(now: Millis): void {
+    const { session } = this;
+    const fields = session.readInfo("later");
+    if (fields === null) return;
+    this.#tellHome(fields, now);
+    const notice = session.resumable === null ? null : readNotice(fields);
+    if (notice !== null) session.failover!.noticed(notice, now);
+    else if (fields.has(REPORT_FIELD))
+      session.report = readReport(fields.get(REPORT_FIELD), session.dial.remote, session.report);
+    else if (!fields.has(NOTICE_FIELD)) session.connection!.relay!.passInfo(fields, session.opposite!, now);
+  }
+
+  #tellHome(info: Fields, now: Millis): void {
+    const { side, tunnel, peerTunnel } = this.session;
+    if (side === "cluster" && peerTunnel === null) tunnel.home.heard(info, now);
+  }
+
+  override timeOut(): void {
+    const { session } = this;
+    session.lastError = `no INFO within ${GREETING_MILLIS[session.side] / 1_000} s`;
+    session.close("Stale Connection", null, true);
+  }
+}
