@@ -37,11 +37,12 @@ test("its table of roles has the transitions of the code", () => {
   expect(described.sort()).toEqual(coded.sort());
 });
 
-test("every file and function that it names exists", () => {
-  const locations = [...text.matchAll(/`([\w/-]+\.(?:ts|as))`(?: `(?:\w+\.)?(\w+)\(\)`)?/g)];
+test.each(["src", "src/tunnel"])("every file and function that the page of %s names exists", (folder) => {
+  const page = readFileSync(join(ROOT, folder, "README.md"), "utf8");
+  const locations = [...page.matchAll(/`([\w/-]+\.(?:ts|as))`(?: `(?:\w+\.|#)?(\w+)\(\)`)?/g)];
   expect(locations.length).toBeGreaterThan(5);
   for (const [, path, name] of locations) {
-    const source = readFileSync(join(ROOT, "src", path!), "utf8");
+    const source = readFileSync(join(ROOT, folder, path!), "utf8");
     expect([path, name, name === undefined || new RegExp(`\\b#?${name}\\b`).test(source)]).toEqual([
       path,
       name,
