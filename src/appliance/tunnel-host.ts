@@ -49,7 +49,9 @@ export async function prepareHost(
     const { hop, clusterUrls } = gateway.tunnel!;
     const completed = { ...next, listen, advertise, tunnel: { ...next.tunnel!, hop, clusterUrls, hopTls } };
     const serverName = loaded.configuration.serverName ?? hostname();
-    return { ...loaded, configuration: { ...loaded.configuration, serverName, gateway: completed } };
+    const stateDir = loaded.configuration.stateDir ?? dirname(resolve(path));
+    const configuration = { ...loaded.configuration, serverName, stateDir, gateway: completed };
+    return { ...loaded, configuration };
   };
 }
 

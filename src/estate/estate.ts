@@ -111,7 +111,8 @@ export class Estate {
     this.#roster.check(now);
     const own = this.#own.figures(null);
     const exchange = this.#exchange;
-    const state = JSON.stringify([this.ledgers.ownLosses, own.rules, own.name, core.tunnel.home.announced]);
+    const { announced } = core.tunnel.home;
+    const state = JSON.stringify([this.ledgers.ownLosses, own.rules, own.accounts, own.name, announced]);
     const isNews = state !== exchange.state;
     const isSoon = isNews || exchange.isDue || core.tunnel.isRateLimited;
     if (exchange.isRunning || now - exchange.at < EXCHANGE_MILLIS[isSoon ? "soon" : "routine"]) return;
@@ -239,7 +240,7 @@ export class Estate {
     return (from, to) => price ?? regions.linkOptions(to === regions.own ? from : to).pricePerGb;
   }
 
-  /** Keeps the ledgers of a region. Of our own region, also the demands and whose rules differ. */
+  /** Keeps the ledgers of a region. Of our own region, also the demands, and whose settings differ. */
   #learn(destination: Destination, members: readonly Member<Figures>[], askedAt: Millis): void {
     const { tunnel } = this.source.core;
     const responses = members.flatMap((member) => ("response" in member ? member.response : []));
@@ -268,6 +269,10 @@ export class Estate {
     const plain = members.filter((member) => "plain" in member && tunnel.hasRules);
     const differing = others.filter(({ rules }) => rules !== "" && rules !== own.rules);
     tunnel.home.withOtherRules = [...differing, ...plain].map(({ name }) => name);
+    const known = own.accounts === "" ? [] : others.filter(({ accounts }) => accounts !== "");
+    tunnel.home.withOtherAccounts = known
+      .filter((each) => each.accounts !== own.accounts)
+      .map(({ name }) => name);
   }
 
   // ---- answering ----

@@ -47,7 +47,10 @@ export function findingsOfEstate(
       ...responses.flatMap(({ name, findings }) => findings.map((group) => ({ server: name, group }))),
     ]);
   });
-  entries.sort((one, other) => SEVERITIES.indexOf(one.severity) - SEVERITIES.indexOf(other.severity));
+  // The routes to a server stall when that server does, so they come after other problems of their severity.
+  const rankOf = ({ severity, kind }: (typeof entries)[number]): number =>
+    2 * SEVERITIES.indexOf(severity) + Number(kind.startsWith("route "));
+  entries.sort((one, other) => rankOf(one) - rankOf(other));
   const listOf = (isNotice: boolean): RegionProblem[] =>
     entries.flatMap(({ severity, ...entry }) => ((severity === "notice") === isNotice ? entry : []));
   const losses = regions.flatMap(({ region, responses }) => {

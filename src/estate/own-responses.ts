@@ -3,6 +3,7 @@
 // that our rules keep from it. SECURITY.md has the list.
 
 import { dateOf, dayText, type Millis } from "../lib/clock.ts";
+import { digest } from "../lib/digest.ts";
 import { printableName } from "../lib/printable.ts";
 import { PRODUCT_VERSION } from "../lib/version.ts";
 import type { RegionProblem } from "../monitoring-api/shapes/statusz.ts";
@@ -58,6 +59,7 @@ const RATE_MILLIS: Millis = 5_000;
 export class OwnResponses {
   readonly ledgers: Ledgers;
   readonly #rules = new RulesDigest();
+  readonly #digests = new WeakMap<readonly string[], string>();
   /** The counts of this process, oldest first; the last but one is at least RATE_MILLIS old. */
   #samples: { readonly at: Millis; readonly counted: LedgerTotals }[];
 
@@ -77,6 +79,11 @@ export class OwnResponses {
   get #name(): string {
     const { options, home } = this.source.core.tunnel;
     return (options.hop !== null && home.server?.name) || printableName(options.identity.serverName);
+  }
+
+  get #accountsDigest(): string {
+    const names = this.source.core.tunnel.options.accountNames;
+    return names === null ? "" : this.#digests.getOrInsertComputed(names, () => digest(...names.toSorted()));
   }
 
   /** Brings our ledger up to date. Returns what this process has counted. */
@@ -119,6 +126,7 @@ export class OwnResponses {
         tunnel.demandsOf(to).map((each) => ({ to, ...each })),
       ),
       rules: reader === null ? this.#rules.of(tunnel.options) : "",
+      accounts: reader === null ? this.#accountsDigest : "",
     };
   }
 

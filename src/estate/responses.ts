@@ -53,6 +53,8 @@ export interface Figures extends ResponseHeader {
   readonly demands: readonly (Demand & { readonly to: string })[];
   /** A digest of its rules; "" for a reader of another region. */
   readonly rules: string;
+  /** A digest of the accounts of its nats-server; "" if it does not know them, and for such a reader. */
+  readonly accounts: string;
 }
 
 /** The response to "status". */
@@ -103,7 +105,7 @@ function readHeader(value: unknown): ResponseHeader {
 }
 
 export function readFigures(value: unknown): Figures {
-  const { ledgers, demands, rules } = Object(value);
+  const { ledgers, demands, rules, accounts } = Object(value);
   return {
     ...readHeader(value),
     ledgers: readLedgers(ledgers, LIST_MAX),
@@ -111,6 +113,7 @@ export function readFigures(value: unknown): Figures {
       return { to: nameOf(to), bytesPerSecond: countOf(bytesPerSecond), isWaiting: isWaiting === true };
     }),
     rules: nameOf(rules),
+    accounts: nameOf(accounts),
   };
 }
 

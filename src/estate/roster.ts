@@ -7,7 +7,7 @@ import { REGION_URL_MAX } from "../lib/limits.ts";
 import { parseGatewayUrl, urlKey } from "../sessions/gateway-common/options.ts";
 import type { Destination } from "../tunnel/dialing/destination.ts";
 import type { Tunnel } from "../tunnel/tunnel.ts";
-import { encodedResponse, type Result, REGION_BYTES_MAX, ResponseDecoder } from "./encoding.ts";
+import { type Asked, encodedResponse, REGION_BYTES_MAX, ResponseDecoder } from "./encoding.ts";
 import { EstatePeer } from "./peer.ts";
 import type { ResponseHeader, RosterEntry } from "./responses.ts";
 

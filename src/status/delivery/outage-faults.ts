@@ -80,7 +80,9 @@ export function faultOfDial(
     const cause = `${about} connects to this tunnel, but its own gateway port cannot be reached`;
     return { ...fault, hop: "WAN", reason: `${cause}: ${failure.why}` };
   }
-  return { ...fault, hop: hopOf(region, failure, silentHop), reason: outageText(about, failure) };
+  // Only the first connection gets time to come up.
+  const code = (failure.reason === NEVER_TRIED && region.lastClose) || fault.code;
+  return { ...fault, code, hop: hopOf(region, failure, silentHop), reason: outageText(about, failure) };
 }
 
 /** Whether a connection from the region works. One from a tunnel brings a heartbeat at least every 5 s. */

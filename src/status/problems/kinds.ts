@@ -41,6 +41,8 @@ export const REMEDIES = {
     "check if its tunnel or nats-server is frozen, its host is down, or a firewall drops its gateway port",
   "server not asked":
     "give it a gateway address of its own, list that with its login in gateways, or run isthmus status on its host",
+  "accounts differ":
+    "give all nats-servers of the cluster the same accounts, and restart one that has lacked an account",
   "region without entry":
     "add it to gateway.gateways: in nats.conf, or with its tunnel_port at tunnels on hosts of their own",
   "system account unknown":
@@ -67,7 +69,7 @@ export const REMEDIES = {
   "cluster partly reached": "give each server of the cluster a remote of its own, with hub: true",
   "duplicate link": "remove one of the two connections",
   "no progress":
-    "check if the network drops all packets; if small ones pass, lower the MTU here or clamp the MSS on the router",
+    "check if the network drops all packets; if small ones pass, lower the MTU here or clamp the MSS on the router, unless the link has almost no bandwidth left",
   "leaf node stalled":
     "it may be an MTU black hole: lower the MTU of the leaf node's machine, or clamp the MSS on its router",
   "link too slow": "send less, or give the link more bandwidth; raise link.max_rate if it is set",
@@ -128,6 +130,7 @@ export const REMEDIES = {
 const CONNECTION_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
   "region down",
   "server down",
+  "server missing",
   "cluster down",
   "account down",
   "imports unknown",
@@ -138,6 +141,7 @@ const CONNECTION_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
  *  match counts. */
 export const CAUSE_REMEDIES: readonly (readonly [RegExp, string])[] = [
   [/^Cluster Partitioned/, REMEDIES["cluster partitioned"]],
+  [/nats-server keeps no connection/, "check that this nats-server runs and responds, and read its log"],
   [/^Dial Failed.*own gateway port/, "let the firewalls on the way pass the gateway port of that region"],
   [/^Account Mismatch/, "give the remote a login of its own account, or correct the name of the account"],
   [/^(Wrong Gateway|Incorrect Port)/, "the URL leads to another server or another kind of port: correct it"],
@@ -146,7 +150,7 @@ export const CAUSE_REMEDIES: readonly (readonly [RegExp, string])[] = [
     "the other side refuses the login: correct the user, password or credentials here, or allow them there",
   ],
   [
-    /^TLS Handshake Failure(?!.*timeout)/,
+    /^(TLS Handshake Failure|: TLS handshake error)(?!.*timeout)/,
     "check that each side's certificate is valid, has the dialed name, and is signed by a CA in the ca_file of the other side",
   ],
   [

@@ -20,6 +20,7 @@ export const TUNNEL_CHECKS = [
   fullLinks,
   deniedJobs,
   otherRules,
+  otherAccounts,
 ];
 
 /** A connection of this age must have seen the name of the system account, either in an interest line or in
@@ -93,6 +94,14 @@ function* otherRules({ tunnel: { home } }: TunnelCore): Iterable<Found> {
   if (home.withOtherRules.length === 0) return;
   const reason = `the rules of this tunnel do not hold at ${namesText(home.withOtherRules)}`;
   yield { kind: "rules differ", about: home.name, reason };
+}
+
+/** A gateway connection ends at one server, which drops the messages of an account that it lacks. */
+function* otherAccounts({ tunnel: { home } }: TunnelCore): Iterable<Found> {
+  if (home.withOtherAccounts.length === 0) return;
+  const others = namesText(home.withOtherAccounts);
+  const reason = `nats.conf lists other accounts than at ${others}, so some messages from other regions are dropped`;
+  yield { kind: "accounts differ", hop: "local server", about: home.name, reason };
 }
 
 /**

@@ -25,6 +25,8 @@ export class Home extends Destination {
   server: HomeServer | null = null;
   /** The servers of this region at which this tunnel's rules do not hold. */
   withOtherRules: readonly string[] = [];
+  /** The servers of this region whose nats.conf lists other accounts than ours. */
+  withOtherAccounts: readonly string[] = [];
 
   /** Call it for each INFO from our cluster. */
   heard(info: Fields, now: Millis): void {

@@ -1,6 +1,7 @@
 // What a request to a tunnel can learn, and what a response can do to the tunnel that has asked.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { once } from "node:events";
 import { connect, createServer, type Socket } from "node:net";
 import { zstdCompressSync, zstdDecompressSync } from "node:zlib";
 import type { JsonObject, Member } from "../../lab/member.ts";
@@ -78,6 +79,41 @@ describeUnless(whyNoTunnels(), "a request to a tunnel", () => {
     const [tunnel] = other.tunnels("east");
     expect(await ask("west", { topic: "status" }, "wrong", tunnel!.ports.gateway)).toMatch(/^-ERR/);
     await untilEstate(tunnel!, "west answers", ({ regions }) => regions[1]!.servers[0]?.state === "tunnel");
+  });
+
+  test("takes no region's password to an address that another region has announced for it", async () => {
+    await using other = new SuperCluster({ regions: ["east", "west", "north"], tunnels: "beside" });
+    const loginOf = (region: string) => ({ user: LOGIN.user, password: `word-of-${region}` });
+    for (const region of other.regions) {
+      const [server] = other.servers(region);
+      await server!.edit(withGateway({ reject_unknown_cluster: true, authorization: loginOf(region) }));
+      for (const far of other.regions.filter((each) => each !== region)) {
+        const address = loopback(other.servers(far)[0]!.ports.gateway);
+        await server!.edit(withEntry(far, { urls: [`nats://${LOGIN.user}:word-of-${far}@${address}`] }));
+      }
+    }
+    await other.start();
+    await other.linked();
+    const [port, url] = [other.tunnels("east")[0]!.ports.gateway, loopback(freePort())];
+    let heard = "";
+    const thief = createServer((socket) => {
+      socket.on("error", () => {}).on("data", (chunk) => (heard += chunk));
+      socket.write(`INFO ${JSON.stringify({ gateway: "west", isthmus_tunnel: { id: "x", name: "x" } })}\r\n`);
+    }).listen(Number(url.split(":")[1]), "127.0.0.1");
+    const north = connect(port, "127.0.0.1").on("error", () => {});
+    using _ = { [Symbol.dispose]: () => void [thief.close(), north.destroy()] };
+    await once(north, "data");
+    north.write(
+      `CONNECT ${JSON.stringify({ gateway: "north", user: LOGIN.user, pass: "word-of-east" })}\r\n`,
+    );
+    north.write(`INFO ${JSON.stringify({ server_id: "N", gateway: "north" })}\r\n`);
+    await once(north, "data");
+    const gossip = { server_id: "N", gateway: "west", gateway_urls: [url], gateway_cmd: 1 };
+    north.write(`INFO ${JSON.stringify(gossip)}\r\nPING\r\n`);
+    await once(north, "data");
+    const request = { topic: "status", via: { region: "west", address: url } };
+    expect(await ask("west", request, "word-of-east", port)).toContain("not relayed");
+    expect(heard).not.toContain("word-of");
   });
 
   test("learns only the subjects that its region could subscribe to, and no price", async () => {

@@ -77,6 +77,39 @@ describeUnless(whyNoTunnels(), "the estate", () => {
     });
   });
 
+  test("does not take the restart of a server without a tunnel for a split", async () => {
+    await using cluster = clusterOf();
+    const servers = cluster.servers("east");
+    await Promise.all([...servers.map((server) => server.start()), cluster.hosts("west")[0]!.enable()]);
+    await cluster.linked();
+    const kinds = new Set<string>();
+    const untilState = (state: string) =>
+      untilEstate(cluster.tunnels("west")[0]!, `east-3 ${state}`, ({ regions, problems }) => {
+        for (const { kind } of problems) kinds.add(kind);
+        return regions[1]!.servers.some((each) => each.name === "east-3" && each.state === state);
+      });
+    await untilState("no tunnel");
+    await servers[2]!.stop();
+    await untilState("missing");
+    await servers[2]!.start();
+    await untilState("no tunnel");
+    expect([...kinds]).not.toContain("cluster partitioned");
+  });
+
+  test("shows a server that has lost an account", async () => {
+    await using cluster = clusterOf();
+    await untilAllAnswer(cluster);
+    const [server] = cluster.servers("east");
+    const { config } = server!;
+    const { APP: _app, ...accounts } = config["accounts"] as JsonObject;
+    await server!.reload(() => ({ ...config, accounts }));
+    const [far] = cluster.tunnels("west");
+    const { problems } = await untilEstate(far!, "a problem", (now) => now.problems.length > 0);
+    expect(problems).toMatchObject([{ kind: "accounts differ", region: "east", hop: "local server" }]);
+    await server!.reload(() => config);
+    await untilEstate(far!, "no problem", (now) => now.problems.length === 0);
+  });
+
   test("max_rate is the region's, and one tunnel alone may use most of it", async () => {
     await using cluster = clusterOf({ gateway: { link: { max_rate: 1_000_000, compression: "off" } } });
     await untilAllAnswer(cluster);

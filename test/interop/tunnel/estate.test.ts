@@ -2,6 +2,7 @@
 // tap before each gateway address counts the bytes on the link.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import type { NatsConnection } from "@nats-io/transport-node";
 import type { Estatez } from "../../../src/monitoring-api/shapes/estatez.ts";
@@ -59,8 +60,6 @@ describeUnless(whyNoTunnels(), "the estate", () => {
     hosts = { east1, east2, east3, west1, west2, west3 } as typeof hosts;
     const enabled = [east1!, east2!, west1!, west2!];
     tunnels = enabled.map(({ tunnel }) => tunnel);
-    for (const { tunnel, written } of enabled)
-      await tunnel.edit((config) => ({ ...config, state_dir: join(written, "..") }));
     await Promise.all(enabled.map((host) => host.enable()));
     // So the connection of east-3 ends at a tunnel.
     await east3!.server.start();
@@ -97,9 +96,10 @@ describeUnless(whyNoTunnels(), "the estate", () => {
     expect(out).toMatch(/east → west +APP +orders\.new +sent +200 /);
   });
 
-  test("the totals are those of the link, also after a restart and a crash", async () => {
+  test("the totals are those of the link, also after a restart of all tunnels and a crash", async () => {
     await send(await cluster.client("east"), "orders.new", 2_000);
-    await hosts.east1.tunnel.restart();
+    await Promise.all(tunnels.map((tunnel) => tunnel.stop()));
+    await Promise.all(tunnels.map((tunnel) => tunnel.start()));
     await untilWhole(hosts.east2.tunnel);
     await hosts.east2.tunnel.kill();
     await hosts.east2.tunnel.start();
@@ -156,7 +156,7 @@ describeUnless(whyNoTunnels(), "the estate", () => {
       const east1 = estate.regions.flatMap(({ servers }) => servers).find(({ name }) => name === "east-1")!;
       expect(east1.totals.wire_bytes).toBeGreaterThan(10_000_000);
     }
-    await hosts.east1.tunnel.edit(({ state_dir: _, ...config }) => config);
+    rmSync(join(hosts.east1.written, "../isthmus-state.json"));
     await hosts.east1.tunnel.start();
     const after = await untilEstate(hosts.east1.tunnel, "all answer", (estate) => statesOf(estate) === WHOLE);
     expect(lost(after)).toBeGreaterThanOrEqual(lost(during));
