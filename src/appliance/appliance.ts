@@ -253,7 +253,7 @@ export class IsthmusServer {
     if (this.#isLame || this.#stopped !== null || this.#started === null) return;
     this.#isLame = true;
     this.log.info("Entering lame duck mode, stop accepting new clients");
-    for (const kind of ["client", "websocket", "leaf"] as const) this.#driver.stopListener(kind);
+    for (const kind of ["client", "websocket", "leaf"] as const) this.#driver.listeners.stop(kind);
     const { core, system } = this.#started;
     if (core.isTunnel) return void this.stop();
     system?.lameDuck();

@@ -102,27 +102,27 @@ export class Control {
    * edit. Retries after a failure, because a certificate may have been replaced before its key.
    */
   async #useSecrets(): Promise<void> {
-    await this.#reloadInTurn("secrets");
+    await this.#queueReload("secrets");
     for (const pause of RETRY_MILLIS) {
       if (this.#failed.secrets) await Bun.sleep(pause);
       // Another reload may have succeeded meanwhile.
-      if (this.#failed.secrets) await this.#reloadInTurn("secrets");
+      if (this.#failed.secrets) await this.#queueReload("secrets");
     }
   }
 
   /** Applies the current configuration file. All requests that arrive during a reload are served by one
    *  further reload. */
   reload(): Promise<ReloadResult> {
-    this.#nextReload ??= this.#reloadInTurn("file");
+    this.#nextReload ??= this.#queueReload("file");
     return this.#nextReload;
   }
 
   /** Applies the keys of a tunnel's nats.conf that have waited for this restart of its nats-server. */
   serverRestarted(): void {
-    void this.#reloadInTurn("restart");
+    void this.#queueReload("restart");
   }
 
-  #reloadInTurn(what: Reloaded): Promise<ReloadResult> {
+  #queueReload(what: Reloaded): Promise<ReloadResult> {
     const reloading = this.#lastReload.then(() => this.#reload(what));
     this.#lastReload = reloading;
     return reloading;
@@ -138,7 +138,7 @@ export class Control {
       this.server.requireRunning();
       const before = this.#secrets.states();
       const kept = { texts: this.#texts, hasServerRestarted: what === "restart" };
-      const next = await this.#loadInTurn(what === "file" ? {} : kept);
+      const next = await this.#queueLoad(what === "file" ? {} : kept);
       const applied = { ...(await this.server.reload(next)), ...newWarnings(this.#warnings, next) };
       this.watchSecrets(next, before);
       this.#failed.secrets = false;
@@ -166,7 +166,7 @@ export class Control {
    *  `traffic` says what they would do to the counted traffic. */
   plan(text?: string): Promise<ReloadResult> {
     return attempt(async () => {
-      const next = await this.#loadInTurn({ text });
+      const next = await this.#queueLoad({ text });
       const changes = this.server.planOf(next);
       const [core, { gateway }] = [this.server.core!, next.configuration];
       if (!changesRules(core, gateway)) return { changes };
@@ -179,7 +179,7 @@ export class Control {
   }
 
   /** Runs one load at a time, because each load starts a worker thread with its own memory. */
-  #loadInTurn(instead: Parameters<Load>[0]): Promise<Loaded> {
+  #queueLoad(instead: Parameters<Load>[0]): Promise<Loaded> {
     const loading = this.#lastLoad.then(() => this.load(instead));
     this.#lastLoad = loading.then(ignore, ignore);
     return loading;

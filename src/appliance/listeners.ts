@@ -66,7 +66,7 @@ export class Listeners {
       stage.use();
       for (const kind of KINDS)
         if (addressOf(kind, next) === null)
-          this.driver.stopListener(kind === "webSocket" ? "websocket" : kind);
+          this.driver.listeners.stop(kind === "webSocket" ? "websocket" : kind);
       this.#logNew(next, ports);
       this.#ports = ports;
       this.#opened = next;
@@ -81,11 +81,11 @@ export class Listeners {
     if (kind === "webSocket") {
       const { tls: _, ...rest } = next.webSocket!;
       const options = { ...rest, ...address, tls: tls.webSocket };
-      return stage.add(openNamed(kind, () => this.driver.stageWebSocket(options))).port;
+      return stage.add(openNamed(kind, () => this.driver.listeners.stageWebSocket(options))).port;
     }
     if (this.#isAt(kind, address)) return this.#ports[kind];
     const { host, port } = address;
-    return stage.add(openNamed(kind, () => this.driver.stageListener(kind, host, port))).port;
+    return stage.add(openNamed(kind, () => this.driver.listeners.stage(kind, host, port))).port;
   }
 
   #isAt(kind: ListenerName, { host, port }: BoundAddress): boolean {

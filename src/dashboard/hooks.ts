@@ -11,8 +11,8 @@ export const LiveContext = createContext<Live | null>(null);
 /** Renders the component again after every poll. */
 export function useLive(): Live {
   const live = useContext(LiveContext)!;
-  const [, setTurn] = useState(0);
-  useEffect(() => live.subscribe(() => setTurn((turn) => turn + 1)), [live]);
+  const [, setVersion] = useState(0);
+  useEffect(() => live.subscribe(() => setVersion((version) => version + 1)), [live]);
   return live;
 }
 

@@ -22,7 +22,7 @@ export interface PlainServer {
 }
 
 /** `isSilent`: nothing came in time, as opposed to a refusal. */
-export type Asked<Response> =
+export type PeerResult<Response> =
   | { readonly response: Response }
   | { readonly plain: PlainServer }
   | { readonly failure: string; readonly isSilent: boolean };
@@ -36,7 +36,7 @@ export class ResponseDecoder {
   constructor(private bytesLeft: number) {}
 
   /** Never fails. A tunnel sends `error` if it cannot respond now, and a relay `plain` for a nats-server. */
-  decode(outcome: Asked<Uint8Array>): Asked<unknown> {
+  decode(outcome: PeerResult<Uint8Array>): PeerResult<unknown> {
     if (!("response" in outcome)) return outcome;
     const response = this.#parsed(outcome.response);
     if (response === undefined) return { failure: "its response cannot be read", isSilent: false };

@@ -10,9 +10,9 @@ import { PRODUCT_VERSION } from "../lib/version.ts";
 import type { Estatez } from "../monitoring-api/shapes/estatez.ts";
 import { PERIODS, type Trafficz } from "../monitoring-api/shapes/trafficz.ts";
 import { countOf } from "../protocol/report-fields.ts";
+import type { Demand } from "../sending/rate-shares.ts";
 import type { TrafficQuery } from "../status/traffic/report.ts";
 import type { Destination } from "../tunnel/dialing/destination.ts";
-import type { Demand } from "../tunnel/rate-shares.ts";
 import { encodedResponse } from "./encoding.ts";
 import { findingsOfEstate, isSplit } from "./findings.ts";
 import { type Ledger, type Ledgers, type LedgerTotals, nameOf } from "./ledgers.ts";
@@ -30,7 +30,7 @@ import {
 } from "./responses.ts";
 import { type Member, Roster } from "./roster.ts";
 import { type Members, type PriceOf, totalsOfEstate } from "./totals.ts";
-import { addedTraffic, type EstateTrafficQuery, flowsOf } from "./traffic.ts";
+import { addedTraffic, type EstateTrafficQuery, trafficOfEstate } from "./traffic.ts";
 
 /** A result is given again for this long, so that requests cannot multiply the traffic on the WAN. */
 const CACHE_MILLIS: Millis = 2_000;
@@ -161,7 +161,7 @@ export class Estate {
     };
   }
 
-  /** Each flow once. Throws EstateBusyError, or a RangeError for an unknown server. */
+  /** Each message once. Throws EstateBusyError, or a RangeError for an unknown server. */
   async traffic({ price, ...query }: EstateTrafficQuery): Promise<Trafficz> {
     const { core } = this.source;
     const { period, account = "" } = query;
@@ -177,7 +177,7 @@ export class Estate {
       now: dateText(dateOf(core.world.clock)),
     };
     const asker = { server_name: this.#own.figures(null).name, region: core.regions.own };
-    return { ...head, ...flowsOf(members, query, asker, this.#priceOf(price)) };
+    return { ...head, ...trafficOfEstate(members, query, asker, this.#priceOf(price)) };
   }
 
   /** The last hour of all tunnels of our region, in both directions. Throws EstateBusyError. */

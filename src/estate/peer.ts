@@ -18,7 +18,7 @@ import { lineOf } from "../tunnel/lines/known-fields.ts";
 import { REQUEST_FIELD } from "../tunnel/requests.ts";
 import type { DialedSession } from "../tunnel/sockets/dialed-session.ts";
 import type { Tunnel } from "../tunnel/tunnel.ts";
-import { type Asked, ENCODED_BYTES_MAX } from "./encoding.ts";
+import { ENCODED_BYTES_MAX, type PeerResult } from "./encoding.ts";
 
 /** A socket is closed after this time without a request. */
 const IDLE_MILLIS: Millis = 90_000;
@@ -29,7 +29,7 @@ const REFUSED_MILLIS: Millis = 60_000;
 
 export const NO_PASSWORD = "it runs a tunnel, but this one has no password for its address";
 
-type Reply = Asked<Uint8Array>;
+type Reply = PeerResult<Uint8Array>;
 
 export class EstatePeer {
   /** The name that the server at this address has last given; "" if it is not known. */

@@ -15,8 +15,8 @@ import { byVerdict } from "../monitoring-api/traffic.ts";
 import { type Incident, readIncidents } from "../protocol/incident.ts";
 import { type ProblemGroup, readGroup } from "../protocol/report.ts";
 import { countOf, listOf, textOf } from "../protocol/report-fields.ts";
+import type { Demand } from "../sending/rate-shares.ts";
 import type { ProblemSeverity } from "../status/problems/severity.ts";
-import type { Demand } from "../tunnel/rate-shares.ts";
 import { type Ledger, nameOf, type RegionCounts, readCounts, readLedgers } from "./ledgers.ts";
 
 /** Bounds of one response. */

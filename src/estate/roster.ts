@@ -7,7 +7,7 @@ import { REGION_URL_MAX } from "../lib/limits.ts";
 import { parseGatewayUrl, urlKey } from "../sessions/gateway-common/options.ts";
 import type { Destination } from "../tunnel/dialing/destination.ts";
 import type { Tunnel } from "../tunnel/tunnel.ts";
-import { type Asked, encodedResponse, REGION_BYTES_MAX, ResponseDecoder } from "./encoding.ts";
+import { encodedResponse, type PeerResult, REGION_BYTES_MAX, ResponseDecoder } from "./encoding.ts";
 import { EstatePeer } from "./peer.ts";
 import type { ResponseHeader, RosterEntry } from "./responses.ts";
 
@@ -35,14 +35,14 @@ const SEARCH_MILLIS: Millis = 60_000;
 const PLAIN_MILLIS = { asked: 8_000, routine: 600_000 } as const;
 
 /** One server, with what it has answered. `isRelayed`: the outcome is only the word of another tunnel. */
-export type Member<T> = Asked<T> & {
+export type Member<T> = PeerResult<T> & {
   readonly region: string;
   readonly name: string;
   readonly address: string;
   readonly isRelayed?: boolean;
 };
 
-type Reply = Asked<unknown> & { readonly isRelayed?: boolean };
+type Reply = PeerResult<unknown> & { readonly isRelayed?: boolean };
 
 export interface Inquiry<T extends ResponseHeader> {
   /** `tunnelId`: the tunnel that gets it directly; "" if it is relayed. */

@@ -1,4 +1,4 @@
-// Adds up the traffic that the tunnels have counted. A flow is counted by the tunnel of its sender, or else
+// Adds up the traffic that the tunnels have counted. A message is counted by the tunnel of its sender, or else
 // by that of its receiver.
 
 import type { ResponseHead } from "../monitoring-api/shapes/parts.ts";
@@ -35,7 +35,7 @@ export function addedTraffic(members: readonly Member<Traffic>[]) {
 }
 
 /** Throws a RangeError for a server that is not in the estate. */
-export function flowsOf(
+export function trafficOfEstate(
   members: readonly Member<Traffic>[],
   { period, server, region, direction, verdict, sort = "bytes", limit }: EstateTrafficQuery,
   asker: { readonly server_name: string; readonly region: string },
@@ -52,9 +52,9 @@ export function flowsOf(
   const directed = chosen.map((member) => {
     if (!("response" in member)) return member;
     const { links, rows } = member.response;
-    const flows = <T extends LinkTraffic | TrafficRow>(all: readonly T[]): T[] =>
+    const once = <T extends LinkTraffic | TrafficRow>(all: readonly T[]): T[] =>
       all.map((each) => fromSource(each, member.region)).filter(isSelected);
-    return { ...member, response: { ...member.response, links: flows(links), rows: flows(rows) } };
+    return { ...member, response: { ...member.response, links: once(links), rows: once(rows) } };
   });
   const sum = addedTraffic(directed);
   const links = new Map(sum.links.map((link) => [linkText(link), withCost(link, priceOf)]));

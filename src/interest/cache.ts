@@ -33,7 +33,7 @@ export class InterestCache<T> {
   readonly #mask: number;
   readonly #longMask: number;
   /** Which way of a set is overwritten next. */
-  #turn = 0;
+  #nextWay = 0;
   /** The sum of the weights of all values, and the slot that eviction examined last. */
   #weight = 0;
   #evicted = 0;
@@ -137,13 +137,13 @@ export class InterestCache<T> {
     return (mix(hash) & (length > LONG_BYTES ? this.#longMask : this.#mask)) * WAYS;
   }
 
-  /** Returns the slot of the set to overwrite: an empty or outdated one, or else each of the two in turn. */
+  /** Returns the slot of the set to overwrite: an empty or outdated one, or else the two alternately. */
   #victim(first: number): number {
     for (let slot = first; slot < first + WAYS; slot++) {
       if (this.#values[slot] === undefined || !this.#isCurrent(slot * FIELDS)) return slot;
     }
-    this.#turn = (this.#turn + 1) % WAYS;
-    return first + this.#turn;
+    this.#nextWay = (this.#nextWay + 1) % WAYS;
+    return first + this.#nextWay;
   }
 
   /** @hot */

@@ -3,11 +3,11 @@
 
 import type { Millis } from "../lib/clock.ts";
 import { HELD_BYTES_MAX } from "../lib/limits.ts";
+import { TurnQueue } from "../sending/turn-queue.ts";
 import type { Driver } from "./driver.ts";
 import { FIRST_CHUNK_BYTES } from "./link/deferred-input.ts";
 import { INPUT_MILLIS } from "./link/input-budget.ts";
 import type { Link } from "./link/link.ts";
-import { TurnQueue } from "./link/turn-queue.ts";
 
 /** The usual time that one turn spends on deferred input, for all links together. */
 const READ_MILLIS: Millis = 2;
@@ -49,7 +49,7 @@ export class DeferredLinks {
 
   /** Pauses a sender while the output that it caused waits for this thread to compress or write it. Otherwise
    *  the sender would outrun the compression, and even a receiver that reads promptly would become a slow
-   *  consumer. A tunnel's socket is not paused for a receiver with a queue, because a flow gets its turn
+   *  consumer. A tunnel's socket is not paused for a receiver with a queue, because a flow gets its share
    *  only once its messages are in that queue. */
   stall(sender: Link, receiver: Link): void {
     if (sender.session?.source.isTunneled === true && receiver.session?.egress.queue != null) return;
@@ -74,7 +74,7 @@ export class DeferredLinks {
       const isShort = link.unreadBytes <= FIRST_CHUNK_BYTES && !link.isUnauthenticated;
       const hasTime = now < until || (isShort && !link.mustWait) || link.session?.isUrgent === true;
       // A link that is paused for backpressure keeps its place in the queue. So when several links send to
-      // the same full receiver, they take turns as room becomes free.
+      // the same full receiver, they alternate as room becomes free.
       const mayRead = hasTime && !link.awaitsRoom && !this.#isStalled(link, now);
       // Drain a closed link even without time left. Draining only frees the link's buffered input, which no
       // memory limit covers after the close.

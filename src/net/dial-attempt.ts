@@ -7,7 +7,7 @@ import { after, type Millis } from "../lib/clock.ts";
 import { LOOKUP_MILLIS } from "../lib/limits.ts";
 import { authority, dialFault, type SystemError } from "../lib/system-error.ts";
 import type { Outage } from "../sessions/dialing/outage.ts";
-import { inTurn } from "./address-turns.ts";
+import { rotated } from "./address-rotation.ts";
 import type { Driver } from "./driver.ts";
 import { Link } from "./link/link.ts";
 import { socketHandlers } from "./socket-handlers.ts";
@@ -110,7 +110,7 @@ export class DialAttempt {
       if (this.#isOver) return;
       this.expireAfter(timeoutMillis, unreached);
       const others = addresses.filter((address) => this.remote.ownAddresses?.has(address) !== true);
-      const left = inTurn(others.length > 0 ? others : addresses, place, this.remote.outage);
+      const left = rotated(others.length > 0 ? others : addresses, place, this.remote.outage);
       const next: Unreached = (cause) => {
         if (this.#isOver) return;
         const { done, value } = left.next();

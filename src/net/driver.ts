@@ -4,9 +4,11 @@
 import { assert } from "../lib/assert.ts";
 import type { Clock, Millis } from "../lib/clock.ts";
 import { configuredFor } from "../lib/region-name.ts";
-import { type PortOwner, type Staged, takePort } from "../lib/staged.ts";
+import { BatchWindow } from "../sending/batch-window.ts";
+import { LARGE_OUTPUT_BYTES } from "../sending/constants.ts";
+import type { Egress } from "../sending/egress.ts";
+import { OutputBudget } from "../sending/output-budget.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
-import type { Egress } from "../sessions/common/egress.ts";
 import type { Session } from "../sessions/common/session.ts";
 import type { DialRequest } from "../sessions/gateway-common/dial-request.ts";
 import type { RouteRemote } from "../sessions/route/remotes.ts";
@@ -15,13 +17,11 @@ import { Descriptors } from "./descriptors.ts";
 import { DueSessions } from "./due-sessions.ts";
 import { dialGateway } from "./gateway-dialer.ts";
 import { LeafDialer } from "./leaf-dialer.ts";
-import { BatchWindow } from "./link/batch-window.ts";
 import { InputBudget } from "./link/input-budget.ts";
 import type { Link } from "./link/link.ts";
-import { OutputBudget } from "./link/output-budget.ts";
 import { type Sockets, SYSTEM_SOCKETS } from "./link/sockets.ts";
 import { closeRefused } from "./link/tls-review.ts";
-import { Listener } from "./listener.ts";
+import { ListenerSet } from "./listener-set.ts";
 import { movesOf } from "./moves.ts";
 import { ConnectionRates } from "./rate-limit.ts";
 import { ResumableLinks } from "./resumable-links.ts";
@@ -31,36 +31,18 @@ import { ServerLinks } from "./server-links.ts";
 import { Ticker, type TickerHost } from "./ticker.ts";
 import { TlsContext, type TlsDetails } from "./tls/context.ts";
 import { SYSTEM_TLS } from "./tls/options.ts";
-import { type ListenerKind, listenerTls, type TlsPolicy, type TlsSettings } from "./tls/settings.ts";
+import { listenerTls, type TlsPolicy, type TlsSettings } from "./tls/settings.ts";
 import { TunnelPorts } from "./tunnel-ports.ts";
 import { dialWebSocket } from "./websocket-dialer.ts";
-import { WebSocketListener, type WebSocketOptions } from "./websocket-listener.ts";
-
-/** If more connections than this have output in a turn, even small flushes are charged to the output budget,
- *  and may be postponed. A write takes 10 to 30 µs, so writing to all of them at once would make the turn too
- *  long. */
-const QUICK_LINKS_MAX = 1_024;
-/** Once a turn has spent this time on flushes, as can happen under a CPU limit, even small flushes are
- *  charged to the output budget. They can then be postponed, so that heartbeats do not wait for all of
- *  them. */
-const QUICK_MILLIS: Millis = 30;
-
-/** A connection with this many pending bytes is flushed before the end of the turn: enough for one full
- *  write. */
-const LARGE_OUTPUT_BYTES = 256 * 1024;
 
 /** Maximum number of dials to hubs that begin in one turn. Each TLS handshake takes milliseconds, and Bun
  *  runs it outside our input and output budgets. Limiting how many dials begin in a turn also limits how many
  *  handshakes run in one, so that they do not delay heartbeats. */
 const LEAF_DIALS_MAX = 2;
 
-/** An open listener that accepts connections once `use` is called. */
-export type StagedListener = Staged & { readonly port: number };
-
 export class Driver implements TickerHost {
   readonly #links = new Map<Egress, Link>();
-  readonly #listeners = new Map<ListenerKind, Listener>();
-  #webSocket: WebSocketListener | null = null;
+  readonly listeners: ListenerSet;
   readonly #systemTls = new TlsContext(SYSTEM_TLS);
   readonly #deferred = new DeferredLinks(this);
   readonly #dueSessions = new DueSessions();
@@ -86,6 +68,7 @@ export class Driver implements TickerHost {
     private tls: TlsSettings,
     readonly sockets: Sockets = SYSTEM_SOCKETS,
   ) {
+    this.listeners = new ListenerSet(this, tls);
     this.inputBudget = new InputBudget(clock);
     this.outputBudget = new OutputBudget(clock);
     this.resumableLinks = new ResumableLinks(this);
@@ -102,66 +85,9 @@ export class Driver implements TickerHost {
   /** Applies new TLS settings to new connections, and closes open connections that they would refuse. */
   setTls(tls: TlsSettings): void {
     this.tls = tls;
-    for (const [kind, listener] of this.#listeners) listener.tls = listenerTls(tls, kind);
+    this.listeners.setTls(tls);
     this.tunnelPorts.setTls(listenerTls(tls, "gateway"));
     closeRefused(this.#links.values());
-  }
-
-  /** Opens a listener and returns its port. Throws system errors such as EADDRINUSE. */
-  listen(kind: ListenerKind, hostname: string, port: number): number {
-    const staged = this.stageListener(kind, hostname, port);
-    staged.use();
-    return staged.port;
-  }
-
-  /** Opens a listener that replaces the current one of this kind, if any. Throws system errors. Connections
-   *  stay open, whichever listener accepted them. */
-  stageListener(kind: ListenerKind, hostname: string, port: number): StagedListener {
-    const old = this.#listeners.get(kind);
-    const open = (): Listener => new Listener(this, kind, listenerTls(this.tls, kind), hostname, port);
-    const { listener, drop } = takePort(this.#ownerOf(port), open);
-    const use = (): void => {
-      old?.stop();
-      this.#listeners.set(kind, listener);
-    };
-    return { port: listener.port, use, drop };
-  }
-
-  listenerOf(kind: ListenerKind): Listener | undefined {
-    return this.#listeners.get(kind);
-  }
-
-  /** Stops accepting connections of this kind; open connections stay. */
-  stopListener(kind: ListenerKind): void {
-    if (kind === "websocket") {
-      this.#webSocket?.stop();
-      this.#webSocket = null;
-    } else {
-      this.#listeners.get(kind)?.stop();
-      this.#listeners.delete(kind);
-    }
-  }
-
-  /** Like stageListener, for WebSocket: leaf nodes use any path that ends in `/leafnode`, clients all
-   *  others. */
-  stageWebSocket(options: WebSocketOptions): StagedListener {
-    const old = this.#webSocket;
-    if (old?.isAt(options)) {
-      return { port: old.port, use: () => old.setOptions(options), drop: () => {} };
-    }
-    const open = (): WebSocketListener => new WebSocketListener(this, options);
-    const { listener, drop } = takePort(this.#ownerOf(options.port), open);
-    const use = (): void => {
-      old?.stop();
-      this.#webSocket = listener;
-    };
-    return { port: listener.port, use, drop };
-  }
-
-  /** The listener that uses the port now. It must be closed before another one can open the port. */
-  #ownerOf(port: number): PortOwner | null {
-    const all = [...this.#listeners.values(), ...(this.#webSocket === null ? [] : [this.#webSocket])];
-    return all.find((listener) => listener.port === port) ?? null;
   }
 
   /** Opens the outbound gateway connection that the core requested. Reports the result by calling the core's
@@ -173,12 +99,6 @@ export class Driver implements TickerHost {
   /** Opens the route that the core requested, and reports to `core.routes`. */
   dialRoute(remote: RouteRemote): void {
     dialRoute(this, remote);
-  }
-
-  /** The current TLS settings for accepting connections of this kind. */
-  listenerTls(kind: ListenerKind): TlsPolicy {
-    const listener = kind === "websocket" ? this.#webSocket : this.#listeners.get(kind);
-    return listener?.tls ?? { context: null };
   }
 
   /** The current TLS settings for dialing other servers of the cluster. */
@@ -227,10 +147,6 @@ export class Driver implements TickerHost {
     this.turn();
   }
 
-  linkOf({ egress }: Session): Link | undefined {
-    return this.#links.get(egress);
-  }
-
   /** See Ticker.wakeIn(). */
   wakeIn(millis: Millis): void {
     this.ticker.wakeIn(millis);
@@ -263,7 +179,7 @@ export class Driver implements TickerHost {
 
   /** Closes all listeners. */
   stopListening(): void {
-    for (const kind of [...this.#listeners.keys(), "websocket" as const]) this.stopListener(kind);
+    this.listeners.stopAll();
     this.tunnelPorts.stop();
   }
 
@@ -290,7 +206,7 @@ export class Driver implements TickerHost {
     for (let i = 0; i < count; i++) {
       const egress = list[i]!;
       egress.dirty = false;
-      const isSlow = count > QUICK_LINKS_MAX || (i > 0 && this.clock.now() - begun > QUICK_MILLIS);
+      const isSlow = this.outputBudget.isCrowded(i, count, begun);
       const link = this.#links.get(egress);
       if (!link?.batchWindow?.gathers(begun)) link?.flush(isSlow);
       if (link?.session) this.#dueSessions.add(link.session);
@@ -381,6 +297,7 @@ export class Driver implements TickerHost {
     link.batchWindow = session.isLongDistance ? new BatchWindow(this.clock, session, this) : null;
     session.isOutOfTime = this.inputBudget.isOver;
     session.source.canPause = () => link.transport.pause !== undefined;
+    session.source.rest = (millis, done) => link.rest(millis, done);
     session.linkBytes = () => link.heldBytes;
     this.#serverLinks.add(link, session);
     this.#links.set(session.egress, link);

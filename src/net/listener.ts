@@ -81,7 +81,7 @@ export class Listener implements PortOwner {
   /** What an open connection must satisfy now. It asks the driver, because another listener may have replaced
    *  this one. */
   protected get policy(): TlsPolicy {
-    return this.driver.listenerTls(this.kind);
+    return this.driver.listeners.tlsOf(this.kind);
   }
 
   #reopen(): void {
@@ -125,7 +125,8 @@ export class Listener implements PortOwner {
     const { context } = this.settings;
     // A WebSocket gets its session after the HTTP request.
     if (context === null && this.kind === "websocket") return this.begin(link, address, CLEAR);
-    if (context === null) return this.#inTurn(link, socket, () => this.begin(link, address, CLEAR), false);
+    if (context === null)
+      return this.#withinBudget(link, socket, () => this.begin(link, address, CLEAR), false);
     const acceptor = new TlsAcceptor(this.driver, socket, context, {
       begin: (transport) => this.begin(link, address, transport),
       explainsRefusal: this.#isForServers,
@@ -134,12 +135,12 @@ export class Listener implements PortOwner {
     });
     const { settings } = this;
     const needsTls = settings.allowClear !== true || settings.handshakeFirst === true;
-    this.#inTurn(link, socket, () => acceptor.accept(settings), needsTls);
+    this.#withinBudget(link, socket, () => acceptor.accept(settings), needsTls);
   }
 
   /** Runs `start` within the output budget, because Bun accepts all waiting connections at once. If the
    *  budget is used up, the connection gets its session, its INFO and its TLS in a later turn. */
-  #inTurn(link: Link, socket: Socket<Link>, start: () => void, needsTls: boolean): void {
+  #withinBudget(link: Link, socket: Socket<Link>, start: () => void, needsTls: boolean): void {
     const { outputBudget } = this.driver;
     const { input } = link;
     const begin = (): void =>

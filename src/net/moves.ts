@@ -1,7 +1,7 @@
 // Lets a session outlive its transport: it waits without one, and takes over the socket of another session.
 // Only the outbound connections of a tunnel do that; see tunnel/failover/failover.ts.
 
-import type { Egress } from "../sessions/common/egress.ts";
+import type { Egress } from "../sending/egress.ts";
 import type { Session } from "../sessions/common/session.ts";
 import type { Driver } from "./driver.ts";
 import { Link } from "./link/link.ts";

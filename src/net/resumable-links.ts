@@ -9,7 +9,7 @@ import { EncoderPool } from "../wan/resumable/compression.ts";
 import {
   End,
   endFrame,
-  Frame,
+  FrameType,
   LEAST_LIMITS,
   OPEN_BYTES,
   type Opening,
@@ -112,7 +112,7 @@ export class ResumableLinks {
     let first: Uint8Array = new Uint8Array(0);
     link.input = (chunk) => {
       first = Buffer.concat([first, chunk]);
-      if (first[0] === Frame.Open && first.length < OPEN_BYTES) return;
+      if (first[0] === FrameType.Open && first.length < OPEN_BYTES) return;
       link.input = null;
       const opening = readOpening(first);
       if (opening === null) return session.transportFault("a link that does not begin with its id");

@@ -3,12 +3,19 @@
 
 import { textOf } from "../lib/bytes.ts";
 import { type Clock, type Millis, NEVER } from "../lib/clock.ts";
+import type { MessagePart } from "../sending/part.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
-import type { MessagePart } from "../wan/flows/part.ts";
 import { ChunkReader } from "../wan/resumable/chunk-reader.ts";
 import { ChunkWriter } from "../wan/resumable/chunk-writer.ts";
 import { CompressionLevel } from "../wan/resumable/compression-level.ts";
-import { type ChunkFrame, End, endFrame, Frame, LEAST_LIMITS, limitsBody } from "../wan/resumable/frame.ts";
+import {
+  type ChunkFrame,
+  End,
+  endFrame,
+  FrameType,
+  LEAST_LIMITS,
+  limitsBody,
+} from "../wan/resumable/frame.ts";
 import { MessageMarks } from "../wan/resumable/message-marks.ts";
 import type { ResumableOptions } from "../wan/resumable/options.ts";
 import { ENDINGS, type Ending, ResumableLink } from "../wan/resumable/resumable-link.ts";
@@ -72,7 +79,7 @@ export class ResumableTransport implements Transport, Carried {
     this.#reader = new ChunkReader(limits, events.data, () => this.#resumable.isPaused);
     this.#writer = new ChunkWriter(this.#resumable, carries, pool);
     this.#receivesMessages = limits !== LEAST_LIMITS;
-    if (this.#receivesMessages) this.#resumable.write(Frame.Limits, limitsBody(limits));
+    if (this.#receivesMessages) this.#resumable.write(FrameType.Limits, limitsBody(limits));
     this.#isUnanswered = owner === "";
     this.#chooseLevel(clock.now(), 0);
   }

@@ -3,7 +3,7 @@
 import type { Arena } from "../lib/arena.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { Log } from "../lib/log.ts";
-import type { DirtyList } from "../sessions/common/egress.ts";
+import type { DirtyList } from "../sending/egress.ts";
 import type { Address, Session } from "../sessions/common/session.ts";
 import type { CertificateNames, SessionTransport } from "../sessions/common/transport.ts";
 import type { Outage } from "../sessions/dialing/outage.ts";

@@ -1,13 +1,13 @@
 // Tunes the sockets of connections to other servers, and checks those to gateways and leaf nodes each second.
 
 import { type Clock, type Millis, NEVER } from "../lib/clock.ts";
+import { UnsentLimit } from "../sending/unsent-limit.ts";
 import { Kind } from "../sessions/common/kind.ts";
 import type { Session } from "../sessions/common/session.ts";
 import type { Link } from "./link/link.ts";
 import type { Sockets } from "./link/sockets.ts";
 import { BBR, TcpConnection, type TcpOptions } from "./link/tcp-connection.ts";
 import { fdOf } from "./link/transport.ts";
-import { UnsentLimit } from "./link/unsent-limit.ts";
 import { ResumableTransport } from "./resumable-transport.ts";
 
 const CHECK_MILLIS: Millis = 1_000;

@@ -65,7 +65,7 @@ export class TunnelPorts {
 
   /** Opens or closes the listener on a `tunnel_port`, or that of `gateway.listen`. */
   setAccepting(port: number | "listen", isAccepting: boolean): void {
-    const listener = port === "listen" ? this.driver.listenerOf("gateway") : this.#configured.get(port);
+    const listener = port === "listen" ? this.driver.listeners.of("gateway") : this.#configured.get(port);
     if (isAccepting) listener?.reopen();
     else listener?.stop();
   }

@@ -3,11 +3,11 @@
 
 import { regionOf } from "../lib/region-name.ts";
 import type { Report } from "../protocol/report.ts";
+import type { LinkOptions } from "../sending/options.ts";
 import type { GatewayOutbound } from "../sessions/gateway/outbound.ts";
 import type { GatewayRemote } from "../sessions/gateway/remotes.ts";
 import { type GatewayOptions, optionsOf } from "../sessions/gateway-common/options.ts";
 import type { Destination } from "../tunnel/dialing/destination.ts";
-import type { LinkOptions } from "../wan/flows/options.ts";
 import type { RegionState } from "./gateways/region-states.ts";
 import type { Direction, RegionConnection } from "./statistics/region-connection.ts";
 import { gatewayKey, LinkTotals, type PastTraffic } from "./statistics/totals.ts";

@@ -14,7 +14,7 @@ import type { Direction, GatewayAccount } from "../server/statistics/region-conn
 const SAMPLES_MAX = 12;
 /** Samples that are needed before a reload, and after it. */
 const SAMPLES_MIN = 2;
-/** Flows with fewer messages a second than this are not watched, because they can pause by chance. */
+/** Series with fewer messages a second than this are not watched, because they can pause by chance. */
 const RATE_MIN = 1;
 
 /** How long stopped traffic is listed. We cannot tell a typo from an intended rule, so the entry must end by
@@ -32,19 +32,19 @@ export interface TrafficStop {
 }
 
 /** The messages of one account to or from one region. */
-interface Flow extends Pick<TrafficStop, "region" | "direction" | "account"> {
-  /** The gateway name under which the flow's rules are looked up. */
+interface Series extends Pick<TrafficStop, "region" | "direction" | "account"> {
+  /** The gateway name under which the series' rules are looked up. */
   readonly gateway: string;
   /** Messages since the last sample. */
   messages: number;
   /** Messages a second in the last samples, oldest first. */
   rates: number[];
-  /** Set when a reload narrows the flow's rules: the flow's rate before that reload, and the time. */
+  /** Set when a reload narrows the series' rules: the series' rate before that reload, and the time. */
   narrowed: { readonly before: number; readonly since: Millis } | null;
 }
 
 export class StoppedTraffic {
-  readonly #flows = new Map<string, Flow>();
+  readonly #series = new Map<string, Series>();
   /** Each account's total of messages on one gateway connection, as of the last sample. */
   readonly #counted = new WeakMap<GatewayAccount, number>();
   /** The linkKey() of each connection that was open at the last sample. */
@@ -58,7 +58,7 @@ export class StoppedTraffic {
   }
 
   get all(): TrafficStop[] {
-    return [...this.#flows.values()].flatMap(({ region, direction, account, rates, narrowed }) => {
+    return [...this.#series.values()].flatMap(({ region, direction, account, rates, narrowed }) => {
       if (narrowed === null || rates.length < SAMPLES_MIN) return [];
       return {
         region,
@@ -82,23 +82,23 @@ export class StoppedTraffic {
     for (const [connection, link] of connectionsBefore)
       if (!this.#connections.has(connection)) interrupted.add(link);
     const regions = core.regions.states();
-    for (const [key, flow] of this.#flows) {
-      const rate = (1_000 * flow.messages) / (now - this.#sampledAt);
-      flow.messages = 0;
+    for (const [key, series] of this.#series) {
+      const rate = (1_000 * series.messages) / (now - this.#sampledAt);
+      series.messages = 0;
       const [old, next] =
-        rules === rulesBefore ? [[], []] : [listsOf(rulesBefore, flow), listsOf(rules, flow)];
+        rules === rulesBefore ? [[], []] : [listsOf(rulesBefore, series), listsOf(rules, series)];
       // A sample during which the rules changed counts neither as before nor as after the reload.
-      if (isNarrower(next, old)) narrow(flow, now);
-      else if (flow.narrowed !== null && isNarrower(old, next)) flow.rates = [];
-      else flow.rates = [...flow.rates.slice(1 - SAMPLES_MAX), rate];
+      if (isNarrower(next, old)) narrow(series, now);
+      else if (series.narrowed !== null && isNarrower(old, next)) series.rates = [];
+      else series.rates = [...series.rates.slice(1 - SAMPLES_MAX), rate];
       // Discard the rates if the link was interrupted or is down. The rate then falls because messages wait
       // for the link or take another server, not because of a rule.
-      const isInterrupted = interrupted.has(linkKey(flow));
-      if (isInterrupted || regions.get(flow.region)?.state !== "up") flow.rates = [];
-      // Forget a flow that may have moved to another server. A sidecar's flows move when it stops forwarding.
+      const isInterrupted = interrupted.has(linkKey(series));
+      if (isInterrupted || regions.get(series.region)?.state !== "up") series.rates = [];
+      // Forget a series that may have moved to another server. A sidecar's series move when it stops forwarding.
       // In a tunnel, a nats-server whose connection has closed may have reconnected through another tunnel.
       const hasMoved = core.isTunnel ? isInterrupted : core.pair?.isForwarding === false;
-      if (hasMoved || isOver(flow, now)) this.#flows.delete(key);
+      if (hasMoved || isOver(series, now)) this.#series.delete(key);
     }
     this.#rules = rules;
     this.#sampledAt = now;
@@ -119,33 +119,33 @@ export class StoppedTraffic {
         this.#counted.set(state, state.messages);
         const account = core.accounts.text(id);
         if (account === core.regions.exemptAccount) continue;
-        const flow = { region, direction, account, gateway, messages: 0, rates: [], narrowed: null };
-        this.#flows.getOrInsert(`${link} ${account}`, flow).messages += messages;
+        const series = { region, direction, account, gateway, messages: 0, rates: [], narrowed: null };
+        this.#series.getOrInsert(`${link} ${account}`, series).messages += messages;
       }
     }
   }
 }
 
-/** Whether the flow can be forgotten: it is idle, or it has recovered, or it was listed for long enough. */
-function isOver({ narrowed, rates }: Flow, now: Millis): boolean {
+/** Whether the series can be forgotten: it is idle, or it has recovered, or it was listed for long enough. */
+function isOver({ narrowed, rates }: Series, now: Millis): boolean {
   if (narrowed === null) return rates.every((rate) => rate === 0);
   const hasRecovered = rates.length >= SAMPLES_MIN && medianOf(rates) >= narrowed.before / 2;
   return hasRecovered || now - narrowed.since >= LISTED_MILLIS;
 }
 
-function narrow(flow: Flow, now: Millis): void {
-  const before = flow.narrowed?.before ?? (flow.rates.length < SAMPLES_MIN ? 0 : medianOf(flow.rates));
+function narrow(series: Series, now: Millis): void {
+  const before = series.narrowed?.before ?? (series.rates.length < SAMPLES_MIN ? 0 : medianOf(series.rates));
   if (before < RATE_MIN) return;
-  flow.narrowed = { before, since: now };
-  flow.rates = [];
+  series.narrowed = { before, since: now };
+  series.rates = [];
 }
 
-function linkKey({ region, direction }: Pick<Flow, "region" | "direction">): string {
+function linkKey({ region, direction }: Pick<Series, "region" | "direction">): string {
   return `${direction} ${region}`;
 }
 
-/** The lists that a message of the flow must all pass. */
-function listsOf(rules: GatewayRuleOptions, { gateway, direction, account }: Flow): Permission[] {
+/** The lists that a message of the series must all pass. */
+function listsOf(rules: GatewayRuleOptions, { gateway, direction, account }: Series): Permission[] {
   const ofRegion = configuredRules(rules, gateway);
   if (ofRegion === null) return [];
   const own = ofRegion.accounts?.get(account);

@@ -1,7 +1,7 @@
 // Compresses sampled messages as a tunnel would: as lines of the gateway protocol, in chunks, with one
 // context. It keeps only counts.
 
-import { WINDOW_MILLIS_MAX } from "../net/link/batch-window.ts";
+import { WINDOW_MILLIS_MAX } from "../sending/constants.ts";
 import { ChunkWriter } from "../wan/resumable/chunk-writer.ts";
 import { EncoderPool } from "../wan/resumable/compression.ts";
 import { FAST_LEVEL } from "../wan/resumable/compression-level.ts";

@@ -9,6 +9,7 @@ import { type Millis, NEVER } from "../lib/clock.ts";
 import type { Fields } from "../protocol/documents.ts";
 import { REPORTS_FIELD } from "../protocol/report.ts";
 import { resumableField } from "../protocol/resumable-field.ts";
+import { DRAIN_MILLIS } from "../sending/constants.ts";
 import type { CloseReason, DialFailure } from "../sessions/common/close.ts";
 import type { Address, Connection } from "../sessions/common/session.ts";
 import { offersResumable } from "../sessions/gateway-common/options.ts";
@@ -34,12 +35,6 @@ import type { TunnelSession } from "./sockets/session.ts";
 /** Delay before the other side is dialed. It gives a tunnel that resumes a link time to send its CONNECT, and
  *  a load balancer's health check time to disconnect. Neither should cause a connection to a nats-server. */
 export const DIAL_DELAY_MILLIS: Millis = 20;
-
-/** When one socket has closed, the other has this time to send its pending output. Towards our cluster that
- *  is little, and waiting longer is useless: the peer's PINGs are no longer answered. Towards the WAN it is
- *  as long as a nats-server flushes a gateway when it stops. Its clients go on at another server, so a longer
- *  backlog would arrive far behind their newer messages. */
-const DRAIN_MILLIS = { inbound: 60_000, outbound: 2_000 } as const;
 
 /** What a connection uses of its tunnel, besides what its accepted socket and its relay use. */
 interface ConnectionContext extends AcceptedContext, RelayContext {
@@ -166,6 +161,7 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     const { options } = this.tunnel;
     this.dialed = dialed;
     dialed.connection = this;
+    dialed.egress.soleSource = this.accepted.source;
     const addresses = addressesTowards(accepted.side, dialed.greeting!, options);
     const own = accepted.side === "wan" ? this.#ownFields : {};
     accepted.egress.text(lineOf("INFO", dialed.greeting!, { ...addresses, ...own }));

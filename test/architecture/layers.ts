@@ -25,6 +25,7 @@ export const LAYERS: string[][] = [
   ["sessions/dialing", "sessions/inter-server"],
   ["sessions/common"],
   ["wan"],
+  ["sending"],
   ["border"],
   ["interest"],
   ["accounts"],

@@ -22,7 +22,7 @@ test("each folder has one row, and the purposes come first", () => {
     [...section.matchAll(/^\| (`.*?) \|/gm)].flatMap(([, cell]) => namesIn(cell!));
   const purposes = foldersOf(sections[0]!);
   const others = foldersOf(sections.find((section) => section.startsWith("Folders\n"))!);
-  expect(purposes).toEqual(["tunnel", "sidecar", "border", "wan", "status"]);
+  expect(purposes).toEqual(["tunnel", "sidecar", "border", "sending", "wan", "status"]);
   expect([...purposes, ...others].sort()).toEqual(LAYERS.flat().sort());
 });
 

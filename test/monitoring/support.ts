@@ -11,6 +11,7 @@ import { OtherServers } from "../../src/monitoring/common/other-servers.ts";
 import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import type { RouterSource } from "../../src/monitoring/common/source.ts";
 import { History } from "../../src/monitoring/history/history.ts";
+import { ONE_LANE } from "../../src/sending/options.ts";
 import { Core } from "../../src/server/core.ts";
 import type { CoreOptions } from "../../src/server/options.ts";
 import type { ClientSession } from "../../src/sessions/client/session.ts";
@@ -25,7 +26,6 @@ import type { LeafSession } from "../../src/sessions/leaf/session.ts";
 import { Incidents } from "../../src/status/incidents/incidents.ts";
 import { PROBLEM_CHECK_MILLIS } from "../../src/status/problems/log.ts";
 import { problemsOf } from "../../src/status/problems/problems.ts";
-import { ONE_LANE } from "../../src/wan/flows/options.ts";
 import { PLAIN_LINK } from "../../src/wan/resumable/options.ts";
 import { configuration } from "../config/support.ts";
 

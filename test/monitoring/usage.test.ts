@@ -6,8 +6,8 @@ import { inUrl } from "../../src/monitoring/common/options.ts";
 import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import { GATEWAYZ_OPTIONS, gatewayz } from "../../src/monitoring/endpoints/gatewayz.ts";
 import type { OutboundGateway } from "../../src/monitoring-api/shapes/gatewayz.ts";
+import { ONE_LANE } from "../../src/sending/options.ts";
 import { Period } from "../../src/server/statistics/wire-usage.ts";
-import { ONE_LANE } from "../../src/wan/flows/options.ts";
 import { MonitoredInstance, OPTIONS } from "./support.ts";
 
 interface Bytes {

@@ -153,14 +153,14 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     what: "a stream that catches up waits in one flow with the servers' other messages",
-    file: "src/wan/flows/publisher.ts",
+    file: "src/sending/publisher.ts",
     from: "if (isStreamReply(buf, from, to))",
     to: "if (false)",
-    tests: ["test/wan/flows.test.ts", "does not wait for another"],
+    tests: ["test/sending/flows.test.ts", "does not wait for another"],
   },
   {
     what: "a configured lane drops messages of the system account",
-    file: "src/wan/flows/sorted-messages.ts",
+    file: "src/sending/sorted-messages.ts",
     from: "isSystem ? this.lanes.slice(-1)",
     to: "false ? this.lanes.slice(-1)",
     tests: ["test/tunnel/full-link.test.ts", "system account loses nothing"],
@@ -174,7 +174,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     what: "each connection of a tunnel gets the whole max_rate",
-    file: "src/tunnel/rate-shares.ts",
+    file: "src/sending/rate-shares.ts",
     from: "const equal = regionRateMax / (outputs.length + others.length);",
     to: "const equal = regionRateMax;",
     tests: ["test/interop/tunnel/restarts.test.ts", "max_rate"],
@@ -231,7 +231,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...onFullLink(
     {
       what: "a call waits in the account on the wire instead of the caller's, and passes its client's messages",
-      file: "src/wan/flows/publisher.ts",
+      file: "src/sending/publisher.ts",
       from: 'if (caller === "" || caller === this.account) return;',
       to: "return;",
     },
@@ -240,7 +240,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...onFullLink(
     {
       what: "a consumer's heartbeats and statuses pass its deliveries",
-      file: "src/wan/flows/backlog.ts",
+      file: "src/sending/backlog.ts",
       from: "const waits = last !== undefined &&",
       to: "const waits = false &&",
     },

@@ -61,7 +61,7 @@ export const SOAK_MUTATIONS: readonly SoakMutation[] = [
   },
   {
     what: "not counted: a full link says nothing of each tenth message that it drops",
-    file: "src/wan/flows/losses.ts",
+    file: "src/sending/losses.ts",
     from: "count.messages += messages;",
     to: "count.messages += this.messages % 10 === 0 ? 0 : messages;",
     options: ["--hours=0", "--only=full link"],

@@ -38,7 +38,7 @@ function listen(clients: ListenerTls = ALL_CLEAR.clients) {
     if (context === null || clients.allowClear) started();
     return accept(...args);
   };
-  const port = driver.listen("client", "127.0.0.1", 0);
+  const port = driver.listeners.listen("client", "127.0.0.1", 0);
   driver.start();
   return {
     port,

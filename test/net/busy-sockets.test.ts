@@ -19,7 +19,7 @@ function listening(express: boolean): { driver: Driver; port: number; server: Te
   const { core } = server;
   const driver = new Driver(new SystemClock(), ALL_CLEAR);
   driver.core = core;
-  const port = driver.listen("client", "127.0.0.1", freePort());
+  const port = driver.listeners.listen("client", "127.0.0.1", freePort());
   driver.start();
   drivers.push(driver);
   return { driver, port, server };

@@ -114,7 +114,7 @@ describeUnless(why, "clients of our listener", () => {
       session.says("INFO {}");
       session.wantsTls = !tls.allowClear && session.transport?.secure === false;
     };
-    return rig.driver.listen("client", "127.0.0.1", 0);
+    return rig.driver.listeners.listen("client", "127.0.0.1", 0);
   }
 
   async function dial(port: number, tls?: TLSOptions): Promise<Dialler> {
@@ -281,7 +281,7 @@ describeUnless(why, "clients of our listener", () => {
       dialler.upgrade(trust);
       expect(await session.ends()).toBe("TLS Handshake Failure");
       expect(session.heard).toBe("");
-      const known = await dial(rig.driver.listen("client", "127.0.0.1", 0));
+      const known = await dial(rig.driver.listeners.listen("client", "127.0.0.1", 0));
       const second = await rig.core.session(2);
       await until("INFO comes", () => known.heard.includes("INFO"));
       known.upgrade({ ...trust, cert: old.cert!, key: old.key! });

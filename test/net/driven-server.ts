@@ -6,7 +6,7 @@ import { SYSTEM_SOCKETS } from "../../src/net/link/sockets.ts";
 import type { Transport } from "../../src/net/link/transport.ts";
 import type { Session } from "../../src/sessions/common/session.ts";
 import { CLEAR } from "../../src/sessions/common/transport.ts";
-import { Frame, openFrame } from "../../src/wan/resumable/frame.ts";
+import { FrameType, openFrame } from "../../src/wan/resumable/frame.ts";
 import { connectOf, infoOf, TestServer, type TestServerOptions } from "../support/test-server.ts";
 import { ALL_CLEAR } from "./fake-core.ts";
 
@@ -114,7 +114,7 @@ export class DrivenServer {
     return Buffer.concat([
       Buffer.from(`${connectOf(`L${this.#resumable}`, { isthmus_link: 1, ...login })}\r\n`),
       openFrame({ id, exists: false, received: 0 }),
-      Uint8Array.of(Frame.Plain, lines.length >> 8, lines.length),
+      Uint8Array.of(FrameType.Plain, lines.length >> 8, lines.length),
       Buffer.from(lines),
     ]);
   }

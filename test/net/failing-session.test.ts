@@ -17,7 +17,7 @@ async function pair() {
   Object.assign(server.core.world.log, { errors: new UnexpectedErrors() });
   const driver = new Driver(new SystemClock(), ALL_CLEAR);
   driver.core = server.core;
-  const port = driver.listen("client", "127.0.0.1", 0);
+  const port = driver.listeners.listen("client", "127.0.0.1", 0);
   driver.start();
   drivers.push(driver);
   const [first, second] = [await connectRaw(port), await connectRaw(port)];

@@ -183,7 +183,7 @@ describe.each(["client", "leaf", "gateway"] as const)(
   (kind) => {
     test("without TLS", async () => {
       start();
-      const socket = connect(driver.listen(kind, "127.0.0.1", 0), "127.0.0.1");
+      const socket = connect(driver.listeners.listen(kind, "127.0.0.1", 0), "127.0.0.1");
       await hears(socket, "INFO ");
       await flood(socket, kind, plain);
     });
@@ -202,7 +202,7 @@ describe.each(["client", "leaf", "gateway"] as const)(
       test.each(ways)("that is required: %p", async (isForAll) => {
         const tls = { context, handshakeFirst: isForAll || 5_000, allowClear: !isForAll };
         start({ ...ALL_CLEAR, clients: tls, gateways: context, leafs: { ...ALL_CLEAR.leafs, ...tls } });
-        const port = driver.listen(kind, "127.0.0.1", 0);
+        const port = driver.listeners.listen(kind, "127.0.0.1", 0);
         const socket = connectTls({ port, host: "127.0.0.1", rejectUnauthorized: false });
         await hears(socket, "INFO ");
         await flood(socket, kind, plain);
@@ -217,7 +217,7 @@ describe.each(["client", "leaf", "gateway"] as const)(
           ["in one compressed frame", true, true],
         ])("%s", async (_, isCompressed, isOne) => {
           start();
-          const staged = driver.stageWebSocket(OPEN);
+          const staged = driver.listeners.stageWebSocket(OPEN);
           staged.use();
           const socket = connect(staged.port, "127.0.0.1");
           socket.write(upgradeAt(KINDS[kind].path));
@@ -233,7 +233,7 @@ describe.each(["client", "leaf", "gateway"] as const)(
           ["in one block", true],
         ])("%s", async (_, isOne) => {
           start();
-          const socket = connect(driver.listen(kind, "127.0.0.1", 0), "127.0.0.1");
+          const socket = connect(driver.listeners.listen(kind, "127.0.0.1", 0), "127.0.0.1");
           await hears(socket, "INFO ");
           socket.write('INFO {"compression":"s2_fast"}\r\n');
           await hears(socket, "S2sTwO");

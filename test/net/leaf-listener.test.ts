@@ -53,7 +53,7 @@ describeUnless(why, "leafs of our listener", () => {
     const context = tls === null ? null : new TlsContext({ ...listen, ...tls });
     rig = new Rig({ context, handshakeFirst });
     rig.core.onAccept = (session) => actAsHub(session, { tls: tls !== null, interest: "up" });
-    return rig.driver.listen("leaf", "127.0.0.1", 0);
+    return rig.driver.listeners.listen("leaf", "127.0.0.1", 0);
   }
 
   async function dialledBy(remote: JsonObject): Promise<void> {

@@ -13,7 +13,7 @@ afterEach(() => rig.stop());
 
 /** Connects, and writes as many lines after the server's end. Returns what the socket reported. */
 async function eventsOf(writes: number): Promise<string[]> {
-  const port = rig.driver.listen("leaf", "127.0.0.1", 0);
+  const port = rig.driver.listeners.listen("leaf", "127.0.0.1", 0);
   const socket = connect({ host: "127.0.0.1", port, allowHalfOpen: true });
   const events: string[] = [];
   socket.on("data", (chunk) => events.push(`${chunk}`));
@@ -52,7 +52,7 @@ test.each([
   ["a reset", "resetAndDestroy", "Read Error"],
 ] as const)("%s of the peer has its own reason", async (_what, how, reason) => {
   rig.core.onAccept = (session) => session.egress.text("INFO {}\r\n");
-  const socket = connect({ host: "127.0.0.1", port: rig.driver.listen("leaf", "127.0.0.1", 0) });
+  const socket = connect({ host: "127.0.0.1", port: rig.driver.listeners.listen("leaf", "127.0.0.1", 0) });
   await once(socket, "data");
   socket[how]();
   expect(await rig.core.sessions[0]!.ends()).toBe(reason);

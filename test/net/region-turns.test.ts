@@ -2,7 +2,7 @@
 // advances by the work itself, so nothing here depends on the machine.
 
 import { expect, spyOn, test } from "bun:test";
-import { TurnQueue } from "../../src/net/link/turn-queue.ts";
+import { TurnQueue } from "../../src/sending/turn-queue.ts";
 import { Cluster } from "../../src/sidecar/failover/cluster.ts";
 import type { Election } from "../../src/sidecar/failover/election.ts";
 import type { Hub } from "../../src/sidecar/failover/hub.ts";

@@ -4,7 +4,7 @@ import { heapStats } from "bun:jsc";
 import { expect, spyOn, test } from "bun:test";
 import * as bytes from "../../src/lib/bytes.ts";
 import { Count } from "../../src/lib/counters.ts";
-import { Frame } from "../../src/wan/resumable/frame.ts";
+import { FrameType } from "../../src/wan/resumable/frame.ts";
 import type { LinkCompression } from "../../src/wan/resumable/options.ts";
 import { DrivenServer } from "./driven-server.ts";
 
@@ -65,8 +65,8 @@ test("the copies of waiting messages are freed without a garbage collection", ()
 });
 
 test.each([
-  ["a tenant", "a", Frame.Compressed],
-  ["the system account", "s", Frame.Plain],
+  ["a tenant", "a", FrameType.Compressed],
+  ["the system account", "s", FrameType.Plain],
 ])("a small message to a leaf node of %s is sent as its rules for contexts say", (_what, user, frame) => {
   const hub = hubWith(1);
   const leaf = hub.resumable("LS+ a\r\n", { user, pass: user });

@@ -1,8 +1,8 @@
 // Large messages that cross a resumable link in parts.
 
 import { expect, test } from "bun:test";
-import { CHANNELS_MAX } from "../../src/wan/flows/part.ts";
-import { Frame, limitsBody, partBody } from "../../src/wan/resumable/frame.ts";
+import { CHANNELS_MAX } from "../../src/sending/part.ts";
+import { FrameType, limitsBody, partBody } from "../../src/wan/resumable/frame.ts";
 import { seededBytes } from "../lab/seed.ts";
 import { Connection, End, pass, Time } from "./resumable-wire.ts";
 
@@ -79,9 +79,9 @@ test("an unfinished message of a link that ends is not delivered", () => {
 
 const frame = (kind: number, body: Uint8Array) => Uint8Array.of(kind, 0, body.length, ...body);
 const part = (channel: number, size = 0) =>
-  frame(Frame.Part, partBody({ channel, message: new Uint8Array(size), from: size > 0 ? 0 : 1, to: 1 }));
-const chunk = (length: number) => frame(Frame.Plain, new Uint8Array(length));
-const limits = frame(Frame.Limits, limitsBody(LIMITS));
+  frame(FrameType.Part, partBody({ channel, message: new Uint8Array(size), from: size > 0 ? 0 : 1, to: 1 }));
+const chunk = (length: number) => frame(FrameType.Plain, new Uint8Array(length));
+const limits = frame(FrameType.Limits, limitsBody(LIMITS));
 
 test.each([
   ["an unknown channel", [part(1), chunk(1)], "had not begun"],

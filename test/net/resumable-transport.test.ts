@@ -6,7 +6,7 @@ import {
   acknowledgeFrame,
   End as Ending,
   endFrame,
-  Frame,
+  FrameType,
   LEAST_LIMITS,
   openFrame,
 } from "../../src/wan/resumable/frame.ts";
@@ -227,7 +227,7 @@ test("a violation of the protocol ends the link, and both ends know this reason"
   expect(dialer.events).toEqual([
     "over: Protocol Violation: the peer acknowledged bytes that were not sent, or fewer than before",
   ]);
-  expect(said.slice(-2)).toEqual([Frame.End, Ending.Violation]);
+  expect(said.slice(-2)).toEqual([FrameType.End, Ending.Violation]);
   expect(dialer.transport.unconfirmedBytes).toBe(7);
 });
 
@@ -249,7 +249,7 @@ const FRAME = fc.oneof(
   fc.nat(3).map((reason) => endFrame(reason)),
   fc.boolean().map((exists) => openFrame({ id: "0".repeat(32), exists, received: 0 })),
   fc
-    .tuple(fc.constantFrom(...Object.values(Frame)), fc.uint8Array({ maxLength: 300 }))
+    .tuple(fc.constantFrom(...Object.values(FrameType)), fc.uint8Array({ maxLength: 300 }))
     .map(([frame, chunk]) =>
       Buffer.concat([Uint8Array.of(frame, chunk.length >> 8, chunk.length & 255), chunk]),
     ),

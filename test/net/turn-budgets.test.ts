@@ -6,7 +6,7 @@ import { constants, inflateRawSync } from "node:zlib";
 import { AcceptedWebSocket } from "../../src/net/websocket/transport.ts";
 import { S2Decoder } from "../../src/protocol/s2/s2-decoder.ts";
 import { S2Encoder } from "../../src/protocol/s2/s2-encoder.ts";
-import { acknowledgeFrame, Frame } from "../../src/wan/resumable/frame.ts";
+import { acknowledgeFrame, FrameType } from "../../src/wan/resumable/frame.ts";
 import { complete, connectOf, start } from "../support/test-server.ts";
 import { DrivenServer, MemorySocket } from "./driven-server.ts";
 
@@ -216,7 +216,7 @@ test("a resumable link ends if its peer floods it with acknowledgements of nothi
   for (let i = 0; i < 3; i++) leaf.send(repeated(1_000));
   expect(leaf.session.closing).toBeNull();
   leaf.send(repeated(2_000));
-  expect([leaf.session.closing, leaf.written.at(-1)![0]]).toEqual(["Protocol Violation", Frame.End]);
+  expect([leaf.session.closing, leaf.written.at(-1)![0]]).toEqual(["Protocol Violation", FrameType.End]);
 });
 
 test("removing the interest of a closed connection stops when it has taken 2 ms", () => {

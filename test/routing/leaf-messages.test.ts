@@ -3,7 +3,7 @@
 
 import { describe, expect, test } from "bun:test";
 import { Count } from "../../src/lib/counters.ts";
-import { ONE_LANE } from "../../src/wan/flows/options.ts";
+import { ONE_LANE } from "../../src/sending/options.ts";
 import { complete, start, TestServer } from "../support/test-server.ts";
 
 /** A subscriber of each kind to foo, and a publisher of each kind. */

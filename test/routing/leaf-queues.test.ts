@@ -3,8 +3,8 @@
 
 import { describe, expect, test } from "bun:test";
 import { Count } from "../../src/lib/counters.ts";
+import { ONE_LANE } from "../../src/sending/options.ts";
 import type { LeafSession } from "../../src/sessions/leaf/session.ts";
-import { ONE_LANE } from "../../src/wan/flows/options.ts";
 import type { Peer } from "../support/peer.ts";
 import { complete, start, TestServer } from "../support/test-server.ts";
 

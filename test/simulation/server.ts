@@ -50,10 +50,10 @@ export abstract class SimulatedServer<Of extends AnyCore = Core> {
       passwordMatches: (given, wanted) => allOf(wanted).includes(given),
     });
     driver.core = core;
-    if (!core.isTunnel) driver.listen("client", host, CLIENT_PORT);
-    if (core.regions.options !== null) driver.listen("gateway", host, GATEWAY_PORT);
-    if (!core.isTunnel && core.acceptsLeafs) driver.listen("leaf", host, LEAF_PORT);
-    if (core.options.route != null) driver.listen("route", host, ROUTE_PORT);
+    if (!core.isTunnel) driver.listeners.listen("client", host, CLIENT_PORT);
+    if (core.regions.options !== null) driver.listeners.listen("gateway", host, GATEWAY_PORT);
+    if (!core.isTunnel && core.acceptsLeafs) driver.listeners.listen("leaf", host, LEAF_PORT);
+    if (core.options.route != null) driver.listeners.listen("route", host, ROUTE_PORT);
     this.core = core as Of;
     this.process = process;
     this.driver = driver;

@@ -3,7 +3,7 @@
 import { describe, expect, spyOn, test } from "bun:test";
 import { coreOptions } from "../../src/appliance/core-options.ts";
 import { readConfiguration } from "../../src/config/read/read.ts";
-import { BATCH_BYTES, BURST_WRITES } from "../../src/net/link/batch-window.ts";
+import { BATCH_BYTES, BURST_WRITES } from "../../src/sending/constants.ts";
 import type { DialedSession } from "../../src/tunnel/sockets/dialed-session.ts";
 import { wholeInterest } from "../lab/raw/raw-gateway.ts";
 import { READS_MILLIS } from "../simulation/process.ts";

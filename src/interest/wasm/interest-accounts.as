@@ -108,9 +108,9 @@ export function openCursor(account: u32): u32 {
 export function closeCursor(cursor: u32): void {
   const account = get(cursor + CURSOR_ACCOUNT);
   const at = findAccount(account);
-  let link = at + FIRST_CURSOR;
-  while (get(link) != cursor) link = get(link) + CURSOR_NEXT;
-  set(link, get(cursor + CURSOR_NEXT));
+  let pointer = at + FIRST_CURSOR;
+  while (get(pointer) != cursor) pointer = get(pointer) + CURSOR_NEXT;
+  set(pointer, get(cursor + CURSOR_NEXT));
   free(cursor);
   change(CURSORS, -1);
   closeIdle(account, at);

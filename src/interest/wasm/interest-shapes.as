@@ -49,11 +49,11 @@ export function addShape(table: u32): u32 {
   let at = table == 0 ? makeTable(widthFor(list)) : table;
   if (list >= get(at + TABLE_WIDTH)) at = widen(at, widthFor(list));
   const head = headOf(at, list, tail);
-  let family = get(familyLink(head));
+  let family = get(familyPointer(head));
   if (family == 0) family = addFamily(head);
   const bit = literalBit(family);
   set(family + FAMILY_SIEVE, get(family + FAMILY_SIEVE) | bit);
-  const known = get(shapeLink(family));
+  const known = get(shapePointer(family));
   if (known != 0) {
     change(known + SHAPE_PATTERNS, 1);
     set(known + SHAPE_SIEVE, get(known + SHAPE_SIEVE) | bit);
@@ -73,12 +73,12 @@ export function addShape(table: u32): u32 {
 
 /** Reverts one `addShape` of the last pattern. Returns the table, or 0 when it is empty. */
 export function removeShape(table: u32): u32 {
-  const ofFamily = familyLink(headOf(table, min(tokens, LIST_MAX), tail));
+  const ofFamily = familyPointer(headOf(table, min(tokens, LIST_MAX), tail));
   const family = get(ofFamily);
-  const link = shapeLink(family);
-  const shape = get(link);
+  const pointer = shapePointer(family);
+  const shape = get(pointer);
   if (change(shape + SHAPE_PATTERNS, -1) > 0) return table;
-  set(link, get(shape + SHAPE_NEXT));
+  set(pointer, get(shape + SHAPE_NEXT));
   free(shape);
   if (get(family + FAMILY_SHAPES) == 0) {
     set(ofFamily, get(family + FAMILY_NEXT));
@@ -127,14 +127,14 @@ function firstLiteral(): u32 {
   return 0;
 }
 
-/** Returns the link to the family of the last pattern, or the link where it would be added. */
-function familyLink(head: u32): u32 {
+/** Returns the pointer to the family of the last pattern, or the pointer where it would be added. */
+function familyPointer(head: u32): u32 {
   const literal = firstLiteral();
-  let link = head;
-  for (let at = get(link); at != 0 && get(at + FAMILY_LITERAL) != literal; at = get(link)) {
-    link = at + FAMILY_NEXT;
+  let pointer = head;
+  for (let at = get(pointer); at != 0 && get(at + FAMILY_LITERAL) != literal; at = get(pointer)) {
+    pointer = at + FAMILY_NEXT;
   }
-  return link;
+  return pointer;
 }
 
 function addFamily(head: u32): u32 {
@@ -147,11 +147,11 @@ function addFamily(head: u32): u32 {
   return family;
 }
 
-/** Returns the link to the shape of the last pattern in its family, or the link where it would be added. */
-function shapeLink(family: u32): u32 {
-  let link = family + FAMILY_SHAPES;
-  for (let at = get(link); at != 0 && !isShapeOf(at); at = get(link)) link = at + SHAPE_NEXT;
-  return link;
+/** Returns the pointer to the shape of the last pattern in its family, or the pointer where it would be added. */
+function shapePointer(family: u32): u32 {
+  let pointer = family + FAMILY_SHAPES;
+  for (let at = get(pointer); at != 0 && !isShapeOf(at); at = get(pointer)) pointer = at + SHAPE_NEXT;
+  return pointer;
 }
 
 /** Returns the number of lists of shapes that end in `>` after fewer than `count` tokens. */

@@ -64,7 +64,7 @@ export class TimeBudget {
     }
     if (this.#waiting >= WAITING_MAX) return null;
     this.#waiting++;
-    return this.#queued(() => this.#inTurn(work));
+    return this.#queued(() => this.#inSlices(work));
   }
 
   #queued<T>(work: () => Promise<T>): Promise<T> {
@@ -74,7 +74,7 @@ export class TimeBudget {
     return finished;
   }
 
-  async #inTurn<T>(work: () => Sliced<T>): Promise<T> {
+  async #inSlices<T>(work: () => Sliced<T>): Promise<T> {
     for (let left = this.#refilled(); left <= 0; left = this.#refilled()) {
       await this.world.sleep(Math.ceil(-left / SHARE) + 1);
     }

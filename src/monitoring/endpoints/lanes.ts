@@ -2,9 +2,9 @@
 // why.
 
 import type { LaneFields } from "../../monitoring-api/shapes/parts.ts";
+import type { Losses } from "../../sending/losses.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { sumOf } from "../../status/tunnel-status.ts";
-import type { Losses } from "../../wan/flows/losses.ts";
 
 /** Maximum number of entries in a link's list of dropped messages; the largest are shown. */
 const DROPPED_MAX = 100;

@@ -1,9 +1,9 @@
 // Metrics of the lanes in which messages wait for a slow link: what waits, how old it is, and what was
 // dropped.
 
+import type { Losses } from "../../sending/losses.ts";
+import type { LinkOptions } from "../../sending/options.ts";
 import type { Session } from "../../sessions/common/session.ts";
-import type { Losses } from "../../wan/flows/losses.ts";
-import type { LinkOptions } from "../../wan/flows/options.ts";
 import type { MetricsWriter } from "./catalogue.ts";
 import { type Labels, withLabels } from "./text.ts";
 

@@ -3,12 +3,12 @@
 
 import { NEVER } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
+import { ONE_LANE } from "../../sending/options.ts";
 import type { Core } from "../../server/core.ts";
 import { LinkTotals, leafKey, type PastTraffic } from "../../server/statistics/totals.ts";
 import type { LeafRemote } from "../../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import { remoteState } from "../../status/remote-state.ts";
-import { ONE_LANE } from "../../wan/flows/options.ts";
 import { forEachInSlices, type Sliced } from "../common/slices.ts";
 import type { MetricsWriter } from "./catalogue.ts";
 import { blockedSeconds, pendingAgeSeconds, pendingBytes, rttSeconds, stillOpen } from "./gateways.ts";

@@ -3,7 +3,7 @@
 // input was split into chunks. The rest is deferred, and the transport is paused meanwhile.
 
 import { freeBytes } from "../../lib/bytes.ts";
-import { type Clock, type Millis, NEVER } from "../../lib/clock.ts";
+import { after, type Clock, type Millis, NEVER } from "../../lib/clock.ts";
 import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
 import type { Session } from "../../sessions/common/session.ts";
@@ -38,6 +38,7 @@ export abstract class LinkInput {
   /** If set, gets the input instead of the session, for whatever precedes the NATS protocol. The chunk is
    *  valid only during the call. */
   input: ((chunk: Uint8Array) => void) | null = null;
+  #isResting = false;
   /** While true, the transport is paused, and any new input is deferred too. drain() resets it when no
    *  deferred input is left. */
   hasDeferredInput = false;
@@ -229,6 +230,18 @@ export abstract class LinkInput {
     if (!this.hasDeferredInput) this.transport.pause?.();
     this.hasDeferredInput = true;
     if (this.session !== null) this.session.deferredAt = NEVER;
+  }
+
+  /** See MessageSource.rest. */
+  rest(millis: Millis, done: () => void): void {
+    if (this.#isResting || this.hasDeferredInput) return;
+    this.transport.pause?.();
+    this.#isResting = true;
+    after(this.clock, millis, () => {
+      this.#isResting = false;
+      done();
+      if (!this.hasDeferredInput && !this.isClosed) this.transport.resume?.();
+    });
   }
 
   /** An exception in the session closes only its own connection, at the next flush. */

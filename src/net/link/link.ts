@@ -3,25 +3,20 @@
 
 import { NEVER } from "../../lib/clock.ts";
 import { overheadOf, TLS_RECORD } from "../../lib/wire-overhead.ts";
+import type { BatchWindow } from "../../sending/batch-window.ts";
+import { OFFERED_BYTES_MAX } from "../../sending/egress.ts";
+import { isSlowFlush, type OutputBudget } from "../../sending/output-budget.ts";
+import type { UnsentLimit } from "../../sending/unsent-limit.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
-import { OFFERED_BYTES_MAX } from "../../sessions/common/egress.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import type { CertificateNames } from "../../sessions/common/transport.ts";
 import type { TlsDetails } from "../tls/context.ts";
 import type { TlsPolicy } from "../tls/settings.ts";
-import type { BatchWindow } from "./batch-window.ts";
 import { LinkInput } from "./link-input.ts";
-import type { OutputBudget } from "./output-budget.ts";
 import type { TcpConnection } from "./tcp-connection.ts";
 import { closeInOrder } from "./transport.ts";
-import type { UnsentLimit } from "./unsent-limit.ts";
 
 const IGNORE = (): void => {};
-
-/** A flush of more pending bytes than this counts as slow, so the output budget may postpone it. The first
- *  limit is for output that is compressed, the second for all other output. */
-const QUICK_COMPRESSED_BYTES = 256;
-const QUICK_BYTES = 512 * 1024;
 
 /** A resumable link, as seen by the connection that carries it. Such a connection has no session of its own:
  *  it passes its input to the resumable link through `Link.input`. The resumable link may outlive it. */
@@ -100,7 +95,7 @@ export class Link extends LinkInput {
   #isSlow(session: Session): boolean {
     const { egress } = session;
     const compresses = egress.isEncoded || this.transport.chunkBytes !== undefined;
-    const isLarge = egress.sendableBytes > (compresses ? QUICK_COMPRESSED_BYTES : QUICK_BYTES);
+    const isLarge = isSlowFlush(egress.sendableBytes, compresses);
     return isLarge || Boolean(session.resumable?.request) || !session.isSnapshotSent;
   }
 

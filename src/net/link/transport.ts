@@ -1,7 +1,7 @@
 // What carries the bytes of a link, and how it is closed.
 
 import { after, type Clock } from "../../lib/clock.ts";
-import type { MessagePart } from "../../wan/flows/part.ts";
+import type { MessagePart } from "../../sending/part.ts";
 
 /** Maximum time for the peer to close its end after we closed ours. */
 const LINGER_MILLIS = 2_000;

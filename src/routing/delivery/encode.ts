@@ -6,8 +6,8 @@ import { CR, LF, PIPE, PLUS, SP, ZERO } from "../../lib/ascii.ts";
 import { bytesOf, copyBytes } from "../../lib/bytes.ts";
 import { writeDecimal } from "../../lib/decimal.ts";
 import type { Frame } from "../../protocol/frame.ts";
+import type { Egress } from "../../sending/egress.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
-import type { Egress } from "../../sessions/common/egress.ts";
 import type { LeafTarget } from "../receivers/targets.ts";
 import type { MessageView } from "./message-view.ts";
 

@@ -3,8 +3,8 @@
 
 import { Count } from "../../lib/counters.ts";
 import { LARGE_BLOCK_BYTES } from "../../lib/limits.ts";
+import type { MessageSource } from "../../sending/source.ts";
 import type { Session } from "../../sessions/common/session.ts";
-import type { MessageSource } from "../../wan/source.ts";
 import type { FastPathMemory } from "./memory.ts";
 
 export class OutputBuffers {

@@ -22,7 +22,7 @@ export class FairQueue<T> {
     return longest.pop()!;
   }
 
-  /** Removes and returns the oldest item of the next address. The addresses take turns. */
+  /** Removes and returns the oldest item of the next address. The addresses rotate. */
   shift(): T | undefined {
     for (const [source, items] of this.#waiting) {
       this.#waiting.delete(source);

@@ -3,6 +3,7 @@
 import type { Clock, Millis } from "../../lib/clock.ts";
 import type { Log } from "../../lib/log.ts";
 import type { Random } from "../../lib/random.ts";
+import type { LinkOptions } from "../../sending/options.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
 import type { SessionCore } from "../../sessions/common/core.ts";
 import type { Connection, Session } from "../../sessions/common/session.ts";
@@ -10,7 +11,6 @@ import type { SessionTransport } from "../../sessions/common/transport.ts";
 import type { DialRequest } from "../../sessions/gateway-common/dial-request.ts";
 import type { LeafDialRequest } from "../../sessions/leaf/remotes.ts";
 import type { RouteRemote } from "../../sessions/route/remotes.ts";
-import type { LinkOptions } from "../../wan/flows/options.ts";
 import type { Logins } from "../auth/logins.ts";
 import type { InterestCleanup } from "./interest-cleanup.ts";
 import type { System } from "./system.ts";

@@ -6,6 +6,7 @@ import { addCounters, Count, makeCounters } from "../../lib/counters.ts";
 import type { NameTable } from "../../lib/intern.ts";
 import { CLOSED_MAX } from "../../lib/limits.ts";
 import { Ring } from "../../lib/ring.ts";
+import { Losses } from "../../sending/losses.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
 import { KIND_WORDS, Kind } from "../../sessions/common/kind.ts";
 import type { Session } from "../../sessions/common/session.ts";
@@ -15,7 +16,6 @@ import type { TransitionCause } from "../../sessions/gateway-common/mode-history
 import { CompressibleSession } from "../../sessions/inter-server/compressible-session.ts";
 import { LeafSession } from "../../sessions/leaf/session.ts";
 import { RouteSession } from "../../sessions/route/session.ts";
-import { Losses } from "../../wan/flows/losses.ts";
 import { AccountVolumes, type CountedKind } from "./account-volumes.ts";
 import { type Closed, EndedSession } from "./ended.ts";
 import {

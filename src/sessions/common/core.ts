@@ -15,7 +15,7 @@ import type { Random } from "../../lib/random.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import type { LineReader } from "../../protocol/line-reader.ts";
 import type { S2Buffers } from "../../protocol/s2/s2-buffers.ts";
-import type { Backpressure } from "../../wan/backpressure.ts";
+import type { Backpressure } from "../../sending/backpressure.ts";
 import type { InterestKind } from "./kind.ts";
 import type { Session } from "./session.ts";
 import type { SwitchoverGroup } from "./switchover-group.ts";

@@ -7,15 +7,15 @@ import { Count, makeCounters } from "../../lib/counters.ts";
 import type { Log, LogFields } from "../../lib/log.ts";
 import { errorLine } from "../../protocol/fault.ts";
 import type { LineReader } from "../../protocol/line-reader.ts";
+import type { Egress } from "../../sending/egress.ts";
+import { PendingAge } from "../../sending/pending-age.ts";
+import { MessageSource } from "../../sending/source.ts";
 import { LinkProgress } from "../../wan/link-progress.ts";
-import { MessageSource } from "../../wan/source.ts";
 import type { CloseReason } from "./close.ts";
-import type { Egress } from "./egress.ts";
 import type { HeldInput } from "./held-input.ts";
 import { aliveAt, Keepalive } from "./keepalive.ts";
 import { KIND_WORDS, Kind } from "./kind.ts";
 import type { Observer } from "./observer.ts";
-import { PendingAge } from "./pending-age.ts";
 import type { ResumableState, Successor } from "./resumable-state.ts";
 import { RoutedReplies } from "./routed-replies.ts";
 import type { CertificateNames, SessionTransport } from "./transport.ts";
@@ -92,7 +92,7 @@ export abstract class Session {
    *  us pause their senders. */
   isUntrusted = false;
   readonly source = new MessageSource();
-  /** Input has low priority: it is read in chunks, and other connections get their turn in between. */
+  /** Input has low priority: it is read in chunks, and other connections are read in between. */
   readonly isLowPriority: boolean = false;
   /** The connection carries the election's heartbeats, so it never waits behind other connections. */
   isUrgent = false;
@@ -176,11 +176,6 @@ export abstract class Session {
   /** Whether the peer may be in another region, judging by the kind of connection. */
   get isLongDistance(): boolean {
     return this.kind !== Kind.Client && this.kind !== Kind.Route;
-  }
-
-  /** The connection from which all of this one's messages come, and which has no other receiver. */
-  get soleSource(): Session | null {
-    return null;
   }
 
   get prefersBbr(): boolean {

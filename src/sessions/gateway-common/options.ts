@@ -6,7 +6,7 @@ import type { Millis } from "../../lib/clock.ts";
 import { configuredFor, isOwnRegion, regionOf } from "../../lib/region-name.ts";
 import { authority } from "../../lib/system-error.ts";
 import type { GatewayIdentity } from "../../protocol/gateway-writer.ts";
-import type { LinkOptions } from "../../wan/flows/options.ts";
+import type { LinkOptions } from "../../sending/options.ts";
 import { isPlain, type ResumableOptions } from "../../wan/resumable/options.ts";
 import { parseServerUrl, type ServerUrl } from "../dialing/server-url.ts";
 

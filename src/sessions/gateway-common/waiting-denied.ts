@@ -4,8 +4,8 @@
 
 import type { SubjectRules } from "../../border/rules.ts";
 import { Frame } from "../../protocol/frame.ts";
-import { WrittenLine } from "../../wan/flows/written-line.ts";
-import type { Egress } from "../common/egress.ts";
+import type { Egress } from "../../sending/egress.ts";
+import { WrittenLine } from "../../sending/written-line.ts";
 
 /** A change of one account's rules. `before`: the rules under which the waiting messages were written.
  *  `after`: the new rules. */

@@ -4,7 +4,7 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import { PONG_LINE } from "../../protocol/gateway-writer.ts";
-import type { Egress } from "../common/egress.ts";
+import type { Egress } from "../../sending/egress.ts";
 import { OutputBarrier } from "../inter-server/output-barrier.ts";
 
 /** Maximum number of PINGs that wait for their PONG. Beyond it, the oldest is answered at once. An Isthmus

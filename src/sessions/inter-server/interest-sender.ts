@@ -9,8 +9,8 @@ import type { Cursor } from "../../interest/store.ts";
 import { latin1TextOf } from "../../lib/bytes.ts";
 import { SERVER_LINE_BYTES, SNAPSHOT_SLICE_BYTES, SNAPSHOT_SLICE_SUBJECTS } from "../../lib/limits.ts";
 import { type InterestLine, interestLineBytes, writeInterest } from "../../protocol/interest-writer.ts";
+import type { Egress } from "../../sending/egress.ts";
 import type { SessionCore } from "../common/core.ts";
-import type { Egress } from "../common/egress.ts";
 
 /** `Snapshot` describes one snapshot: its account, and what the protocol does with each subject. */
 export abstract class InterestSender<Snapshot extends { readonly account: number }> {

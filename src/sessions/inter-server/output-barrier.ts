@@ -2,7 +2,7 @@
 // line that must arrive after earlier messages is written only when its barrier is passed.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
-import type { Egress } from "../common/egress.ts";
+import type { Egress } from "../../sending/egress.ts";
 
 export class OutputBarrier {
   readonly #position: number;

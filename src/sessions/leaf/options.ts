@@ -1,7 +1,7 @@
 // Options of leaf node connections, accepted and solicited, as plain values.
 
 import type { Millis } from "../../lib/clock.ts";
-import type { LinkOptions } from "../../wan/flows/options.ts";
+import type { LinkOptions } from "../../sending/options.ts";
 import type { ResumableOptions } from "../../wan/resumable/options.ts";
 import type { ServerUrl } from "../dialing/server-url.ts";
 import type { CompressionOptions } from "../inter-server/compression.ts";

@@ -192,7 +192,7 @@ export class Cluster {
   }
 
   /** Sends the probes and PINGs that are due. One connection to each server of the cluster gets a PING with
-   *  each heartbeat, and the others take turns. */
+   *  each heartbeat, and the others alternately. */
   send(now: Millis): void {
     const { byServer } = this.#current;
     const watched = byServer.map((checks) => checks.find(isIdle));
@@ -302,7 +302,7 @@ function isIdle({ session }: Check): boolean {
 }
 
 /** Rule 13: checks by probes that a hub reads our output. `late`: the connections to that hub that have
- *  input, but no PONG. They take turns to probe. One probe that the peer has confirmed counts for all these
+ *  input, but no PONG. They probe alternately. One probe that the peer has confirmed counts for all these
  *  connections, because a thousand accounts can be late together. */
 function probeLate(late: readonly Check[], confirmed: readonly string[], now: Millis): void {
   const isConfirmed = ({ hub, sentAt }: Check): boolean =>

@@ -5,7 +5,7 @@ import type { RegionRole } from "./status.ts";
 export type RegionEvent =
   /** The peer is active, and has precedence. */
   | "superseded"
-  /** The peer is not active, and it is this server's turn to take over. */
+  /** The peer is not active, and this server is next to take over. */
   | "noLeader"
   /** The peer may have taken over already, or it should take over because this server can forward nothing. */
   | "unsure"

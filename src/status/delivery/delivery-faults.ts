@@ -4,14 +4,14 @@
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { printableName } from "../../lib/printable.ts";
 import type { Hop } from "../../monitoring-api/shapes/delivery.ts";
+import { fillerText } from "../../sending/filler.ts";
+import { LATE_MILLIS } from "../../sending/overdue.ts";
 import { aliveAt } from "../../sessions/common/keepalive.ts";
 import type { TunnelConnection } from "../../tunnel/connection.ts";
 import { type RoundTrips, SILENT_MILLIS, WINDOW_MILLIS } from "../../tunnel/delays/round-trips.ts";
 import type { LastFailover, Suspect } from "../../tunnel/dialing/destination.ts";
 import { isBehindProxy, suspectOf } from "../../tunnel/failover/suspect.ts";
 import type { Tunnel } from "../../tunnel/tunnel.ts";
-import { fillerText } from "../../wan/flows/filler.ts";
-import { LATE_MILLIS } from "../../wan/flows/overdue.ts";
 import { SILENT_HANDSHAKE } from "../remote-state.ts";
 import { serverNameOf } from "../tunnel-status.ts";
 import { type DeliveryFault, faultOfDial, isHeardFrom, isRefusal } from "./outage-faults.ts";

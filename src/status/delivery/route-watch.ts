@@ -3,7 +3,7 @@
 
 import type { Clock, Millis } from "../../lib/clock.ts";
 import type { ListedConnection } from "../../net/linux/socket-diag.ts";
-import { LATE_MILLIS } from "../../wan/flows/overdue.ts";
+import { LATE_MILLIS } from "../../sending/overdue.ts";
 
 /** A fault is found by the second look after its start. */
 const LOOK_MILLIS: Millis = 3_900;

@@ -2,9 +2,9 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import { arePeers } from "../../lib/region-name.ts";
+import { LATE_MILLIS } from "../../sending/overdue.ts";
 import type { AnyCore } from "../../server/any-core.ts";
 import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
-import { LATE_MILLIS } from "../../wan/flows/overdue.ts";
 import { isStandby, receivedReports } from "./all-regions.ts";
 import type { Found } from "./kinds.ts";
 import { type SendingLink, senders } from "./throughput.ts";

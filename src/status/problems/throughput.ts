@@ -2,14 +2,14 @@
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { timeText } from "../../lib/go-time.ts";
+import { fillerText } from "../../sending/filler.ts";
+import type { FlowQueue } from "../../sending/flow-queue.ts";
+import { largestOf } from "../../sending/lane.ts";
 import type { AnyCore } from "../../server/any-core.ts";
 import type { Direction } from "../../server/statistics/region-connection.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
-import { fillerText } from "../../wan/flows/filler.ts";
-import type { FlowQueue } from "../../wan/flows/flow-queue.ts";
-import { largestOf } from "../../wan/flows/lane.ts";
 import { type Bottleneck, RECONNECT_MILLIS } from "../../wan/link-progress.ts";
 import type { Found } from "./kinds.ts";
 

@@ -21,7 +21,7 @@ export function* folded(all: Iterable<Row>): Sliced<Row[]> {
   const groups = new Map<string, Entry[]>();
   for (const [index, row] of rows.entries()) {
     const entry = { row, tokens: row.pattern.split(".") };
-    const key = `${flowKeyOf(row)}\n${entry.tokens.length}`;
+    const key = `${groupKeyOf(row)}\n${entry.tokens.length}`;
     if (groups.has(key)) groups.get(key)!.push(entry);
     else groups.set(key, [entry]);
     if (index % ROWS_AT_ONCE === 0) yield;
@@ -93,12 +93,12 @@ function heaviestFirst(one: Row, other: Row): number {
   return weightOf(other) - weightOf(one);
 }
 
-/** Adds up the rows that have the same flow and pattern. */
+/** Adds up the rows that have the same group and pattern. */
 function* summed(rows: Iterable<Row>): Sliced<Row[]> {
   const sums = new Map<string, Row>();
   let count = 0;
   for (const row of rows) {
-    const key = `${flowKeyOf(row)}\n${row.pattern}`;
+    const key = `${groupKeyOf(row)}\n${row.pattern}`;
     const sum = sums.get(key);
     sums.set(key, sum === undefined ? row : sumOf(sum, row));
     if (++count % ROWS_AT_ONCE === 0) yield;
@@ -124,6 +124,6 @@ function linkKeyOf({ link, isDenied }: Row): string {
 }
 
 /** A newline is a safe separator, because names on a protocol line cannot contain one. */
-function flowKeyOf(row: Row): string {
+function groupKeyOf(row: Row): string {
   return `${linkKeyOf(row)}\n${row.account}\n${row.stream}`;
 }

@@ -7,7 +7,7 @@ import { hashBytes } from "../../lib/hash.ts";
 import type { NameTable } from "../../lib/intern.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import type { TrafficDirection } from "../../monitoring-api/shapes/trafficz.ts";
-import { PatternTree, type TrafficFlow } from "./pattern-tree.ts";
+import { PatternTree, type TrafficGroup } from "./pattern-tree.ts";
 import { type CountedLink, NO_COUNTS, type Row, type RowCounts, remainderRow } from "./row.ts";
 import { byStream, readDeliveringStream } from "./streams.ts";
 import { Tokens } from "./tokens.ts";
@@ -58,7 +58,7 @@ export class Interval implements TrafficMeter {
   readonly #tokens: Tokens;
   readonly #passed: PatternTree;
   readonly #denied: PatternTree;
-  readonly #flow: TrafficFlow;
+  readonly #group: TrafficGroup;
 
   constructor(
     private readonly accounts: Pick<NameTable, "text">,
@@ -71,7 +71,7 @@ export class Interval implements TrafficMeter {
     this.#passed = new PatternTree(PASSED_NODES_MAX, this.#tokens);
     this.#denied = new PatternTree(DENIED_NODES_MAX, this.#tokens);
     const link = new LinkCounts("", "outbound", seed);
-    this.#flow = { link, accountId: 0, account: "", streamFrom: 0, streamTo: 0 };
+    this.#group = { link, accountId: 0, account: "", streamFrom: 0, streamTo: 0 };
   }
 
   /** @hot */
@@ -105,13 +105,13 @@ export class Interval implements TrafficMeter {
   ): RowCounts | null {
     const { buf, subjectFrom, subjectTo } = message;
     if (subjectTo === subjectFrom) return null;
-    const flow = this.#flow;
-    flow.link = link;
-    flow.accountId = id;
-    flow.account = this.accounts.text(id);
-    readDeliveringStream(message, flow);
+    const group = this.#group;
+    group.link = link;
+    group.accountId = id;
+    group.account = this.accounts.text(id);
+    readDeliveringStream(message, group);
     this.#tokens.read(buf, subjectFrom, subjectTo);
-    return tree.find(flow, buf, Math.abs(weight));
+    return tree.find(group, buf, Math.abs(weight));
   }
 
   #add(gateway: string, links: Map<string, LinkCounts>): LinkCounts {

@@ -31,7 +31,7 @@ const KEY_MASK = 0x3fff_ffff;
  * The fields besides the subject by which messages are counted separately. One object is reused for all
  * messages.
  */
-export interface TrafficFlow {
+export interface TrafficGroup {
   link: CountedLink;
   accountId: number;
   account: string;
@@ -66,7 +66,7 @@ class Node implements RowCounts {
   ) {}
 }
 
-/** The root node for all subjects of one flow that have the same number of tokens. */
+/** The root node for all subjects of one group that have the same number of tokens. */
 class Root extends Node {
   constructor(
     readonly link: CountedLink,
@@ -106,14 +106,14 @@ export class PatternTree {
 
   /** @hot Returns the counts for a message whose subject is in `buf` and was read into `tokens`; null if not
    *  even its account has a node. `weight` decides which tokens are heavy hitters. */
-  find(flow: TrafficFlow, buf: Uint8Array, weight: number): RowCounts | null {
+  find(group: TrafficGroup, buf: Uint8Array, weight: number): RowCounts | null {
     const { tokens } = this;
     this.#totalWeight += weight;
-    this.#link = flow.link;
+    this.#link = group.link;
     this.#weight = weight;
     this.#subject = null;
     this.#isHeavy = this.#completesPath = false;
-    const root = this.#root(flow, buf);
+    const root = this.#root(group, buf);
     if (root === null) return null;
     const node = this.#knownLeaf() ?? this.#walk(root, buf);
     if (node.subjectHash !== tokens.hash) node.varies = true;
@@ -144,17 +144,17 @@ export class PatternTree {
   }
 
   /** @hot */
-  #root({ link, accountId, account, streamFrom, streamTo }: TrafficFlow, buf: Uint8Array): Root | null {
+  #root({ link, accountId, account, streamFrom, streamTo }: TrafficGroup, buf: Uint8Array): Root | null {
     const { count, isCut } = this.tokens;
-    const flowHash = keyOf(keyOf(link.hash, accountId), 2 * count + Number(isCut));
-    const key = keyOf(flowHash, hashBytes(flowHash, buf, streamFrom, streamTo));
+    const groupHash = keyOf(keyOf(link.hash, accountId), 2 * count + Number(isCut));
+    const key = keyOf(groupHash, hashBytes(groupHash, buf, streamFrom, streamTo));
     const known = this.#nodes.get(key);
     this.#key = key;
     if (known instanceof Root) {
-      const isSameFlow = known.link === link && known.account === account;
+      const isSameGroup = known.link === link && known.account === account;
       const isSameShape = known.tokenCount === count && known.isCut === isCut;
       const { stream } = known;
-      return isSameFlow && isSameShape && isText(buf, streamFrom, streamTo, stream, 0, stream.length)
+      return isSameGroup && isSameShape && isText(buf, streamFrom, streamTo, stream, 0, stream.length)
         ? known
         : null;
     }

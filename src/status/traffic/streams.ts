@@ -4,7 +4,7 @@
 import type { MeteredMessage } from "../../border/traffic-meter.ts";
 import { DOT } from "../../lib/ascii.ts";
 import { behindPrefixes, isJetStreamAck } from "../../protocol/subject/reserved.ts";
-import type { TrafficFlow } from "./pattern-tree.ts";
+import type { TrafficGroup } from "./pattern-tree.ts";
 import type { Row } from "./row.ts";
 
 const AT = 0x40;
@@ -15,9 +15,9 @@ const ACK_TOKENS = 9;
 const STREAM_INDEX = 2;
 const V2_STREAM_INDEX = 4;
 
-/** @hot Sets the flow's stream to the name in the reply of a delivery; empty for other messages. */
-export function readDeliveringStream({ buf, replyFrom, replyTo }: MeteredMessage, flow: TrafficFlow): void {
-  flow.streamFrom = flow.streamTo = 0;
+/** @hot Sets the group's stream to the name in the reply of a delivery; empty for other messages. */
+export function readDeliveringStream({ buf, replyFrom, replyTo }: MeteredMessage, group: TrafficGroup): void {
+  group.streamFrom = group.streamTo = 0;
   if (replyTo === replyFrom) return;
   const from = behindPrefixes(buf, replyFrom, replyTo);
   if (!isJetStreamAck(buf, from, replyTo)) return;
@@ -28,8 +28,8 @@ export function readDeliveringStream({ buf, replyFrom, replyTo }: MeteredMessage
   let start = from;
   for (let skip = tokens > ACK_TOKENS + 1 ? V2_STREAM_INDEX : STREAM_INDEX; skip > 0; skip--)
     start = buf.indexOf(DOT, start) + 1;
-  flow.streamFrom = start;
-  flow.streamTo = Math.min(buf.indexOf(DOT, start), start + NAME_BYTES_MAX);
+  group.streamFrom = start;
+  group.streamTo = Math.min(buf.indexOf(DOT, start), start + NAME_BYTES_MAX);
 }
 
 const API = String.raw`\$JS\.(?:[^.]+\.)?API`;

@@ -2,13 +2,13 @@
 
 import type { Clock, Millis } from "../../lib/clock.ts";
 import type { Log } from "../../lib/log.ts";
+import type { LinkOptions } from "../../sending/options.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
 import type { SessionBase } from "../../sessions/common/core.ts";
 import type { Connection, Session } from "../../sessions/common/session.ts";
 import type { SessionTransport } from "../../sessions/common/transport.ts";
 import type { PasswordCheck } from "../../sessions/gateway-common/admission.ts";
 import type { DialRequest } from "../../sessions/gateway-common/dial-request.ts";
-import type { LinkOptions } from "../../wan/flows/options.ts";
 
 /** Where the nats-server of this host dials a region. */
 export interface HopEntrance {

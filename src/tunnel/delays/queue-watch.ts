@@ -2,8 +2,8 @@
 // the backlog comes and goes, so one look would not tell.
 
 import type { Millis } from "../../lib/clock.ts";
-import type { FlowQueue } from "../../wan/flows/flow-queue.ts";
-import { type Overdue, overdueIn } from "../../wan/flows/overdue.ts";
+import type { FlowQueue } from "../../sending/flow-queue.ts";
+import { type Overdue, overdueIn } from "../../sending/overdue.ts";
 
 const CHECK_MILLIS: Millis = 500;
 

@@ -6,8 +6,8 @@ import { CR, LF, SP } from "../../lib/ascii.ts";
 import { bytesOf, copyBytes } from "../../lib/bytes.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { Op } from "../../protocol/op.ts";
-import type { Egress } from "../../sessions/common/egress.ts";
-import { WrittenLine } from "../../wan/flows/written-line.ts";
+import type { Egress } from "../../sending/egress.ts";
+import { WrittenLine } from "../../sending/written-line.ts";
 
 const RMSG = bytesOf("RMSG");
 const HMSG = bytesOf("HMSG");

@@ -14,6 +14,7 @@ import { Op } from "../../protocol/op.ts";
 import { REPORT_FIELD, type Report, readReport } from "../../protocol/report.ts";
 import { resumableField } from "../../protocol/resumable-field.ts";
 import { GATEWAY } from "../../protocol/verbs.ts";
+import { UNSORTED_BYTES_MAX } from "../../sending/constants.ts";
 import { type CloseReason, reasonOfError } from "../../sessions/common/close.ts";
 import { aliveAt } from "../../sessions/common/keepalive.ts";
 import { Kind } from "../../sessions/common/kind.ts";
@@ -40,10 +41,6 @@ import { type SocketContext, TunnelSession } from "./session.ts";
  *  more time, because it must first dial its own cluster, and may wait there for a server that does not
  *  answer. */
 const GREETING_MILLIS = { cluster: 2_000, wan: 8_000 } as const;
-
-/** The opposite socket is paused while more bytes than this are pending outside the queue. Messages then wait
- *  at their sender, which can still prioritize them. */
-const UNSORTED_BYTES_MAX = 4 * 1024 * 1024;
 
 export interface DialedContext extends SocketContext {
   /** Is told each INFO of a nats-server of our cluster. */
@@ -108,10 +105,6 @@ export class DialedSession extends TunnelSession implements Successor {
 
   get opposite(): TunnelSession | null {
     return this.connection?.accepted ?? null;
-  }
-
-  override get soleSource(): TunnelSession | null {
-    return this.opposite;
   }
 
   get failover(): SocketFailover | null {

@@ -3,7 +3,7 @@
 
 import { freeBytes } from "../../lib/bytes.ts";
 import { Decompression } from "./decompression.ts";
-import { type ChunkFrame, Frame, LEAST_LIMITS, type Limits, readLimits, readPart } from "./frame.ts";
+import { type ChunkFrame, FrameType, LEAST_LIMITS, type Limits, readLimits, readPart } from "./frame.ts";
 import type { Ending } from "./resumable-link.ts";
 import { PLAIN_BYTES_MAX } from "./zstd.ts";
 
@@ -49,8 +49,8 @@ export class ChunkReader {
 
   /** Returns what is wrong with the frame; null if nothing is. */
   read(frame: ChunkFrame, body: Uint8Array): Ending | null {
-    if (frame === Frame.Limits) return this.#readLimits(body);
-    if (frame === Frame.Part) return this.#readPart(body);
+    if (frame === FrameType.Limits) return this.#readLimits(body);
+    if (frame === FrameType.Part) return this.#readPart(body);
     const plain = this.#decompression.decode(frame, body);
     if (plain === null) return "chunk";
     if (this.#channel >= 0) return this.#collect(plain);

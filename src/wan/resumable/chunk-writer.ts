@@ -1,9 +1,9 @@
 // Turns the output of a session into the frames of its resumable link: a chunk for each run of lines with one
 // owner, compressed if that is worth it.
 
-import type { MessagePart } from "../flows/part.ts";
+import type { MessagePart } from "../../sending/part.ts";
 import { Compression, type EncoderPool } from "./compression.ts";
-import { Frame, partBody } from "./frame.ts";
+import { FrameType, partBody } from "./frame.ts";
 import { type Carries, LineOwners } from "./line-owners.ts";
 import type { ResumableLink } from "./resumable-link.ts";
 
@@ -30,18 +30,18 @@ export class ChunkWriter {
       const encoded =
         level === 0 ? null : this.compression.encode(buf.subarray(at, end), level, this.#owners);
       if (encoded === null) continue;
-      if (plainFrom < at) this.link.write(Frame.Plain, buf.subarray(plainFrom, at));
+      if (plainFrom < at) this.link.write(FrameType.Plain, buf.subarray(plainFrom, at));
       this.link.write(this.compression.frame, encoded);
       plainFrom = end;
     }
-    if (plainFrom < to) this.link.write(Frame.Plain, buf.subarray(plainFrom, to));
+    if (plainFrom < to) this.link.write(FrameType.Plain, buf.subarray(plainFrom, to));
   }
 
   writePart(part: MessagePart, level: number): void {
     const chunk = part.message.subarray(part.from, part.to);
     this.#owners.readLine(part.message, 0);
     const encoded = level === 0 ? null : this.compression.encode(chunk, level, this.#owners);
-    this.link.write(Frame.Part, partBody(part));
-    this.link.write(encoded === null ? Frame.Plain : this.compression.frame, encoded ?? chunk);
+    this.link.write(FrameType.Part, partBody(part));
+    this.link.write(encoded === null ? FrameType.Plain : this.compression.frame, encoded ?? chunk);
   }
 }

@@ -1,7 +1,7 @@
 // Compresses the chunks of a resumable link, each in the context of its owner (see line-owners.ts). A context
 // that changes hands starts empty, so too few contexts cost bytes, but reveal nothing.
 
-import { type ChunkFrame, Frame } from "./frame.ts";
+import { type ChunkFrame, FrameType } from "./frame.ts";
 import { type LineOwners, NOBODY } from "./line-owners.ts";
 import { ZstdEncoder } from "./zstd.ts";
 
@@ -71,7 +71,7 @@ export class Compression {
   /** How many contexts the peer holds. */
   contextsMax = 1;
   /** The kind of frame for the last result of encode(). */
-  frame: ChunkFrame = Frame.Compressed;
+  frame: ChunkFrame = FrameType.Compressed;
   /** By number. */
   readonly #contexts: Context[] = [];
   readonly #byOwner = new Map<string, Context>();
@@ -91,7 +91,7 @@ export class Compression {
     const context = this.#byOwner.get(owner) ?? (isSmall && isSystem ? null : this.#take(owner, isSmall));
     if (context === null) return null;
     context.usedAt = this.#chunks;
-    this.frame = Frame.Compressed + context.number;
+    this.frame = FrameType.Compressed + context.number;
     const encoded = context.encode(chunk, level);
     if (encoded !== null) this.#periodBytes += chunk.length;
     return encoded;

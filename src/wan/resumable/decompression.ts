@@ -1,7 +1,7 @@
 // Decompresses the chunks that a resumable link receives.
 
 import { SMALL_DECODER_BYTES } from "../../lib/limits.ts";
-import { type ChunkFrame, Frame } from "./frame.ts";
+import { type ChunkFrame, FrameType } from "./frame.ts";
 import { LARGE_DECODER_BYTES, PLAIN_BYTES_MAX, ZstdDecoder } from "./zstd.ts";
 
 export class Decompression {
@@ -16,8 +16,8 @@ export class Decompression {
   /** Returns the plain chunk, valid until the next call; null if it is damaged, or its context is beyond
    *  those that we hold. */
   decode(frame: ChunkFrame, chunk: Uint8Array): Uint8Array | null {
-    if (frame === Frame.Plain) return chunk;
-    const context = frame - Frame.Compressed;
+    if (frame === FrameType.Plain) return chunk;
+    const context = frame - FrameType.Compressed;
     if (context >= this.contextsMax) return null;
     let decoder = this.#decoders.get(context);
     if (decoder === undefined) {

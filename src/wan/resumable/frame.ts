@@ -1,9 +1,9 @@
 // The frames of a resumable link. Specification: docs/develop/protocol/resumable-link.md.
 
 import { LINK_CONTEXTS_MAX } from "../../lib/limits.ts";
-import type { MessagePart } from "../flows/part.ts";
+import type { MessagePart } from "../../sending/part.ts";
 
-export const Frame = {
+export const FrameType = {
   /** A chunk of the link: a length of two bytes, then as many bytes. */
   Plain: 1,
   /** With a length like Plain: the channel of the next chunk, which is a part of a message. Before the first
@@ -51,7 +51,7 @@ export const HEAD_BYTES: readonly (number | undefined)[] = [
   ACKNOWLEDGE_BYTES,
   OPEN_BYTES,
   2,
-  ...Array<undefined>(Frame.Compressed - Frame.End - 1),
+  ...Array<undefined>(FrameType.Compressed - FrameType.End - 1),
   ...Array<number>(LINK_CONTEXTS_MAX).fill(CHUNK_HEAD_BYTES),
 ];
 
@@ -105,7 +105,7 @@ export interface Opening {
 
 export function openFrame({ id, exists, received }: Opening): Uint8Array {
   const frame = Buffer.alloc(OPEN_BYTES);
-  frame[0] = Frame.Open;
+  frame[0] = FrameType.Open;
   frame[1] = exists ? 1 : 0;
   frame.write(id, 2, "hex");
   writeCount(frame, 2 + ID_BYTES, received);
@@ -114,17 +114,17 @@ export function openFrame({ id, exists, received }: Opening): Uint8Array {
 
 /** Reads a whole Open frame; null if it is something else. */
 export function readOpening(frame: Uint8Array): Opening | null {
-  if (frame[0] !== Frame.Open || frame.length < OPEN_BYTES) return null;
+  if (frame[0] !== FrameType.Open || frame.length < OPEN_BYTES) return null;
   const id = Buffer.from(frame.subarray(2, 2 + ID_BYTES)).toString("hex");
   return { id, exists: frame[1] === 1, received: readCount(frame, 2 + ID_BYTES) };
 }
 
 export function acknowledgeFrame(received: number): Uint8Array {
-  return byteAndCount(Frame.Acknowledge, received);
+  return byteAndCount(FrameType.Acknowledge, received);
 }
 
 export function endFrame(reason: number): Uint8Array {
-  return Uint8Array.of(Frame.End, reason);
+  return Uint8Array.of(FrameType.End, reason);
 }
 
 function byteAndCount(byte: number, count: number): Uint8Array {

@@ -4,8 +4,8 @@
 import { CR, SP } from "../../lib/ascii.ts";
 import { bytesOf, latin1TextOf, rangeEquals, startsWith } from "../../lib/bytes.ts";
 import { callerOf } from "../../protocol/caller.ts";
-import type { FlowHost } from "../flows/host.ts";
-import { WrittenLine } from "../flows/written-line.ts";
+import type { FlowHost } from "../../sending/host.ts";
+import { WrittenLine } from "../../sending/written-line.ts";
 
 /** The owner of a line that may share a context with no other line. */
 export const NOBODY = "";

@@ -9,7 +9,7 @@ import {
   type ChunkFrame,
   End,
   endFrame,
-  Frame,
+  FrameType,
   HEAD_BYTES,
   openFrame,
   readCount,
@@ -319,10 +319,10 @@ export class ResumableLink {
 
   #frame(frame: Uint8Array, deliver: Deliver): Ending | null {
     const kind = frame[0]!;
-    if (kind === Frame.End) return ENDING_OF_CODE[frame[1]!] ?? "refused";
-    if (kind === Frame.Acknowledge) return this.#acknowledged(readCount(frame, 1));
+    if (kind === FrameType.End) return ENDING_OF_CODE[frame[1]!] ?? "refused";
+    if (kind === FrameType.Acknowledge) return this.#acknowledged(readCount(frame, 1));
     // No chunk is valid before the acceptor has answered the request to resume; nor is a second Open.
-    if (kind === Frame.Open || !this.isOpen) return "frame";
+    if (kind === FrameType.Open || !this.isOpen) return "frame";
     if (this.#repeated > 0) {
       this.#repeated -= frame.length;
       return this.#repeated < 0 ? "frame" : null;

@@ -3,7 +3,7 @@
 
 import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync } from "node:fs";
-import { Frame, openFrame } from "../../../src/wan/resumable/frame.ts";
+import { FrameType, openFrame } from "../../../src/wan/resumable/frame.ts";
 import { ZstdEncoder } from "../../../src/wan/resumable/zstd.ts";
 import type { JsonObject, Member } from "../../lab/member.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
@@ -67,7 +67,10 @@ function framesOf(plain: Buffer): Buffer {
   for (let from = 0; from < plain.length; from += 60_000) chunks.push(plain.subarray(from, from + 60_000));
   const frames = chunks.map((chunk) => {
     const bytes = encoder.encode(chunk);
-    return Buffer.concat([Uint8Array.of(Frame.Compressed, bytes.length >> 8, bytes.length & 0xff), bytes]);
+    return Buffer.concat([
+      Uint8Array.of(FrameType.Compressed, bytes.length >> 8, bytes.length & 0xff),
+      bytes,
+    ]);
   });
   encoder.close();
   return Buffer.concat(frames);

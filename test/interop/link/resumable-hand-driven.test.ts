@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { ChunkFrame } from "../../../src/wan/resumable/frame.ts";
-import { acknowledgeFrame, End, Frame, openFrame } from "../../../src/wan/resumable/frame.ts";
+import { acknowledgeFrame, End, FrameType, openFrame } from "../../../src/wan/resumable/frame.ts";
 import { ZstdEncoder } from "../../../src/wan/resumable/zstd.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { connectLine, infoLine, type RawIdentity } from "../../lab/raw/raw-gateway.ts";
@@ -46,7 +46,7 @@ async function answers(link: RawLink, frame: Uint8Array): Promise<void> {
   expect([...answerOf(link).subarray(0, frame.length)]).toEqual([...frame]);
 }
 
-function chunk(content: string | Uint8Array, frame: ChunkFrame = Frame.Plain): Uint8Array {
+function chunk(content: string | Uint8Array, frame: ChunkFrame = FrameType.Plain): Uint8Array {
   const { length } = content;
   return Buffer.concat([Uint8Array.of(frame, length >> 8, length & 0xff), Buffer.from(content as string)]);
 }
@@ -80,11 +80,11 @@ test("nobody else can continue a resumable link, and its owner still can", async
   await answers(own, acknowledgeFrame(0));
   for (const other of [{ gateway: "OTHER" }, { gateway: "RAW", serverId: "IDOTHER" }]) {
     const thief = await resumableOf(other, resuming);
-    await answers(thief, Uint8Array.of(Frame.End, End.Unknown));
+    await answers(thief, Uint8Array.of(FrameType.End, End.Unknown));
     await until("the connection closes", () => thief.closed);
   }
   const copy = await resumableOf(RAW, opening);
-  await answers(copy, Uint8Array.of(Frame.End, End.Unknown));
+  await answers(copy, Uint8Array.of(FrameType.End, End.Unknown));
   expect(own.closed).toBe(false);
   const next = await resumableOf(RAW, resuming);
   await answers(next, acknowledgeFrame(0));
@@ -101,7 +101,7 @@ test.each([
   ],
   [
     "a damaged chunk",
-    [openFrame({ id: newId(), exists: false, received: 0 }), Uint8Array.of(Frame.Compressed, 0, 2, 1, 1)],
+    [openFrame({ id: newId(), exists: false, received: 0 }), Uint8Array.of(FrameType.Compressed, 0, 2, 1, 1)],
   ],
 ])("%s ends the connection", async (_, frames) => {
   const link = await resumableOf(RAW, ...frames);
@@ -111,15 +111,15 @@ test.each([
 
 test("a new resumable link of which the dialer has bytes already is refused", async () => {
   const link = await resumableOf(RAW, openFrame({ id: newId(), exists: false, received: 5 }));
-  await answers(link, Uint8Array.of(Frame.End, End.Unknown));
+  await answers(link, Uint8Array.of(FrameType.End, End.Unknown));
   await until("the connection closes", () => link.closed);
 });
 
 test("chunks that expand use no memory before they are read", async () => {
   const encoder = new ZstdEncoder(1);
   const line = Buffer.from(`INFO ${" ".repeat(59_000)}\r\n`);
-  const first = chunk(encoder.encode(line), Frame.Compressed);
-  const next = chunk(encoder.encode(line), Frame.Compressed);
+  const first = chunk(encoder.encode(line), FrameType.Compressed);
+  const next = chunk(encoder.encode(line), FrameType.Compressed);
   const { monitor } = region.member("ISTHMUS").ports;
   const mebibytes = async (): Promise<number> => {
     const varz = await (await fetch(`http://127.0.0.1:${monitor}/varz`)).json();
@@ -141,7 +141,7 @@ test("chunks that expand use no memory before they are read", async () => {
 function chunksIn(frames: Buffer): number {
   let count = 0;
   for (let at = 0; at < frames.length; ) {
-    if (frames[at] === Frame.Acknowledge) at += acknowledgeFrame(0).length;
+    if (frames[at] === FrameType.Acknowledge) at += acknowledgeFrame(0).length;
     else {
       const bytes = 3 + frames.readUInt16BE(at + 1);
       count += bytes;

@@ -115,14 +115,19 @@ describeUnless(why, "TLS of every listener", () => {
     ends.push(() => rig.stop());
     const act = (session: FakeSession): void => script(session, settings.allowClear === true);
     Object.assign(rig.core, { onClient: act, onAccept: act, onGateway: act });
-    if (kind !== "websocket") return rig.driver.listen(kind, "127.0.0.1", 0);
+    if (kind !== "websocket") return rig.driver.listeners.listen(kind, "127.0.0.1", 0);
     const options = {
       compression: false,
       handshakeTimeoutMillis: 5_000,
       sameOrigin: false,
       allowedOrigins: [],
     };
-    const staged = rig.driver.stageWebSocket({ host: "127.0.0.1", port: 0, tls: context, ...options });
+    const staged = rig.driver.listeners.stageWebSocket({
+      host: "127.0.0.1",
+      port: 0,
+      tls: context,
+      ...options,
+    });
     staged.use();
     return staged.port;
   }

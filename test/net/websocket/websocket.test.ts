@@ -50,7 +50,7 @@ function listen(options: Partial<WebSocketOptions> = {}): number {
     session.says('INFO {"server_id":"X","version":"2.15.2","proto":1,"headers":true,"max_payload":1048576}');
     session.onLine = (line) => line === "PING" && session.says("PONG");
   };
-  const staged = rig.driver.stageWebSocket({ ...OPEN, ...options });
+  const staged = rig.driver.listeners.stageWebSocket({ ...OPEN, ...options });
   staged.use();
   return staged.port;
 }

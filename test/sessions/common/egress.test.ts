@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { Arena } from "../../../src/lib/arena.ts";
 import { LARGE_BLOCK_BYTES } from "../../../src/lib/limits.ts";
-import { DirtyList, Egress } from "../../../src/sessions/common/egress.ts";
+import { DirtyList, Egress } from "../../../src/sending/egress.ts";
 import { countBlocks } from "../../support/blocks.ts";
 import { bytes, joined, latin } from "../../support/bytes.ts";
 

@@ -2,7 +2,7 @@
 
 import { expect, test } from "bun:test";
 import { below, SeededRandom } from "../../../src/lib/random.ts";
-import { PendingAge } from "../../../src/sessions/common/pending-age.ts";
+import { PendingAge } from "../../../src/sending/pending-age.ts";
 
 test("the age is zero if nothing is pending, whatever was pending before", () => {
   const age = new PendingAge();

@@ -5,7 +5,7 @@ import { describe, expect, test } from "bun:test";
 import { bytesOf } from "../../../src/lib/bytes.ts";
 import { below, SeededRandom } from "../../../src/lib/random.ts";
 import { S2Encoder } from "../../../src/protocol/s2/s2-encoder.ts";
-import { ONE_LANE } from "../../../src/wan/flows/options.ts";
+import { ONE_LANE } from "../../../src/sending/options.ts";
 import { BytePeer } from "../../support/leaf-peer.ts";
 import { connectOf, leafInfoOf, TestServer } from "../../support/test-server.ts";
 

@@ -1,7 +1,7 @@
 // The accepting end of a leaf node handshake, from the first byte: leafnode.md §2, §7, §19.
 
 import { describe, expect, test } from "bun:test";
-import { ONE_LANE } from "../../../src/wan/flows/options.ts";
+import { ONE_LANE } from "../../../src/sending/options.ts";
 import { documentOf, interest } from "../../support/leaf-peer.ts";
 import {
   connectOf,

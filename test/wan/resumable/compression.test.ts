@@ -6,7 +6,7 @@ import { constants, createZstdCompress } from "node:zlib";
 import fc from "fast-check";
 import { EncoderPool } from "../../../src/wan/resumable/compression.ts";
 import { Decompression } from "../../../src/wan/resumable/decompression.ts";
-import { Frame } from "../../../src/wan/resumable/frame.ts";
+import { FrameType } from "../../../src/wan/resumable/frame.ts";
 import { PLAIN_BYTES_MAX, ZstdEncoder } from "../../../src/wan/resumable/zstd.ts";
 import { seededBytes } from "../../lab/seed.ts";
 import { Chunks, GATEWAY, message } from "./chunks.ts";
@@ -53,13 +53,13 @@ test("random data is sent as it is, apart from an attempt now and then, and othe
   const chunks = new Chunks();
   const noise = (): string => message("NOISE", "a", seededBytes(5_000).toString("latin1"));
   const rounds = Array.from({ length: 100 }, (_, i) => kindsOf(chunks.send(messageOf(i) + noise())));
-  expect(rounds.filter(([, kind]) => kind !== Frame.Plain).length).toBeLessThan(6);
-  expect(rounds.filter(([kind]) => kind === Frame.Plain).length).toBe(0);
+  expect(rounds.filter(([, kind]) => kind !== FrameType.Plain).length).toBeLessThan(6);
+  expect(rounds.filter(([kind]) => kind === FrameType.Plain).length).toBe(0);
 });
 
 test("small messages take no context from an active account, and those of the system account take none", () => {
   const chunks = new Chunks(2);
-  const { Plain, Compressed } = Frame;
+  const { Plain, Compressed } = FrameType;
   const heartbeat = message("$SYS", "$NRG.AE.S-R3F-a", "x".repeat(50));
   expect(kindsOf(chunks.send(heartbeat + ofAccounts(3)))).toEqual([Plain, Compressed, Compressed + 1, Plain]);
   for (let i = 0; i < 5_000; i++) chunks.send(messageOf(i, "A0"));
@@ -70,14 +70,14 @@ test("the account that writes most gets the large context", () => {
   const chunks = new Chunks();
   chunks.send(messageOf(0, "FIRST"));
   const kinds = Array.from({ length: 30 }, () => kindsOf(chunks.send(messageOf(0).repeat(500))));
-  expect([kinds[0], kinds.at(-1)]).toEqual([[Frame.Compressed + 1], [Frame.Compressed]]);
+  expect([kinds[0], kinds.at(-1)]).toEqual([[FrameType.Compressed + 1], [FrameType.Compressed]]);
 });
 
 test("the links of a process share a pool of encoders, and each has at least one", () => {
   const pool = Object.assign(new EncoderPool(), { free: 8 });
   const links = Array.from({ length: 6 }, () => new Chunks(128, GATEWAY, pool));
   const contexts = links.map((link) =>
-    kindsOf(link.send(ofAccounts(20))).filter((kind) => kind !== Frame.Plain),
+    kindsOf(link.send(ofAccounts(20))).filter((kind) => kind !== FrameType.Plain),
   );
   expect(contexts.map(({ length }) => length)).toEqual([5, 3, 2, 2, 1, 1]);
   for (const { writer } of links) writer.compression.close();
@@ -98,7 +98,7 @@ test.each([
 
 test("a chunk that is damaged, or needs more memory than any of ours, is refused", () => {
   const decode = (chunk: Uint8Array, context = 0) =>
-    new Decompression(2).decode(Frame.Compressed + context, chunk);
+    new Decompression(2).decode(FrameType.Compressed + context, chunk);
   expect(decode(Buffer.from("these bytes are not compressed"))).toBeNull();
   const bomb = (bytes: number, windowLog: number, context = 0): Uint8Array | null => {
     const params = { [constants.ZSTD_c_windowLog]: windowLog };

@@ -1,7 +1,7 @@
 // Two ends of a resumable link and the connections between them, which a seed writes to, cuts and resumes.
 
 import { below, type Random, SeededRandom } from "../../../src/lib/random.ts";
-import { Frame, OPEN_BYTES, type Opening, readOpening } from "../../../src/wan/resumable/frame.ts";
+import { FrameType, OPEN_BYTES, type Opening, readOpening } from "../../../src/wan/resumable/frame.ts";
 import { type Ending, ResumableLink } from "../../../src/wan/resumable/resumable-link.ts";
 
 export const ID = "00112233445566778899aabbccddeeff";
@@ -25,7 +25,7 @@ class End {
   write(length: number): void {
     if (this.resumable.isFull) return;
     const bytes = bytesAt(this.written, length);
-    this.resumable.write(Frame.Plain, bytes);
+    this.resumable.write(FrameType.Plain, bytes);
     this.written += bytes.length;
   }
 

@@ -1,7 +1,7 @@
 // The resumable link alone: whatever happens to its connections, the bytes arrive once and in order.
 
 import { expect, test } from "bun:test";
-import { acknowledgeFrame, Frame, OPEN_BYTES, openFrame } from "../../../src/wan/resumable/frame.ts";
+import { acknowledgeFrame, FrameType, OPEN_BYTES, openFrame } from "../../../src/wan/resumable/frame.ts";
 import { ResumableLink } from "../../../src/wan/resumable/resumable-link.ts";
 import { ID, KEPT_MAX, Pair, runSeed } from "./pair.ts";
 
@@ -33,7 +33,7 @@ const ignore = (): null => null;
 function sender(): ResumableLink {
   const resumable = new ResumableLink(ID, KEPT_MAX);
   resumable.dialed();
-  for (let i = 0; i < 2; i++) resumable.write(Frame.Plain, new Uint8Array(100));
+  for (let i = 0; i < 2; i++) resumable.write(FrameType.Plain, new Uint8Array(100));
   for (let head = resumable.head(); head !== null; head = resumable.head()) resumable.consumed(head.length);
   expect(resumable.feed(acknowledgeFrame(103), ignore)).toBeNull();
   expect(resumable.keptBytes).toBe(103);
@@ -71,7 +71,7 @@ test("an unknown frame, a second Open and a chunk before the answer end the conn
   const asking = sender();
   asking.disconnected();
   askAgain(asking);
-  const chunk = Uint8Array.of(Frame.Plain, 0, 1, 65);
+  const chunk = Uint8Array.of(FrameType.Plain, 0, 1, 65);
   expect(asking.feed(chunk, ignore)).toBe("frame");
   const opening = openFrame({ id: ID, exists: true, received: 0 });
   for (const frame of [opening, Uint8Array.of(0), Uint8Array.of(9), Buffer.from("-ERR")])
@@ -82,7 +82,7 @@ test("an unknown frame, a second Open and a chunk before the answer end the conn
 test("a link is full while the peer has not acknowledged as much as it may keep", () => {
   const resumable = new ResumableLink(ID, 200);
   resumable.dialed();
-  for (let i = 0; i < 2; i++) resumable.write(Frame.Plain, new Uint8Array(100));
+  for (let i = 0; i < 2; i++) resumable.write(FrameType.Plain, new Uint8Array(100));
   expect(resumable.isFull).toBe(true);
   for (let head = resumable.head(); head !== null; head = resumable.head()) resumable.consumed(head.length);
   resumable.feed(acknowledgeFrame(103), ignore);

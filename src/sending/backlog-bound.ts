@@ -1,0 +1,54 @@
+// The one bound on what waits for all links of the process: `max_backlog`.
+
+import type { Millis } from "../lib/clock.ts";
+import { BACKLOG_BYTES_MAX } from "../lib/limits.ts";
+import { FREE_MULTIPLE, LINK_BYTES_MIN } from "./constants.ts";
+import { largestOf } from "./lane.ts";
+
+/** Memory for a waiting message beside its bytes: size, number and time, in rings that are half used. */
+export const MESSAGE_OVERHEAD_BYTES = 40;
+
+/** For this time the largest queue is not searched again: a thousand full links may each drop every
+ *  message. */
+const LARGEST_MILLIS: Millis = 10;
+
+interface BoundQueue {
+  readonly heldBytes: number;
+  shorten(isNeeded: () => boolean): boolean;
+}
+
+export class BacklogBound {
+  /** Memory of all waiting messages. */
+  usedBytes = 0;
+  /** The queues in which messages wait. */
+  readonly queues = new Set<BoundQueue>();
+  #largest: BoundQueue | null = null;
+  #largestAt: Millis = Number.NEGATIVE_INFINITY;
+
+  constructor(private readonly host: { readonly options: { readonly backlogBytesMax?: number } }) {}
+
+  get bytesMax(): number {
+    return this.host.options.backlogBytesMax ?? BACKLOG_BYTES_MAX;
+  }
+
+  /** How much memory the messages of one link may take, once `moreBytes` are used too. */
+  linkBytesMax(moreBytes = 0): number {
+    return Math.max(LINK_BYTES_MIN, FREE_MULTIPLE * (this.bytesMax - this.usedBytes - moreBytes));
+  }
+
+  /** Call it before a message is dropped from a queue that is over its part. Links that filled up earlier and
+   *  hardly drain would otherwise leave nothing to the others, so one that holds twice as much loses
+   *  first. */
+  makeRoomFor(queue: BoundQueue, now: Millis): void {
+    if (now - this.#largestAt >= LARGEST_MILLIS || !this.queues.has(this.#largest!)) {
+      [this.#largest] = largestOf(this.queues, ({ heldBytes }) => heldBytes);
+      this.#largestAt = now;
+    }
+    const largest = this.#largest!;
+    const isNeeded = (): boolean =>
+      queue.heldBytes > this.linkBytesMax() && largest.heldBytes > 2 * queue.heldBytes;
+    if (!isNeeded()) return;
+    while (isNeeded() && largest.shorten(isNeeded));
+    this.#largestAt = Number.NEGATIVE_INFINITY;
+  }
+}

@@ -1,0 +1,74 @@
+// Decides what happens when a message goes to a link whose backlog is at its limit. Normally we stop reading
+// from the message's source until the backlog has shrunk. The message is dropped only if such a pause would
+// delay other traffic, or would not help. The reasons are in docs/develop/decisions/0052-backpressure.md.
+// A tunnel needs none of this: each of its sockets feeds one link, and is paused by that link's queue.
+
+import { SURPLUS } from "./constants.ts";
+import type { Flow } from "./flow.ts";
+import type { FlowQueue } from "./flow-queue.ts";
+import { isOverLimit, pauses } from "./link-limit.ts";
+import type { MessageSource, Receiver } from "./source.ts";
+
+export interface LinkReceiver extends Receiver {
+  readonly egress: Receiver["egress"] & {
+    readonly full: boolean;
+    sort(queue: FlowQueue): void;
+  };
+  /** True if the peer is under an allow list. Such a peer is not trusted, so its backlog never pauses a
+   *  source. */
+  readonly isUntrusted: boolean;
+}
+
+export class Backpressure {
+  /** The connection whose message is being delivered; null for a message that this server has made. */
+  source: MessageSource | null = null;
+
+  /** @hot Call it after each message that the slow path has written for another server. The fast path writes
+   *  nothing to a full output. */
+  written(receiver: LinkReceiver): void {
+    this.source?.deliveredTo(receiver);
+    const { egress } = receiver;
+    if (!egress.full || egress.queue === null) return;
+    egress.queue.lastFlow = null;
+    egress.sort(egress.queue);
+    this.#limit(receiver, egress.queue);
+  }
+
+  #limit({ egress, isUntrusted, isLongDistance }: LinkReceiver, queue: FlowQueue): void {
+    const { source } = this;
+    const flow = queue.lastFlow;
+    if (flow === null || flow.count === 0) return;
+    const { account } = flow.backlog;
+    if (!isOverLimit(queue, account.name, egress.pendingMax)) return;
+    // An untrusted region is not paused: it could keep the link over its limit, and so other sources paused.
+    if (source?.isUntrustedRegion === true && isLongDistance)
+      return refuseOver(queue, flow, egress.pendingMax, 0);
+    if (queue.heldBytes > account.refusesAbove) return queue.drop(flow, "newest", "max_pending");
+    const isPausable = source?.isPausable === true;
+    if (isUntrusted || (isPausable && queue.isStalled)) return refuseOver(queue, flow, egress.pendingMax);
+    // The source of a call is the connection of the exporting account, which has not caused the backlog.
+    const pendingMax = queue.isLastImported ? Number.POSITIVE_INFINITY : egress.pendingMax;
+    const isPaused = isPausable && pauses(queue, account.name, pendingMax);
+    if (isPaused) source.pauseFor(queue, account.name, pendingMax);
+    if (!isPausable) queue.unpausedBytes += flow.newestBytes;
+    // ClusterBacklog pauses a region whose messages wait for our own cluster.
+    const isHeldBack = isPaused || (!isLongDistance && source?.clusterBacklog != null);
+    // Each source adds one message before it is paused, and there may be thousands.
+    const { usedBytes, bytesMax } = queue.host.backlogBound;
+    if (!isHeldBack || usedBytes > bytesMax * (1 + SURPLUS))
+      refuseOver(queue, flow, Number.POSITIVE_INFINITY);
+  }
+}
+
+/** Drops the newest message of the flow from the moment at which the link exceeds `pendingMax`, or its part
+ *  of `max_backlog`, by the fraction `surplus`, until it is within that limit again. So the receiver sees one
+ *  gap instead of many, and a small message cannot slip through after larger ones before it were dropped. */
+function refuseOver(queue: FlowQueue, flow: Flow, pendingMax: number, surplus = SURPLUS): void {
+  const { account } = flow.backlog;
+  const { backlogBound } = queue.host;
+  if (queue.isOverBound) backlogBound.makeRoomFor(queue, queue.host.now());
+  const limit = Math.min(pendingMax, backlogBound.linkBytesMax());
+  if (queue.heldBytes <= limit * (1 + surplus) || !isOverLimit(queue, account.name, limit)) return;
+  if (surplus > 0) account.refusesAbove = limit;
+  queue.drop(flow, "newest", "max_pending");
+}

@@ -1,0 +1,400 @@
+// The backlog of a slow link. Protocol lines go first. Messages wait in flows (publisher.ts), which share the
+// link fairly (scheduler.ts), so each publisher's messages stay in order and wait behind nobody else's. The
+// queue drops a message only by the keys of a configured lane, or when backpressure.ts cannot pause its
+// source.
+
+import { isDeepStrictEqual } from "node:util";
+import type { Millis } from "../lib/clock.ts";
+import { INPUT_PAUSE_MILLIS } from "../lib/limits.ts";
+import { MESSAGE_OVERHEAD_BYTES } from "./backlog-bound.ts";
+import { BegunMessages } from "./begun-messages.ts";
+import { DequeueBuffer } from "./dequeue-buffer.ts";
+import { Drops } from "./drops.ts";
+import { type BegunMessage, type Flow, inOrderOfArrival } from "./flow.ts";
+import type { FlowHost } from "./host.ts";
+import { Lane, largestOf } from "./lane.ts";
+import type { LossCause } from "./losses.ts";
+import type { LinkOptions } from "./options.ts";
+import type { PartWriter } from "./part.ts";
+import { Publisher } from "./publisher.ts";
+import type { WaitingAccount } from "./scheduler.ts";
+import { SortedMessages, type Warn } from "./sorted-messages.ts";
+import { WaitingMessages } from "./waiting-messages.ts";
+import { WrittenLine } from "./written-line.ts";
+
+/** A longer time in which the transport takes nothing is a stall. */
+const STALL_MILLIS: Millis = 2_000;
+
+type IsDenied = (buf: Uint8Array, at: number) => boolean;
+
+export class FlowQueue {
+  /** Bytes of all lines and messages that wait here. */
+  bytes = 0;
+  /** The memory of the messages, as `max_backlog` counts it. */
+  heldBytes = 0;
+  /** Bytes added by sources that cannot be paused, since the link went over its limit. */
+  unpausedBytes = 0;
+  /** The flow of the message that was added last, and whether it travels in another account. */
+  lastFlow: Flow | null = null;
+  isLastImported = false;
+  readonly drops: Drops;
+  readonly begun = new BegunMessages();
+  /** The account of all messages on a link whose lines name no account; 0: unknown. */
+  account = 0;
+  /** Send protocol lines after the messages: the last line is the error with which the connection closes. */
+  linesLast = false;
+  /** Messages wait, whatever room the transport has. */
+  isHeld = false;
+  /** Bytes a second that the driver lets the socket send; 0: no limit. */
+  rateMax = 0;
+  /** Writes a warning to the log, with the name of the peer. */
+  warn: (text: string) => void = () => {};
+  readonly #warned = new Set<string>();
+  #lanes: readonly Lane[] = [];
+  #sorted!: SortedMessages;
+  /** Begun messages whose flows a reload has replaced. They go first, so that no later message passes
+   *  them. */
+  #leftOver: BegunMessage[] = [];
+  #messages = 0;
+  readonly #lines = new WaitingMessages();
+  readonly #line = new WrittenLine();
+  readonly #publisher: Publisher;
+  readonly #out = new DequeueBuffer();
+  #lastNumber = 0;
+  /** When the transport last took bytes, and when it last did so after a stall. */
+  #movedAt: Millis = 0;
+  #stallEndedAt: Millis = 0;
+
+  constructor(
+    readonly host: FlowHost,
+    public options: LinkOptions,
+    /** Messages name their account, as between gateways. */
+    private readonly namesAccounts: boolean,
+  ) {
+    this.drops = new Drops(host);
+    this.#publisher = new Publisher(host);
+    this.configure(options);
+  }
+
+  get lanes(): readonly Lane[] {
+    return this.#lanes;
+  }
+
+  /** Bytes of the protocol lines that wait here. */
+  get lineBytes(): number {
+    return this.#lines.bytes;
+  }
+
+  /** Messages that wait here, or were dropped or denied. */
+  get unsentMessages(): number {
+    return this.#messages + this.drops.messages;
+  }
+
+  /** Whether the link has sent nothing for so long that sources may no longer be paused for it. */
+  get isStalled(): boolean {
+    return this.host.now() - this.#movedAt >= INPUT_PAUSE_MILLIS;
+  }
+
+  /** Whether the link holds more than its part of `max_backlog`. */
+  get isOverBound(): boolean {
+    return this.heldBytes > this.host.backlogBound.linkBytesMax();
+  }
+
+  /** Whether the link would hold more than that, or than `pendingMax`, with `moreBytes` added. */
+  isFull(moreBytes: number, pendingMax: number): boolean {
+    return this.heldBytes + moreBytes > Math.min(pendingMax, this.host.backlogBound.linkBytesMax(moreBytes));
+  }
+
+  /** The accounts that have had messages waiting since the queue was last empty, by name. */
+  get accounts(): ReadonlyMap<string, WaitingAccount> {
+    return this.#sorted.accounts;
+  }
+
+  /** The age of the oldest message that waits here. */
+  ageMillis(): Millis {
+    const now = this.host.now();
+    const ofBegun = Array.from(this.begun.all, ({ since }) => now - since);
+    return Math.max(...ofBegun, ...this.#lanes.map((lane) => lane.ageMillis(now)));
+  }
+
+  /** How long a message added at `since` has waited since the link last stalled. */
+  waitedMillis(since: Millis): Millis {
+    return this.#movedAt - Math.max(since, this.#stallEndedAt);
+  }
+
+  /** Names a flow in which messages wait, for an operator. */
+  describe(flow: Flow): string {
+    const { buf, at } = flow.locate("oldest");
+    this.#line.read(buf, at, this.namesAccounts);
+    this.#publisher.read(buf, this.#line, this.account);
+    return this.#publisher.describe(buf, this.#line);
+  }
+
+  /** Applies new options and sorts the waiting messages again. Removes those that `isDenied` selects. */
+  configure(options: LinkOptions, isDenied?: IsDenied): void {
+    const { lanes, weights } = this.options;
+    this.options = options;
+    this.rateMax = options.rateMax ?? 0;
+    const isSame = isDeepStrictEqual([lanes, weights], [options.lanes, options.weights]);
+    if (isDenied === undefined && this.#lanes.length > 0 && isSame) return;
+    this.#leftOver = [...this.begun.all];
+    this.#sortAgain([], isDenied);
+  }
+
+  /** Prepares for a new peer: drops the protocol lines, and puts these messages, and then the begun ones,
+   *  before those that wait. */
+  putBack(messages: readonly Uint8Array[]): void {
+    this.bytes -= this.#lines.bytes;
+    this.#lines.dropAll();
+    const begun = [...this.begun.all].sort((one, other) => one.number - other.number);
+    for (const { sentBytes } of begun) this.bytes += sentBytes;
+    for (const { message } of begun) this.#count(-1, -message.length);
+    this.#leftOver = [];
+    const first = [...messages, ...begun.map(({ message }) => message)];
+    if (first.length > 0) this.#sortAgain(first);
+    for (const each of begun) this.begun.end(each);
+  }
+
+  #sortAgain(first: readonly Uint8Array[], isDenied?: IsDenied): void {
+    const flows = this.#flows;
+    const since = flows.reduce((least, { nextSince }) => Math.min(least, nextSince), this.host.now());
+    this.#lanes = this.options.lanes.map((lane) => new Lane(lane));
+    this.#reset();
+    for (const message of first) this.#addSince(message, 0, message.length, since);
+    for (const flow of inOrderOfArrival(flows)) {
+      const { nextSince, nextBytes } = flow;
+      const { buf, at } = flow.locate("oldest");
+      this.#count(-1, -nextBytes);
+      if (isDenied?.(buf, at)) this.drops.deniedMessages++;
+      else this.#addSince(buf, at, at + nextBytes, nextSince);
+      flow.dropOldest();
+    }
+  }
+
+  get #flows(): Flow[] {
+    return this.#lanes.flatMap(({ backlogs }) => [...backlogs].flatMap(({ flows }) => flows));
+  }
+
+  #reset(): void {
+    this.#sorted = new SortedMessages(this.options, this.#lanes, this.#warnOnce);
+    this.lastFlow = null;
+  }
+
+  readonly #warnOnce: Warn = (kind, text) => {
+    if (!this.#warned.has(kind)) this.warn(`${text()} (logged once)`);
+    this.#warned.add(kind);
+  };
+
+  #count(messages: number, bytes: number): void {
+    const heldBytes = bytes + messages * MESSAGE_OVERHEAD_BYTES;
+    if (this.#messages === 0) this.host.backlogBound.queues.add(this);
+    this.#messages += messages;
+    this.bytes += bytes;
+    this.heldBytes += heldBytes;
+    this.host.backlogBound.usedBytes += heldBytes;
+    if (this.#messages === 0) this.host.backlogBound.queues.delete(this);
+  }
+
+  // ---- adding ----
+
+  /** Adds the whole lines and messages buf[from, to). */
+  add(buf: Uint8Array, from: number, to: number): void {
+    const now = this.host.now();
+    if (this.bytes === 0) this.#movedAt = now;
+    this.#addSince(buf, from, to, now);
+  }
+
+  #addSince(buf: Uint8Array, from: number, to: number, since: Millis): void {
+    const line = this.#line;
+    // buf[first, at) holds messages that `into` has recorded, but whose bytes it has not copied yet.
+    let first = from;
+    let into = this.#lines;
+    for (let at = from; at < to; at = line.end) {
+      line.read(buf, at, this.namesAccounts);
+      const next = line.isMessage
+        ? this.#addMessage(buf, line.end - at, since)
+        : this.#addLine(line.end - at);
+      if (next === into) continue;
+      if (at > first) into.copy(buf, first, at);
+      first = at;
+      into = next;
+    }
+    if (to > first) into.copy(buf, first, to);
+  }
+
+  #addMessage(buf: Uint8Array, size: number, since: Millis): Flow {
+    const publisher = this.#publisher;
+    publisher.read(buf, this.#line, this.account);
+    this.#count(1, size);
+    this.isLastImported = publisher.account !== publisher.wireAccount;
+    this.lastFlow = this.#sorted.add(publisher, buf, size, ++this.#lastNumber, since);
+    return this.lastFlow;
+  }
+
+  #addLine(size: number): WaitingMessages {
+    this.bytes += size;
+    this.#lines.note(size, 0, 0);
+    return this.#lines;
+  }
+
+  /** Returns the offset of the first line that begins at or after `least`, or the end of the last line. `at`
+   *  must be the start of a line, and the lines must reach `least`. */
+  lineFrom(buf: Uint8Array, at: number, least: number): number {
+    const line = this.#line;
+    for (line.end = at; line.end < least; ) line.read(buf, line.end, this.namesAccounts);
+    return line.end;
+  }
+
+  // ---- sending ----
+
+  /** Call it when the transport takes bytes, whether from the queue or from the output ahead of it. */
+  moves(): void {
+    const now = this.host.now();
+    if (now - this.#movedAt > STALL_MILLIS) this.#stallEndedAt = now;
+    this.#movedAt = now;
+  }
+
+  /** Returns the next whole lines and messages to send, which stay valid until the next call. Returns null if
+   *  nothing waits, or if sendPart() is due. */
+  next(): Uint8Array | null {
+    if (!this.isHeld) this.moves();
+    let to = this.linesLast ? 0 : this.#takeLines(0);
+    if (!this.isHeld) to = this.#takeMessages(to);
+    if (this.linesLast && this.#messages === 0) to = this.#takeLines(to);
+    this.#out.followRate(to, this.#movedAt);
+    return to === 0 ? null : this.#out.buf.subarray(0, to);
+  }
+
+  #takeLines(from: number): number {
+    const lines = this.#lines;
+    let to = from;
+    while (lines.count > 0 && this.#out.hasRoom(to, lines.nextBytes)) {
+      this.bytes -= lines.nextBytes;
+      to = lines.take(this.#out.buf, to);
+    }
+    return to;
+  }
+
+  #takeMessages(from: number): number {
+    let to = from;
+    while (this.#messages > 0 && this.#leftOver.length === 0) {
+      const flow = this.#sorted.scheduler.next();
+      if (flow.begun !== null) break;
+      if (this.#expire(flow, this.#movedAt)) continue;
+      const { nextBytes } = flow;
+      if (this.begun.isLarge(nextBytes) || !this.#out.hasRoom(to, nextBytes)) break;
+      to = flow.take(this.#out.buf, to);
+      this.#sorted.scheduler.sent(nextBytes);
+      this.#removed(flow, nextBytes);
+    }
+    return to;
+  }
+
+  /** Sends the next part of a large message, and returns its bytes; 0 if no message waits. Call it only when
+   *  next() has just returned null. */
+  sendPart(transport: PartWriter): number {
+    if (this.#messages === 0 || this.isHeld) return 0;
+    const isLeftOver = this.#leftOver.length > 0;
+    const begun = this.#leftOver[0] ?? this.#begunOf(this.#sorted.scheduler.next());
+    const { flow, channel, message, sentBytes: from } = begun;
+    const to = Math.min(message.length, from + this.#out.bytes);
+    transport.writePart!({ channel, message, from, to });
+    begun.sentBytes = to;
+    this.#out.followRate(to - from, this.#movedAt);
+    this.bytes -= to - from;
+    if (!isLeftOver) this.#sorted.scheduler.sent(to - from);
+    if (to < message.length) return to - from;
+    this.begun.end(begun);
+    if (isLeftOver) this.#leftOver.shift();
+    else this.#sorted.scheduler.removed(flow);
+    // Its memory was held until now.
+    this.bytes += to;
+    this.#finished(to);
+    return to - from;
+  }
+
+  /** Returns the message of which a part is sent for this flow, whose next message is large. */
+  #begunOf(flow: Flow): BegunMessage {
+    const begun = flow.begun ?? this.begun.obstacleFor(flow);
+    if (begun !== null) return begun;
+    this.#sorted.count(flow.backlog, -flow.nextBytes);
+    return this.begun.begin(flow);
+  }
+
+  /** Updates the counts after a whole message was sent or dropped from the flow. */
+  #removed(flow: Flow, bytes: number): void {
+    this.#sorted.count(flow.backlog, -bytes);
+    this.#sorted.scheduler.removed(flow);
+    this.#finished(bytes);
+    const { account } = flow.backlog;
+    if (this.heldBytes <= account.refusesAbove) account.refusesAbove = Number.POSITIVE_INFINITY;
+  }
+
+  #finished(bytes: number): void {
+    this.#count(-1, -bytes);
+    if (this.#messages === 0) this.#reset();
+  }
+
+  // ---- dropping ----
+
+  /** Drops the messages that are older than the `max_age` of their lane, also while the link sends
+   *  nothing. */
+  expire(now: Millis): void {
+    for (const { options, backlogs } of this.#lanes) {
+      if (options.maxAgeMillis === 0) continue;
+      for (const { flows } of backlogs) for (const flow of flows) while (this.#expire(flow, now));
+    }
+  }
+
+  /** Drops the flow's oldest message if it is too old, and returns whether it was. */
+  #expire(flow: Flow, now: Millis): boolean {
+    const { maxAgeMillis } = flow.backlog.lane.options;
+    const isTooOld = maxAgeMillis > 0 && flow.count > 0 && now - flow.nextSince > maxAgeMillis;
+    if (isTooOld) this.drop(flow, "oldest", "max_age");
+    return isTooOld;
+  }
+
+  /** Enforces the `max_pending` of each lane. The account with the largest backlog for its weight loses
+   *  first, from its largest flow. */
+  trim(): void {
+    for (const lane of this.#lanes) {
+      const { pendingMax, drops } = lane.options;
+      while (pendingMax > 0 && lane.bytes > pendingMax) {
+        const [backlog, second] = largestOf(lane.backlogs, ({ bytes, share }) => bytes / share.weight);
+        const [flow] = largestOf(backlog.flows, ({ bytes }) => bytes);
+        do this.drop(flow, drops, "max_pending");
+        while (lane.bytes > pendingMax && flow.count > 0 && backlog.bytes / backlog.share.weight >= second);
+      }
+    }
+  }
+
+  drop(flow: Flow, which: "oldest" | "newest", cause: LossCause): void {
+    this.#removed(flow, this.drops.one(flow, which, cause));
+  }
+
+  /** Drops the newest messages of the largest flow for as long as `isNeeded`. Returns false if none waits. */
+  shorten(isNeeded: () => boolean): boolean {
+    const flows = this.#flows;
+    if (flows.length === 0) return false;
+    const [flow] = largestOf(flows, ({ bytes }) => bytes);
+    while (flow.count > 0 && isNeeded()) this.drop(flow, "newest", "max_pending");
+    return true;
+  }
+
+  /** Call it when the connection has closed. Drops all waiting messages and counts them as lost. */
+  close(): void {
+    for (const flow of this.#flows) this.drops.all(flow);
+    for (const begun of this.begun.all) {
+      this.drops.begun(begun);
+      this.begun.end(begun);
+    }
+    // Release the messages now: cached receivers may keep this session alive for a long time.
+    this.#lines.dropAll();
+    this.host.backlogBound.usedBytes -= this.heldBytes;
+    this.host.backlogBound.queues.delete(this);
+    this.bytes = this.heldBytes = this.#messages = 0;
+    this.#leftOver = [];
+    this.#lanes = this.#lanes.map((lane) => new Lane(lane.options));
+    this.#reset();
+  }
+}

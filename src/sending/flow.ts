@@ -1,0 +1,97 @@
+// A flow: waiting messages that are sent in the order of their arrival.
+
+import type { Millis } from "../lib/clock.ts";
+import type { Backlog } from "./backlog.ts";
+import { WaitingMessages } from "./waiting-messages.ts";
+
+/** A large message that crosses in parts. It has left its flow's messages, so nothing can drop it. */
+export interface BegunMessage {
+  readonly flow: Flow;
+  readonly channel: number;
+  readonly message: Uint8Array;
+  readonly number: number;
+  readonly since: Millis;
+  sentBytes: number;
+}
+
+export class Flow extends WaitingMessages {
+  /** The flow's oldest message, if a part of it was sent. */
+  begun: BegunMessage | null = null;
+  /** The flows that this flow follows. Its messages from the number `first` on must not pass those of the
+   *  leader up to the number `last`. */
+  #leaders: Map<Flow, { readonly first: number; readonly last: number }> | null = null;
+
+  constructor(
+    readonly backlog: Backlog,
+    readonly key: number,
+  ) {
+    super();
+  }
+
+  get isEmpty(): boolean {
+    return this.count === 0 && this.begun === null;
+  }
+
+  /** The sequence number of the oldest message; Infinity without one. */
+  get oldestNumber(): number {
+    return this.begun?.number ?? (this.count > 0 ? this.nextNumber : Number.POSITIVE_INFINITY);
+  }
+
+  /** Keeps this flow's messages from `first` on behind the older ones of `leader` up to `last`. It is for
+   *  messages that may have one publisher, although they wait in two flows. */
+  follow(leader: Flow, last = leader.lastNumber, first = 0): void {
+    if (leader === this || leader.oldestNumber > last) return;
+    this.#leaders ??= new Map();
+    const known = this.#leaders.get(leader);
+    if (known === undefined || leader.oldestNumber > known.last) this.#leaders.set(leader, { first, last });
+    else if (first < known.first || last > known.last)
+      this.#leaders.set(leader, { first: Math.min(first, known.first), last: Math.max(last, known.last) });
+  }
+
+  /** Keeps this flow's messages from `first` on behind all that a new message of `other` would wait for. */
+  followNextOf(other: Flow, first: number): void {
+    this.follow(other, other.lastNumber, first);
+    for (const [leader, { last }] of other.#leaders ?? []) this.follow(leader, last, first);
+  }
+
+  /** The flow with the oldest message that must be sent before this flow's next one; null if there is none.
+   *  It sends in this flow's place, so no flow is ever blocked. Its message is older, so there is no cycle. */
+  get leader(): Flow | null {
+    if (this.#leaders === null) return null;
+    const own = this.oldestNumber;
+    let oldest: Flow = this;
+    for (const [leader, { first, last }] of this.#leaders) {
+      if (leader.oldestNumber > last) this.#leaders.delete(leader);
+      else if (own >= first && leader.oldestNumber < oldest.oldestNumber) oldest = leader;
+    }
+    if (this.#leaders.size === 0) this.#leaders = null;
+    return oldest === this ? null : oldest;
+  }
+
+  /** Whether this flow holds more than `bytesMax`, with all flows that it follows except through `except`. */
+  exceeds(bytesMax: number, except: Flow): boolean {
+    const flows = new Set<Flow>([this]);
+    let sum = 0;
+    for (const flow of flows) {
+      sum += flow.bytes + (flow.begun === null ? 0 : flow.begun.message.length - flow.begun.sentBytes);
+      if (sum > bytesMax) return true;
+      for (const [leader, { last }] of flow.#leaders ?? [])
+        if (leader !== except && leader.oldestNumber <= last) flows.add(leader);
+    }
+    return false;
+  }
+}
+
+/** Yields for each message of the flows, oldest first, the flow that has it. */
+export function* inOrderOfArrival(flows: readonly Flow[]): Iterable<Flow> {
+  const first = flows.reduce(
+    (least, { nextNumber }) => Math.min(least, nextNumber),
+    Number.POSITIVE_INFINITY,
+  );
+  // Each key holds the message's number and its flow's index, so that a typed array can sort them.
+  const keys = new Float64Array(flows.reduce((sum, { count }) => sum + count, 0));
+  let at = 0;
+  for (const [index, flow] of flows.entries())
+    for (let i = 0; i < flow.count; i++) keys[at++] = (flow.numberAt(i) - first) * flows.length + index;
+  for (const key of keys.sort()) yield flows[key % flows.length]!;
+}

@@ -1,0 +1,22 @@
+// When the backlog of a link is too large, and which accounts must add no more to it.
+
+import { CROWDED, SMALL_BYTES, SMALL_PART, SURPLUS } from "./constants.ts";
+import type { FlowQueue } from "./flow-queue.ts";
+
+/** Whether the link holds more than `pendingMax` bytes, or than its part of `max_backlog`, and the account is
+ *  one of the causes. */
+export function isOverLimit(queue: FlowQueue, account: string, pendingMax: number): boolean {
+  const { heldBytes, accounts, host } = queue;
+  const limit = Math.min(pendingMax, host.backlogBound.linkBytesMax());
+  const small = limit * SMALL_PART;
+  const ownBytes = accounts.get(account)?.bytes ?? 0;
+  return heldBytes > limit && ownBytes > (heldBytes > limit * CROWDED ? Math.min(small, SMALL_BYTES) : small);
+}
+
+/** Whether to pause the account's sources. Never if the pause would not end: because the link is stalled, or
+ *  because sources that cannot be paused keep it over its limit. */
+export function pauses(queue: FlowQueue, account: string, pendingMax: number): boolean {
+  return (
+    isOverLimit(queue, account, pendingMax) && queue.unpausedBytes <= pendingMax * SURPLUS && !queue.isStalled
+  );
+}

@@ -1,0 +1,182 @@
+// Tells from a written message who has published it. NATS promises order for each publisher and for nothing
+// else, so the publisher decides in which flow the message waits:
+//
+//   message                                            account      flow
+//   what clients publish, request and acknowledge      their own    one for all: they cannot be told apart
+//   a call of JetStream's API or an imported service   the caller   that of its clients
+//   a delivery of a consumer, a mirror or a source     its own      that consumer
+//   a consumer's heartbeat or end of a batch           its own      behind the deliveries to its subject
+//   Raft; the messages for a replica that catches up   on the wire  that subject
+//   a response of JetStream's API                      system       by its type, size and requesting server
+//
+// Raft groups, catch-ups and responses do not name the account for which the servers send them. See
+// docs/develop/decisions/0060-flows.md.
+
+import { SP } from "../lib/ascii.ts";
+import { bytesOf, rangeEquals, startsWith, textOf } from "../lib/bytes.ts";
+import { hashBytes } from "../lib/hash.ts";
+import { callerOf } from "../protocol/caller.ts";
+import {
+  behindPrefixes,
+  consumerEnd,
+  isRaftSubject,
+  isServiceReply,
+  isStreamReply,
+  serverReplyAt,
+} from "../protocol/subject/reserved.ts";
+import type { FlowHost } from "./host.ts";
+import type { WrittenLine } from "./written-line.ts";
+
+export const FlowKind = {
+  Clients: 0,
+  Consumer: 1,
+  /** A status that only consumers send. */
+  Status: 2,
+  /** It is a consumer's if deliveries to its subject wait, and else counts as a client's message. */
+  OtherStatus: 3,
+  Raft: 4,
+  MetaLog: 5,
+  CatchUp: 6,
+  Responses: 7,
+} as const;
+export type FlowKind = (typeof FlowKind)[keyof typeof FlowKind];
+
+/** Length of `NATS/1.0`, with which headers begin. A status follows after a space. */
+const VERSION_BYTES = 8;
+/** What a consumer sends while it has nothing to deliver. Source: consumer.go of nats-server. */
+const IDLE_STATUSES = [
+  " 100 Idle Heartbeat",
+  " 100 FlowControl",
+  " 404 No Messages",
+  " 408 Request Timeout",
+].map(bytesOf);
+
+const META_LOG = bytesOf("$NRG.AE._meta_");
+
+/** Responses of up to 2^this bytes share a flow. Each doubling of the size has another one. */
+const SMALL_RESPONSE_BITS = 11;
+/** Length of `_R_.` and the token that names the requester's server. */
+const REQUESTER_BYTES = 10;
+/** A response begins with its type, such as `{"type":"io.nats.jetstream.api.v1.stream_info_response"`. This
+ *  many bytes tell the types apart, and hold nothing else. */
+const TYPE_BYTES = 49;
+const TYPE_FIELD = bytesOf('{"type":"io.nats.');
+
+/** The result of the last read(). */
+export class Publisher {
+  /** The account in whose share the message waits; "" if its name is not known. */
+  account = "";
+  isSystem = false;
+  /** The account in which the message travels, and whether that is the system account. */
+  wireAccount = "";
+  isSystemOnWire = false;
+  /** An account that the headers name as the caller, without proof; "" for none. */
+  claimedCaller = "";
+  /** Whether the message may be a call by `claimedCaller` all the same: one that wants no response. */
+  mayBeCall = false;
+  kind: FlowKind = FlowKind.Clients;
+  /** Identifies the flow within its account. Flows whose keys collide become one, which keeps their order. */
+  flowKey = 0;
+  /** Identifies the subject; set unless `kind` is Clients. */
+  subjectKey = 0;
+  /** The subject, without its routing prefixes. */
+  subjectFrom = 0;
+  subjectTo = 0;
+
+  constructor(private readonly host: FlowHost) {}
+
+  /** @hot `linkAccount`: the id of the account of a link that has only one, and whose lines name none. */
+  read(buf: Uint8Array, line: WrittenLine, linkAccount: number): void {
+    const { accounts } = this.host;
+    const namesAccount = line.accountTo > line.accountFrom;
+    const id = namesAccount ? accounts.find(buf, line.accountFrom, line.accountTo) : linkAccount;
+    this.account = this.wireAccount = accounts.text(id);
+    this.isSystem = this.isSystemOnWire = id !== 0 && this.host.isSystem(id);
+    this.claimedCaller = "";
+    this.subjectFrom = behindPrefixes(buf, line.subjectFrom, line.subjectTo);
+    this.subjectTo = line.subjectTo;
+    const replyTo = line.replyEnd(buf);
+    const replyFrom = serverReplyAt(buf, line.replyFrom, replyTo);
+    if (namesAccount && line.headersTo > line.headersFrom)
+      this.#readCaller(buf, line, isServiceReply(buf, replyFrom, replyTo));
+    const consumerTo = consumerEnd(buf, replyFrom, replyTo);
+    // The lines of a route have other forms, which WrittenLine does not read. They stay in one order.
+    if (!namesAccount && id === 0) this.kind = FlowKind.Clients;
+    else this.kind = consumerTo > replyFrom ? FlowKind.Consumer : this.#kindOf(buf, line);
+    if (this.kind === FlowKind.Clients) return;
+    this.flowKey = this.subjectKey = hashBytes(0, buf, this.subjectFrom, this.subjectTo);
+    if (this.kind === FlowKind.Consumer) this.flowKey = hashBytes(0, buf, replyFrom, consumerTo);
+    else if (this.kind === FlowKind.Responses) this.flowKey = responseKeyOf(buf, line, this.subjectFrom);
+  }
+
+  /** @hot For a message that is no delivery. */
+  #kindOf(buf: Uint8Array, line: WrittenLine): FlowKind {
+    const { subjectFrom: from, subjectTo: to } = this;
+    if (this.account !== this.wireAccount) return FlowKind.Clients;
+    const statusAt = line.headersFrom + VERSION_BYTES;
+    const hasPayload = line.size > line.headersTo - line.headersFrom;
+    if (!hasPayload && statusAt < line.headersTo && buf[statusAt] === SP) {
+      for (let i = 0; i < IDLE_STATUSES.length; i++)
+        if (startsWith(buf, statusAt, line.headersTo, IDLE_STATUSES[i]!)) return FlowKind.Status;
+      return FlowKind.OtherStatus;
+    }
+    if (this.isSystem && rangeEquals(buf, from, to, META_LOG)) return FlowKind.MetaLog;
+    if (isRaftSubject(buf, from, to)) return FlowKind.Raft;
+    if (!this.isSystem) return FlowKind.Clients;
+    if (isStreamReply(buf, from, to)) return FlowKind.CatchUp;
+    return isServiceReply(buf, from, to) ? FlowKind.Responses : FlowKind.Clients;
+  }
+
+  /** Any client can write the header that names a caller. It is proven only where a nats-server must have
+   *  written it: in the system account, and beside a reply `_R_.`, which servers refuse from clients. */
+  #readCaller(buf: Uint8Array, line: WrittenLine, hasServiceReply: boolean): void {
+    // A service may copy the headers of a request into its response.
+    if (isServiceReply(buf, this.subjectFrom, line.subjectTo)) return;
+    const caller = callerOf(buf, line.headersFrom, line.headersTo);
+    if (caller === "" || caller === this.account) return;
+    const id = this.host.accounts.idOf(caller);
+    // An unknown name is invented, or is that of an account on a leaf node. It gets no share.
+    const isTenant = id !== 0 && !this.host.isSystem(id);
+    if (this.isSystem || (hasServiceReply && isTenant)) {
+      this.account = caller;
+      this.isSystem = false;
+      return;
+    }
+    this.claimedCaller = caller;
+    this.mayBeCall = line.replyFrom === 0 && isTenant;
+  }
+
+  /** Names the flow of the message for an operator. */
+  describe(buf: Uint8Array, line: WrittenLine): string {
+    const subject = textOf(buf, this.subjectFrom, line.subjectTo);
+    if (this.kind === FlowKind.Clients || this.kind === FlowKind.OtherStatus)
+      return this.isSystem ? "the servers' messages" : "its clients' messages";
+    if (this.kind === FlowKind.Responses) return "responses of JetStream's API";
+    if (this.kind === FlowKind.Status) return "a consumer's heartbeats";
+    if (this.kind === FlowKind.Raft || this.kind === FlowKind.MetaLog) return `Raft on ${subject}`;
+    if (this.kind === FlowKind.CatchUp) return `a replica's catch-up on ${subject}`;
+    const replyTo = line.replyEnd(buf);
+    const from = serverReplyAt(buf, line.replyFrom, replyTo);
+    const [stream, name] = textOf(buf, from, consumerEnd(buf, from, replyTo))
+      .split(".")
+      .slice(-2);
+    if (subject.startsWith("$JS.M.")) return `a mirror of stream ${stream}`;
+    return subject.startsWith("$JS.S.")
+      ? `a source from stream ${stream}`
+      : `consumer ${name} of stream ${stream}`;
+  }
+}
+
+/** @hot Responses do not name their account. So they are kept apart by all that they do show, and one
+ *  tenant's flood delays only responses that look like its own. */
+function responseKeyOf(
+  buf: Uint8Array,
+  { subjectTo, headersTo, size, end }: WrittenLine,
+  from: number,
+): number {
+  const ofServer = hashBytes(0, buf, from, Math.min(subjectTo, from + REQUESTER_BYTES));
+  // Only JetStream answers each request once. Any other service may send several responses, in order.
+  if (!startsWith(buf, headersTo, end, TYPE_FIELD)) return ofServer;
+  const ofSize = Math.clz32(size >> SMALL_RESPONSE_BITS);
+  return hashBytes(ofServer ^ ofSize, buf, headersTo, Math.min(end, headersTo + TYPE_BYTES));
+}
