@@ -119,12 +119,8 @@ export class Gateways implements GatewayHost {
   /** The connection is open, TLS handshake included. */
   dialed({ remote: name, url }: DialRequest, socket: OpenSocket): GatewayOutbound {
     const { core, options, remotes } = this;
-    const connection = core.connection(
-      socket,
-      pendingMaxOf(options, name),
-      optionsOf(options.links, name),
-      true,
-    );
+    const link = optionsOf(options.links, name);
+    const connection = core.connection(socket, pendingMaxOf(options, name), link, true);
     connection.egress.queue!.drops.gateway = name;
     const session = new GatewayOutbound(connection, name, url, options, core, this);
     const known = remotes.all.get(name);
