@@ -1,5 +1,5 @@
-// Adds up the traffic that the tunnels have counted. A message is counted by the tunnel of its sender, or else
-// by that of its receiver.
+// Adds up the traffic that the tunnels have counted. A message is counted by the tunnel of its sender, or
+// else by that of its receiver.
 
 import type { ResponseHead } from "../monitoring-api/shapes/parts.ts";
 import type { LinkTraffic, TrafficRow, Trafficz } from "../monitoring-api/shapes/trafficz.ts";

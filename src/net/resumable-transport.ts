@@ -1,5 +1,4 @@
-// The transport of a session whose connection may be replaced: one resumable link runs over successive
-// connections.
+// The transport of a session whose resumable link runs over successive connections.
 
 import { textOf } from "../lib/bytes.ts";
 import { type Clock, type Millis, NEVER } from "../lib/clock.ts";
@@ -19,7 +18,8 @@ import {
 import { MessageMarks } from "../wan/resumable/message-marks.ts";
 import type { ResumableOptions } from "../wan/resumable/options.ts";
 import { ENDINGS, type Ending, ResumableLink } from "../wan/resumable/resumable-link.ts";
-import { ACKNOWLEDGE_MILLIS, DOUBT_MILLIS, SILENCE_MILLIS } from "../wan/resumable/timeouts.ts";
+import { SilenceWatch } from "../wan/resumable/silence-watch.ts";
+import { ACKNOWLEDGE_MILLIS, SILENCE_MILLIS } from "../wan/resumable/timeouts.ts";
 import { PLAIN_BYTES_MAX } from "../wan/resumable/zstd.ts";
 import type { Carried, Link } from "./link/link.ts";
 import type { Transport } from "./link/transport.ts";
@@ -56,9 +56,7 @@ export class ResumableTransport implements Transport, Carried {
   /** When a connection was lost, and how far the peer had acknowledged by then. Reset to null once the peer
    *  acknowledges more, or nothing is outstanding. Keeps a link without progress from resuming forever. */
   #broken: { readonly at: Millis; readonly acknowledged: number } | null = null;
-  /** Since when nothing has arrived although the peer owes an acknowledgement. */
-  #silentSince: Millis = NEVER;
-  #isOverdue = false;
+  readonly #silence = new SilenceWatch();
   #acknowledgedAt: Millis = 0;
   /** We dialed the first connection, and have not received anything yet. */
   #isUnanswered: boolean;
@@ -90,7 +88,7 @@ export class ResumableTransport implements Transport, Carried {
 
   /** Bytes that were sent and may not have arrived; 0 after an orderly end with a responsive peer. */
   get unconfirmedBytes(): number {
-    return this.#hasSentAll && !this.#isOverdue ? 0 : this.#resumable.keptBytes;
+    return this.#hasSentAll && !this.#silence.isOverdue ? 0 : this.#resumable.keptBytes;
   }
 
   get heldBytes(): number {
@@ -146,7 +144,7 @@ export class ResumableTransport implements Transport, Carried {
     this.#disconnectedAt = Math.min(this.#disconnectedAt, this.clock.now());
     this.#attach(link);
     this.#resumable.answered();
-    this.#silentSince = this.clock.now();
+    this.#silence.restart(this.clock.now());
     this.#feed(input);
   }
 
@@ -184,7 +182,7 @@ export class ResumableTransport implements Transport, Carried {
   }
 
   #opened(): void {
-    this.#silentSince = this.clock.now();
+    this.#silence.restart(this.clock.now());
     this.#pump();
     this.#continued();
   }
@@ -208,7 +206,7 @@ export class ResumableTransport implements Transport, Carried {
     this.#lostFor = hasUnread && !this.#isEnding ? reason : null;
     if (this.#lostFor !== null) return;
     this.#resumable.disconnected();
-    this.#silentSince = NEVER;
+    this.#silence.restart(NEVER);
     const { resumeMillisMax } = this.options();
     if (this.#isEnding || resumeMillisMax === 0) return this.giveUp("");
     if (this.clock.now() - (this.#broken?.at ?? NEVER) >= resumeMillisMax)
@@ -246,13 +244,9 @@ export class ResumableTransport implements Transport, Carried {
       this.#asked.link.close("Stale Connection");
     const isOwed = this.#resumable.keptBytes > 0 || !this.#resumable.isOpen;
     // Silence does not count while we are paused: the acknowledgement may be waiting in our socket.
-    if (!isOwed || this.#resumable.isPaused) this.#silentSince = NEVER;
-    else if (this.#silentSince === NEVER) this.#silentSince = now;
-    // An overdue acknowledgement stays overdue after the silent connection is closed.
-    const isOverdue = now - this.#silentSince >= DOUBT_MILLIS || (this.#isOverdue && this.isDisconnected);
-    if (isOverdue !== this.#isOverdue) this.events.overdue(isOverdue);
-    this.#isOverdue = isOverdue;
-    if (now - this.#silentSince >= SILENCE_MILLIS) this.#link?.close("Stale Connection");
+    if (this.#silence.check(isOwed && !this.#resumable.isPaused, this.isDisconnected, now))
+      this.events.overdue(this.#silence.isOverdue);
+    if (this.#silence.isBroken(now)) this.#link?.close("Stale Connection");
     else if (this.#resumable.owesAcknowledgement && now - this.#acknowledgedAt >= ACKNOWLEDGE_MILLIS) {
       this.#acknowledgedAt = now;
       this.#resumable.acknowledge();
@@ -265,9 +259,9 @@ export class ResumableTransport implements Transport, Carried {
   restsUntil(now: Millis): Millis {
     const { isIdle, keptBytes, owesAcknowledgement } = this.#resumable;
     if (!isIdle || this.isDisconnected || this.#asked !== null) return now;
-    if (keptBytes > 0) this.#silentSince = Math.min(this.#silentSince, now);
+    if (keptBytes > 0) this.#silence.expect(now);
     const acknowledgesAt = owesAcknowledgement ? this.#acknowledgedAt + ACKNOWLEDGE_MILLIS : NEVER;
-    return Math.min(acknowledgesAt, this.#silentSince + DOUBT_MILLIS);
+    return Math.min(acknowledgesAt, this.#silence.overdueAt);
   }
 
   // ---- input ----
@@ -290,7 +284,7 @@ export class ResumableTransport implements Transport, Carried {
     this.marks.acknowledge(this.#resumable.acknowledged);
     // Only the sender of a gateway's messages needs many contexts. No other peer may use up the pool.
     if (!this.#receivesMessages) this.#writer.compression.contextsMax = this.#reader.peerLimits.contextsMax;
-    this.#silentSince = NEVER;
+    this.#silence.restart(NEVER);
     if (ending === "closed") return this.giveUp("");
     if (ending !== null)
       return this.giveUp(ENDINGS[ending], ending === "unknown" ? "Not Resumed" : "Protocol Violation");

@@ -7,8 +7,8 @@ import type { Millis } from "../lib/clock.ts";
 /** A connection with this many pending bytes is flushed before the end of the turn: enough for one full
  *  write. */
 export const LARGE_OUTPUT_BYTES = 256 * 1024;
-/** The time that one turn may spend on slow flushes. Postponed ones have a separate budget of the same size in each
- *  turn, so that neither kind starves the other. */
+/** The time that one turn may spend on slow flushes. Postponed ones have a separate budget of the same size
+ *  in each turn, so that neither kind starves the other. */
 export const OUTPUT_MILLIS: Millis = 2;
 /** A flush of more pending bytes than this counts as slow, so the output budget may postpone it. The first
  *  limit is for output that is compressed, the second for all other output. */
@@ -72,7 +72,8 @@ export const DEQUEUE_BYTES_MIN = 4 * 1024;
 export const DEQUEUE_BYTES_MAX = 32 * 1024;
 /** A larger message crosses in parts, if the peer takes parts. */
 export const WHOLE_BYTES_MAX = 32 * 1024;
-/** An account begins a further large message only while its begun ones take at most this part of what the peer holds. */
+/** An account begins a further large message only while its begun ones take at most this part of what the
+ *  peer holds. */
 export const ACCOUNT_PART = 1 / 4;
 /** Maximum number of flows, and of subjects whose order is tracked. Further messages share one flow. */
 export const FLOWS_MAX = 1_024;
@@ -99,11 +100,11 @@ export const SMALL_PART = 1 / 16;
  *  sending only if its backlog is also below SMALL_BYTES. */
 export const CROWDED = 1.5;
 export const SMALL_BYTES = 64 * 1024;
-/** A tunnel pauses the opposite socket while more bytes than this are pending outside the queue. Messages then wait
- *  at their sender, which can still prioritize them. */
+/** A tunnel pauses the opposite socket while more bytes than this are pending outside the queue. Messages
+ *  then wait at their sender, which can still prioritize them. */
 export const UNSORTED_BYTES_MAX = 4 * 1024 * 1024;
-/** When one socket of a tunnel has closed, the other has this time to send its pending output. Towards our cluster that
- *  is little, and waiting longer is useless: the peer's PINGs are no longer answered. Towards the WAN it is
- *  as long as a nats-server flushes a gateway when it stops. Its clients go on at another server, so a longer
- *  backlog would arrive far behind their newer messages. */
+/** When one socket of a tunnel has closed, the other has this time to send its pending output. Towards our
+ *  cluster that is little, and waiting longer is useless: the peer's PINGs are no longer answered. Towards
+ *  the WAN it is as long as a nats-server flushes a gateway when it stops. Its clients go on at another
+ *  server, so a longer backlog would arrive far behind their newer messages. */
 export const DRAIN_MILLIS = { inbound: 60_000, outbound: 2_000 } as const;

@@ -55,7 +55,8 @@ export class Flow extends WaitingMessages {
   }
 
   /** The flow with the oldest message that must be sent before this flow's next one; null if there is none.
-   *  It sends in this flow's place, so no flow is ever blocked. Its message is older, so there is no cycle. */
+   *  It sends in this flow's place, so no flow is ever blocked. Its message is older, so there is no
+   *  cycle. */
   get leader(): Flow | null {
     if (this.#leaders === null) return null;
     const own = this.oldestNumber;

@@ -95,8 +95,9 @@ export class StoppedTraffic {
       // for the link or take another server, not because of a rule.
       const isInterrupted = interrupted.has(linkKey(series));
       if (isInterrupted || regions.get(series.region)?.state !== "up") series.rates = [];
-      // Forget a series that may have moved to another server. A sidecar's series move when it stops forwarding.
-      // In a tunnel, a nats-server whose connection has closed may have reconnected through another tunnel.
+      // Forget a series that may have moved to another server. A sidecar's series move when it stops
+      // forwarding. In a tunnel, a nats-server whose connection has closed may have reconnected through
+      // another tunnel.
       const hasMoved = core.isTunnel ? isInterrupted : core.pair?.isForwarding === false;
       if (hasMoved || isOver(series, now)) this.#series.delete(key);
     }

@@ -60,7 +60,8 @@ export async function disableTunnel(name: string, progress: Progress): Promise<v
     // Both fail for a unit that systemd has unloaded.
     for (const verb of ["stop", "reset-failed"]) await systemctl(verb, tunnelUnit).catch(() => {});
   }
-  // The folder belongs to the nats-server's user. Unlike rmSync, rm follows no symlink that appears meanwhile.
+  // The folder belongs to the nats-server's user. Unlike rmSync, rm follows no symlink that appears
+  // meanwhile.
   await runTool("rm", "-rf", "--one-file-system", stateFolder);
   if (isSystemdRunning()) await endRestart(name);
   removeDropIn(tunnelDropIn);
