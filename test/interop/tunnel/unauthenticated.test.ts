@@ -73,20 +73,23 @@ async function reconnectMillis(cluster: SuperCluster, answer: string): Promise<n
 const why = whyNoTunnels() ?? (process.platform === "linux" ? undefined : "sockets are counted in /proc");
 
 describeUnless(why, "peers without a login", () => {
+  /** By the crowd's answer. The nats-servers have the same password in each case. */
+  const plainMillis = new Map<string, number>();
+
   test.each([
     ["400 silent connections", "", LOGIN.password],
     ["400 connections with half a CONNECT", GUESS.slice(0, 40), LOGIN.password],
     ["wrong passwords", GUESS, LOGIN.password],
     ["wrong passwords for a bcrypt hash", GUESS, Bun.password.hashSync(LOGIN.password, "bcrypt")],
   ])("a region connects again in spite of %s", async (_, answer, password) => {
-    const plainMillis = await (async () => {
+    if (!plainMillis.has(answer)) {
       await using plain = await started(0);
-      return await reconnectMillis(plain, answer);
-    })();
+      plainMillis.set(answer, await reconnectMillis(plain, answer));
+    }
     await using cluster = await started(1, password);
     const logged = cluster.tunnels("west")[0]!.logFromNow();
     const millis = await reconnectMillis(cluster, answer);
-    expect(millis).toBeLessThan(plainMillis + SLACK_MILLIS);
+    expect(millis).toBeLessThan(plainMillis.get(answer)! + SLACK_MILLIS);
     expect(logged()).not.toContain("Error connecting to cluster");
   });
 
