@@ -26,7 +26,7 @@ import { resultLine, summaryLines, totalsOf } from "./runner/summary.ts";
 /** Jobs that run at once, on two cores. A unit job keeps a core busy. A job with real peers waits for their
  *  timers most of the time, and needs a free core when they fire. */
 const UNIT_LANES = 2;
-const REAL_LANES = 4;
+const REAL_LANES = 5;
 
 /** These run alone, because they load both cores while they compare times or boot machines. */
 const ALONE =
@@ -34,11 +34,14 @@ const ALONE =
 
 /** A job that takes longer hangs. The timeout of a test cannot end an endless loop. */
 const JOB_MILLIS = 30 * 60_000;
+/** A job in the background may have to wait until all others have ended. */
+const BACKGROUND_JOB_MILLIS = 2 * JOB_MILLIS;
 
 const OPTIONS = { "no-skip": { type: "boolean" }, "no-repeat": { type: "boolean" } } as const;
 type Options = { readonly [name in keyof typeof OPTIONS]?: boolean };
 
-async function main({ unit, real, tools }: Part, executable: string, options: Options): Promise<number> {
+async function main(part: Part, executable: string, options: Options): Promise<number> {
+  const { unit, background = [], real, tools } = part;
   console.log(`TEST_SEED=${TEST_SEED}`);
   const results: JobResult[] = [];
   const run = async (job: Job, lane: number): Promise<JobResult> => {
@@ -47,21 +50,24 @@ async function main({ unit, real, tools }: Part, executable: string, options: Op
       ISTHMUS_TEST_LANE: `${lane}/${REAL_LANES}`,
       ...(real.includes(job) ? { ISTHMUS_TEST_EXECUTABLE: executable } : {}),
     };
-    const result = await runJob(job, { env, maySkip: !options["no-skip"], timeoutMillis: JOB_MILLIS });
+    const isBackground = background.includes(job);
+    const timeoutMillis = isBackground ? BACKGROUND_JOB_MILLIS : JOB_MILLIS;
+    const result = await runJob(job, { env, maySkip: !options["no-skip"], timeoutMillis, isBackground });
     if (result.failures.length > 0) console.log(`\n── ${job.title}\n${result.output}`);
     return result;
   };
   const runAndPrint = async (job: Job, lane: number): Promise<void> => {
     const result = await run(job, lane);
     results.push(result);
-    console.log(`[${results.length}/${unit.length + real.length}] ${resultLine(result)}`);
+    console.log(`[${results.length}/${unit.length + background.length + real.length}] ${resultLine(result)}`);
   };
   const preparations = real.length === 0 ? [] : [fetchTools(tools), compileForTests(executable)];
+  const inBackground = inLanes(UNIT_LANES, background, runAndPrint);
   await Promise.all([inLanes(UNIT_LANES, unit, runAndPrint), ...preparations]);
   const { alone = [], together = [] } = Object.groupBy(real, ({ title }) =>
     ALONE.test(title) ? "alone" : "together",
   );
-  await inLanes(REAL_LANES, together, runAndPrint);
+  await Promise.all([inLanes(REAL_LANES, together, runAndPrint), inBackground]);
   await inLanes(1, alone, runAndPrint);
 
   const runAgain = async ({ job }: JobResult): Promise<JobResult> => {

@@ -22,7 +22,7 @@ test("the cache stays within some thousand plans while interest changes, and cou
   expect(express.size).toBeLessThan(4_200);
   express.flushCounters();
   expect(remote.session.state(server.account("$G")).messages).toBe(sent);
-}, 120_000);
+}, 0);
 
 /** A steady client whose subjects are cached, and another one that sends to a region. */
 class Scene {
@@ -84,7 +84,7 @@ test.each([
     expect(kept()).toEqual(before);
     expect(scene.slowCount()).toBe(0);
   },
-  60_000,
+  0,
 );
 
 test("a full cache keeps and renews its subjects, and takes new ones again after a minute", () => {
@@ -102,7 +102,7 @@ test("a full cache keeps and renews its subjects, and takes new ones again after
   subscriber.received();
   expect(lateCounts()).toEqual([1, 1, 0]);
   expect(fastPath.size).toBe(1);
-}, 60_000);
+}, 0);
 
 test("a cache that is full of outdated plans is cleared at once", () => {
   const scene = new Scene();
@@ -115,7 +115,7 @@ test("a cache that is full of outdated plans is cleared at once", () => {
   expect(scene.heapBytes).toBeLessThan(used);
   for (let pass = 0; pass < 2; pass++) scene.slowCount();
   expect(scene.slowCount()).toBe(0);
-}, 60_000);
+}, 0);
 
 test.each([7, 8, 9, 16])("subjects of %i bytes that differ at their end are all cached", (length) => {
   const scene = new Scene();

@@ -180,7 +180,7 @@ describe.each(Object.keys(LISTS))(
         expect(Object.values(fast.peers).filter(({ ended }) => ended !== null)).toEqual([]);
         expect(fast.server.core.fastPath!.messages).toBeGreaterThan(1_000);
       },
-      30_000,
+      0,
     );
   },
 );
@@ -266,7 +266,7 @@ test("a peer that names other groups in each message leaves a limited number of 
   }
   expect(server.core.fastPath!.messages).toBeGreaterThan(49_000);
   expect(server.core.fastPath!.size).toBeLessThan(40_000);
-}, 30_000);
+}, 0);
 
 describe("a reload takes effect for a cached subject", () => {
   const literal = (to: string) => maps("old.1", [to, 100]);

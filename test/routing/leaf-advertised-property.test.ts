@@ -397,4 +397,4 @@ test("each peer has received the expected interest after any sequence of steps",
     }),
     { numRuns: 100 },
   );
-}, 60_000);
+}, 0);

@@ -27,6 +27,8 @@ export interface JobOptions {
   readonly maySkip: boolean;
   /** The process is killed after this time. */
   readonly timeoutMillis: number;
+  /** The process gets the lowest priority. */
+  readonly isBackground?: boolean;
 }
 
 export interface Failure {
@@ -46,18 +48,22 @@ export interface JobResult {
   readonly firstFailures?: readonly Failure[];
   readonly output: string;
   readonly seconds: number;
+  /** If true, `seconds` is mostly the wait for a free core. */
+  readonly isBackground?: boolean;
   /** Processor time of the process and of the servers that it started. */
   readonly cpuSeconds: number;
 }
 
-export async function runJob(job: Job, { env, maySkip, timeoutMillis }: JobOptions): Promise<JobResult> {
+export async function runJob(job: Job, options: JobOptions): Promise<JobResult> {
+  const { env, maySkip, timeoutMillis, isBackground = false } = options;
   const from = performance.now();
   const dir = mkdtempSync(join(tmpdir(), "isthmus-job-"));
   const [outputFile, reportFile] = [join(dir, "output"), join(dir, "report.xml")];
   const reporter = job.kind === "check" ? [] : ["--reporter=junit", `--reporter-outfile=${reportFile}`];
+  const priority = isBackground ? ["nice", "-n", "19"] : [];
   // A file, because a server that outlives a crashed job would keep a pipe open.
   const descriptor = openSync(outputFile, "a");
-  const child = Bun.spawn([...job.command, ...reporter], {
+  const child = Bun.spawn([...priority, ...job.command, ...reporter], {
     stdout: descriptor,
     stderr: descriptor,
     env: { ...process.env, ...env, ...job.env },
@@ -79,7 +85,7 @@ export async function runJob(job: Job, { env, maySkip, timeoutMillis }: JobOptio
     fail(`ended with exit code ${child.exitCode}`);
   else if (job.kind !== "check" && cases.length === 0) fail("has no test, or ended before its last one");
   const cpuSeconds = Number(child.resourceUsage()?.cpuTime.total ?? 0) / 1e6;
-  return { job, ...counts, output, seconds: millis / 1e3, cpuSeconds };
+  return { job, ...counts, output, seconds: millis / 1e3, isBackground, cpuSeconds };
 }
 
 function countsOf(job: Job, cases: readonly TestCase[], maySkip: boolean) {

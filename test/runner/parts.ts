@@ -10,6 +10,8 @@ import { hasRealPeers } from "./repeat.ts";
 export interface Part {
   /** Jobs that only compute. */
   readonly unit: readonly Job[];
+  /** Unit jobs that run beside the real ones, in the processor time that these leave. */
+  readonly background?: readonly Job[];
   /** Jobs that may use real processes or real time. */
   readonly real: readonly Job[];
   /** Arguments of lab/tools/fetch.ts; none fetches all tools. */
@@ -25,31 +27,59 @@ const REAL = /^test\/(?:interop|cli|net|packaging|dashboard)\//;
 /** These folders take minutes and need root, so they run only as a part of their own. */
 const BY_NAME = /^test\/(?:kubernetes|systemd)\//;
 
-/** These start first, because a long job at the end would run alone. From the summary of a run. */
+/** These never wait for real time, so they may wait for a core. Their timeouts are 0, which is none. */
+export const TIMELESS = /^test\/(?:simulation|routing|sessions|protocol|server|wan|sidecar)\//;
+
+/** These start first, because a long job at the end would run alone. From the lines of a run. Files that
+ *  mostly wait stand between those that compute. */
 const SLOWEST = [
   "test/simulation/",
   "test/routing/",
-  "test/protocol/",
-  "test/config/",
+  "test/appliance/",
   "test/monitoring/",
+  "test/config/",
   "test/sessions/",
-  "test/interop/delivery/delivery.test.ts",
-  "test/interop/failover/switchover.test.ts",
+  "test/tunnel/",
+  "test/wan/",
+  "test/interop/tunnel/host.test.ts",
+  "test/interop/tunnel/failover.test.ts",
   "test/interop/tunnel/same-outcomes.test.ts",
   "test/interop/reload/password-change.test.ts",
-  "test/interop/delivery/last-release.test.ts",
-  "test/interop/scenarios/failures.test.ts",
-  "test/interop/link/tcp.test.ts",
-  "test/interop/link/slow.test.ts",
-  "test/interop/failover/failures.test.ts",
-  "test/packaging/pages.test.ts",
-  "test/interop/network/lost-packets.test.ts",
-  "test/interop/network/outages.test.ts",
-  "test/interop/examples/demo.test.ts",
-  "test/interop/leaf/compression.test.ts",
   "test/interop/scenarios/bench.test.ts",
-  "test/interop/gateway/jetstream.test.ts",
-  "test/packaging/wasm.test.ts",
+  "test/interop/link/tcp.test.ts",
+  "test/interop/failover/readiness.test.ts",
+  "test/interop/attacks/differential/differential.test.ts",
+  "test/dashboard/page.test.ts",
+  "test/interop/tunnel/host-access.test.ts",
+  "test/interop/failover/reload-faults.test.ts",
+  "test/interop/delivery/delivery.test.ts",
+  "test/interop/link/slow.test.ts",
+  "test/interop/scenarios/failures.test.ts",
+  "test/packaging/release.test.ts",
+  "test/interop/failover/reload.test.ts",
+  "test/interop/scenarios/status.test.ts",
+  "test/interop/sidecar/imports.test.ts",
+  "test/interop/failover/mistakes.test.ts",
+  "test/interop/monitoring/silent-faults.test.ts",
+  "test/interop/tunnel/failover-jetstream.test.ts",
+  "test/dashboard/live.test.ts",
+  "test/interop/tunnel/delivery.test.ts",
+  "test/packaging/pages.test.ts",
+  "test/interop/tunnel/full-link.test.ts",
+  "test/interop/network/lost-packets.test.ts",
+  "test/interop/tunnel/same-operator.test.ts",
+  "test/interop/examples/demo.test.ts",
+  "test/interop/tunnel/estate-layouts.test.ts",
+  "test/interop/scenarios/soak.test.ts",
+  "test/interop/monitoring/system-events.test.ts",
+  "test/interop/tunnel/same-passwords.test.ts",
+  "test/interop/failover/busy.test.ts",
+  "test/interop/link/backpressure.test.ts",
+  "test/interop/failover/yield-full-link.test.ts",
+  "test/interop/failover/yield-faults.test.ts",
+  "test/interop/monitoring/status.test.ts",
+  "test/interop/failover/facing.test.ts",
+  "test/interop/tunnel/known-fields.test.ts",
 ];
 
 /** Tests are too short for the JIT's last optimizer to pay: without it they take a third less processor
@@ -76,7 +106,12 @@ const PARTS: Readonly<Record<string, () => Part>> = {
     tools: ["2.15", "chromium"],
   }),
   full: () => ({ unit: [], real: realJobs(), tools: [] }),
-  all: () => ({ unit: unitJobs(), real: realJobs(), tools: [] }),
+  all: () => {
+    const { background = [], unit = [] } = Object.groupBy(unitJobs(), ({ title }) =>
+      TIMELESS.test(title) ? "background" : "unit",
+    );
+    return { unit, background, real: realJobs(), tools: [] };
+  },
   old: () => ({ unit: [], real: filesIn("test/interop").map(oldJob), tools: [] }),
   kubernetes: () => ({
     unit: [],
@@ -108,7 +143,9 @@ export function partOf(words: readonly string[]): Part {
     throw new Error(`usage: bun run test [${Object.keys(PARTS).join(" | ")}] [test/FILE…]`);
   if (named !== undefined) {
     const isChosen = ({ title }: Job): boolean => titles.length === 0 || titles.includes(title);
-    return { ...named, unit: named.unit.filter(isChosen), real: named.real.filter(isChosen) };
+    const { unit, background = [], real, tools } = named;
+    const chosen = (jobs: readonly Job[]): Job[] => jobs.filter(isChosen);
+    return { unit: chosen(unit), background: chosen(background), real: chosen(real), tools };
   }
   const paths = words.flatMap((path) =>
     path.endsWith(".ts") || !REAL.test(join(path, "/")) ? path : filesIn(path),
@@ -145,7 +182,8 @@ function checkJob(line: string): Job {
 }
 
 function testJob(path: string, ...flags: string[]): Job {
-  const command = [process.execPath, "test", "--only-failures", `--timeout=${TEST_MILLIS}`, ...flags, path];
+  const timeout = `--timeout=${TIMELESS.test(path) ? 0 : TEST_MILLIS}`;
+  const command = [process.execPath, "test", "--only-failures", timeout, ...flags, path];
   const isReal = REAL.test(path);
   const env = isReal ? JIT : UNIT_JIT;
   return {

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { Glob } from "bun";
 import { REPO_ROOT } from "../lab/tools/nats-server.ts";
 import { type Job, type JobOptions, type JobResult, runJob } from "./job.ts";
-import { partOf } from "./parts.ts";
+import { partOf, TIMELESS } from "./parts.ts";
 import { withRepeats } from "./repeat.ts";
 import { summaryLines, totalsOf } from "./summary.ts";
 
@@ -137,7 +137,7 @@ describe("a second run", () => {
   });
 
   test("is not for unit tests and properties, also in the folders of tests with real peers", () => {
-    const { unit, real } = partOf(["all"]);
+    const [{ unit }, { real }] = [partOf(["unit"]), partOf(["all"])];
     const repeatable = [...unit, ...real].filter((job) => job.hasRealPeers).map(({ title }) => title);
     expect(repeatable).toContain("test/interop/link/tcp.test.ts");
     expect(repeatable).toContain("test/net/leaf-dialer.test.ts");
@@ -160,11 +160,19 @@ test("the summary names the ten slowest jobs", () => {
 
 test("a whole run and the parts that run by name have each test file in exactly one job", () => {
   const parts = ["all", "kubernetes", "systemd"].map((name) => partOf([name]));
-  const jobs = parts.flatMap(({ unit, real }) => [...unit, ...real]);
+  const jobs = parts.flatMap(({ unit, background = [], real }) => [...unit, ...background, ...real]);
   const jobsOf = (file: string) => jobs.filter(({ title }) => file.startsWith(title));
   const files = [...new Glob("test/**/*.test.ts").scanSync()];
   expect(files.length).toBeGreaterThan(100);
   expect(files.filter((file) => jobsOf(file).length !== 1)).toEqual([]);
+});
+
+test("a test that may wait for a core has no timeout, and does not wait for real time", () => {
+  const timed =
+    /setDefaultTimeout\([^0]|^ *\}, [\d_]{5,}\);$|^ *\},\n *[\d_]{5,},\n *\);$|Bun\.sleep\(|\buntil\(/m;
+  const files = [...new Glob("test/**/*.test.ts").scanSync()].filter((file) => TIMELESS.test(file));
+  expect(files.length).toBeGreaterThan(50);
+  expect(files.filter((file) => timed.test(readFileSync(file, "utf8")))).toEqual([]);
 });
 
 test("the command that reproduces a failure runs the same job", () => {

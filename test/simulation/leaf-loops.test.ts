@@ -8,7 +8,7 @@ import { PlannedWorld } from "./planned-world.ts";
 import { LEAF_PORT } from "./server.ts";
 import { QUIET, region, seeds } from "./support.ts";
 
-setDefaultTimeout(60_000);
+setDefaultTimeout(0);
 
 const lone = (name: string): RegionPlan => ({ ...region("isthmus", name, ["ONE"]), gateway: false });
 const RING_OF = (...names: string[]): LinkPlan[] =>

@@ -7,7 +7,7 @@ import { PlannedWorld } from "./planned-world.ts";
 import { LEAF_NODES } from "./scenarios.ts";
 import { expectClean, QUIET, runAll, seeds, sum } from "./support.ts";
 
-setDefaultTimeout(120_000);
+setDefaultTimeout(0);
 
 test("leaf nodes exchange messages through Isthmus, except twins and isolated ones", () => {
   const reports = runAll(LEAF_NODES.fleet, [1]);

@@ -4,7 +4,7 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { GATEWAYS } from "./scenarios.ts";
 import { runAll, sum } from "./support.ts";
 
-setDefaultTimeout(120_000);
+setDefaultTimeout(0);
 
 test("nothing is lost, duplicated or reordered while the link between two instances breaks again and again", () => {
   const reports = runAll(GATEWAYS.resumable, [1, 2]);

@@ -3,7 +3,7 @@ import { PlannedWorld } from "./planned-world.ts";
 import { GATEWAYS, LEAF_NODES } from "./scenarios.ts";
 import { expectClean, QUIET, region, runAll, seeds, sum } from "./support.ts";
 
-setDefaultTimeout(120_000);
+setDefaultTimeout(0);
 
 test("two appliances deliver every message once and in order", () => {
   const reports = runAll(GATEWAYS.plain, [1, 2]);

@@ -6,7 +6,7 @@ import { PlannedWorld } from "./planned-world.ts";
 import { GATEWAYS } from "./scenarios.ts";
 import { expectClean, seeds, sum } from "./support.ts";
 
-setDefaultTimeout(120_000);
+setDefaultTimeout(0);
 
 const STALL_MILLIS = 300;
 /** Messages are on time again this long after a stall began. */

@@ -76,4 +76,4 @@ test("interest lines give the same result in a batch as one at a time", () => {
     }),
     { numRuns: 100 },
   );
-}, 30_000);
+}, 0);

@@ -85,7 +85,7 @@ test("whatever was refused meanwhile, a hub with room has all interest in the en
     );
     expect([hub.has, hub.repeated, hub.problems]).toEqual([new Map(wanted), [], []]);
   }
-}, 30_000);
+}, 0);
 
 test("a limit that stays too low is a problem, costs one attempt a second, and disturbs nothing else", () => {
   const hub = new LimitedHub(1_000);

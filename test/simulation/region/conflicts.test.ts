@@ -4,7 +4,7 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import { type DeployedServer, Deployment } from "../deployment.ts";
 import { PAIR, plansOf } from "./layout.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(0);
 
 const HOSTS = ["gw1.east", "gw2.east"];
 

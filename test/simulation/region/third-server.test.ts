@@ -7,7 +7,7 @@ import { RegionDeployment } from "./deployment.ts";
 import { REGION_FAULTS } from "./faults.ts";
 import { PAIR } from "./layout.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(0);
 
 const FOREVER = 1e6;
 

@@ -8,7 +8,7 @@ import { seeds } from "../../support.ts";
 import { FailoverDeployment } from "./deployment.ts";
 import { failoverTrialOf, STORIES } from "./trial.ts";
 
-setDefaultTimeout(120_000);
+setDefaultTimeout(0);
 
 const DRAWN_SEEDS = 3;
 const FIRST_SEEDS = Array.from({ length: STORIES.length + DRAWN_SEEDS }, (_, i) => i + 1);
