@@ -40,7 +40,7 @@ export class ServerProcess {
     this.name = launch.name;
     this.#child = Bun.spawn([...launch.command], {
       cwd: launch.cwd,
-      // The test process may run without this optimizer. A server runs as in production.
+      // The test process may run without this optimizer. A server has it, as in production.
       env: { ...process.env, BUN_JSC_useFTLJIT: "1" },
       stdin: "ignore",
       stdout: "pipe",

@@ -86,6 +86,14 @@ const SLOWEST = [
  *  time. The servers that they start keep it, see lab/process.ts. */
 const JIT = { BUN_JSC_useFTLJIT: "0" };
 
+/** Most servers of tests live for seconds, and would spend a quarter of their processor time on optimizing
+ *  code that hardly runs again. With ten times the default thresholds, only hot code is optimized. */
+const REAL_JIT = {
+  ...JIT,
+  BUN_JSC_thresholdForOptimizeAfterWarmUp: "10000",
+  BUN_JSC_thresholdForOptimizeAfterLongWarmUp: "10000",
+};
+
 const UNIT_JIT = {
   ...JIT,
   // Each server has a WebAssembly memory. With thousands of servers in one process, the runtime would run a
@@ -185,7 +193,7 @@ function testJob(path: string, ...flags: string[]): Job {
   const timeout = `--timeout=${TIMELESS.test(path) ? 0 : TEST_MILLIS}`;
   const command = [process.execPath, "test", "--only-failures", timeout, ...flags, path];
   const isReal = REAL.test(path);
-  const env = isReal ? JIT : UNIT_JIT;
+  const env = isReal ? REAL_JIT : UNIT_JIT;
   return {
     title: path,
     command,
