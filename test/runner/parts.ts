@@ -28,7 +28,7 @@ const REAL = /^test\/(?:interop|cli|net|packaging|dashboard)\//;
 const BY_NAME = /^test\/(?:kubernetes|systemd)\//;
 
 /** These never wait for real time, so they may wait for a core. Their timeouts are 0, which is none. */
-export const TIMELESS = /^test\/(?:simulation|routing|sessions|protocol|server|wan|sidecar)\//;
+export const TIMELESS = /^test\/(?:simulation|routing|sessions|protocol|server|sending|wan|sidecar)\//;
 
 /** These start first, because a long job at the end would run alone. From the lines of a run. Files that
  *  mostly wait stand between those that compute. */

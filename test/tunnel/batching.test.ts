@@ -54,6 +54,12 @@ class Batching extends Tunneled {
     return Array.from({ length: count }, () => this.delayOf(SMALL));
   }
 
+  /** Messages then gather in the output, as in a router. */
+  alwaysReading(): this {
+    this.dialed.egress.soleSource = null;
+    return this;
+  }
+
   /** Makes the link busy, and returns at the start of a window. */
   busy(): this {
     this.delays(10 * BURST_WRITES);
@@ -83,13 +89,24 @@ describe("a busy link", () => {
     ["a PING", "PING\r\n"],
     ["a message before a PING", `${SMALL}PING\r\n`],
     ["a full batch", message("APP x", BATCH_BYTES - 100) + SMALL],
-  ])("sends %s at once", (_, text) => {
-    const world = new Batching(80);
+  ])("sends %s as soon as it is read", (_, text) => {
+    const world = new Batching(80).alwaysReading();
     for (let i = 0; i < 5; i++) expect(world.busy().delayOf(text)).toBeLessThan(TURN_MILLIS + 0.7);
   });
 
+  test("leaves its nats-server unread in a window, and a PING waits no longer", () => {
+    const readsOf = (world: Batching): number => {
+      using read = spyOn(world.busy().dialed.opposite!, "read");
+      world.stream(400);
+      return new Set(read.mock.calls.map(([, now]) => now)).size;
+    };
+    const world = new Batching(80);
+    expect(readsOf(world)).toBeLessThan(readsOf(new Batching(80).alwaysReading()) / 2);
+    expect(world.busy().delayOf("PING\r\n")).toBeLessThan(4 + TURN_MILLIS);
+  });
+
   test("sends what it has gathered at once when its nats-server closes", () => {
-    const world = new Batching(80).busy();
+    const world = new Batching(80).alwaysReading().busy();
     world.clock.after(0.1, () => world.ends.dialer.end.end());
     expect(world.delayOf(message("APP last"))).toBeLessThan(2 * TURN_MILLIS);
     world.pass(1_000);
@@ -98,7 +115,7 @@ describe("a busy link", () => {
   });
 
   test("does not hold back what has waited for the socket", () => {
-    const world = new Batching(80);
+    const world = new Batching(80).alwaysReading();
     for (let i = 0; i < 5; i++) {
       world.busy().dialed.blockedSince = world.clock.now();
       expect(world.delayOf(SMALL)).toBeLessThan(TURN_MILLIS);
