@@ -43,7 +43,6 @@ try {
   }
   await Bun.sleep(WARM_MILLIS);
   await take("map-light", "map", 990);
-  await take("map-dark", "map", 990, "dark");
   await take("traffic-light", "traffic/singapore", 800);
   await until("the standby takes over", () => yields("frankfurt/1"), 60_000);
   await Bun.sleep(10_000);

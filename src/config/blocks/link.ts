@@ -74,7 +74,7 @@ const RATE = { min: 64 * 1024, max: 2 * 1024 ** 3 };
 
 const MAX_RATE = key(
   size(RATE),
-  "Maximum wire bytes per second of a connection, or of all tunnels of this region to another. Linux only (default: no limit).",
+  "Wire bytes per second of a connection, or of a region's tunnels together. Linux only (default: no limit).",
 );
 
 const PRICE_MAX = 1_000_000;

@@ -83,7 +83,7 @@ export const PROCESS = {
   ),
   state_dir: key(
     text("a folder", "/var/lib/isthmus"),
-    "Directory in which losses and sent bytes outlast a restart (default: $STATE_DIRECTORY, else the folder of a tunnel's --write, else none).",
+    "Where losses and sent bytes outlast a restart (default: $STATE_DIRECTORY, else beside a tunnel's --write).",
     { restart: true },
   ),
   lame_duck_duration: key(

@@ -69,7 +69,7 @@ export const REMEDIES = {
   "cluster partly reached": "give each server of the cluster a remote of its own, with hub: true",
   "duplicate link": "remove one of the two connections",
   "no progress":
-    "check if the network drops all packets; if small ones pass, lower the MTU here or clamp the MSS on the router, unless the link has almost no bandwidth left",
+    "check if the network drops all packets; if small ones pass, check its bandwidth, and lower the MTU or clamp the MSS",
   "leaf node stalled":
     "it may be an MTU black hole: lower the MTU of the leaf node's machine, or clamp the MSS on its router",
   "link too slow": "send less, or give the link more bandwidth; raise link.max_rate if it is set",
