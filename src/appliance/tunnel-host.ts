@@ -49,10 +49,17 @@ export async function prepareHost(
     const { hop, clusterUrls } = gateway.tunnel!;
     const completed = { ...next, listen, advertise, tunnel: { ...next.tunnel!, hop, clusterUrls, hopTls } };
     const serverName = loaded.configuration.serverName ?? hostname();
-    const stateDir = loaded.configuration.stateDir ?? dirname(resolve(path));
+    const stateDir = loaded.configuration.stateDir ?? stateFolderBeside(path);
     const configuration = { ...loaded.configuration, serverName, stateDir, gateway: completed };
     return { ...loaded, configuration };
   };
+}
+
+/** Several tunnels may write into one folder. */
+function stateFolderBeside(path: string): string {
+  const folder = `${resolve(path)}.state`;
+  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  return folder;
 }
 
 /** Returns the address on which a nats-server listens. Go takes IPv6 too for 0.0.0.0, and the first IPv4

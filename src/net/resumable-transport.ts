@@ -41,7 +41,7 @@ export class ResumableTransport implements Transport, Carried {
   readonly #level = new CompressionLevel();
   readonly #reader: ChunkReader;
   readonly #receivesMessages: boolean;
-  #link: Link | null = null;
+  #connection: Link | null = null;
   #asked: Asked | null = null;
   /** Why the last connection was lost, while some of its input is still unread. */
   #lostFor: CloseReason | null = null;
@@ -108,7 +108,7 @@ export class ResumableTransport implements Transport, Carried {
   }
 
   get connection(): Link | null {
-    return this.#link;
+    return this.#connection;
   }
 
   /** Whether bytes are outstanding, and none were acknowledged since a connection was lost. */
@@ -152,7 +152,7 @@ export class ResumableTransport implements Transport, Carried {
   #refused(why: string): void {
     this.#forgetAsked();
     this.#resumable.refused();
-    if (this.#link !== null) this.events.refused(why);
+    if (this.#connection !== null) this.events.refused(why);
     else if (this.#lostFor === null) this.events.paused(why);
   }
 
@@ -173,8 +173,8 @@ export class ResumableTransport implements Transport, Carried {
   }
 
   #attach(link: Link): void {
-    if (this.#link !== null) release(this.#link);
-    this.#link = link;
+    if (this.#connection !== null) release(this.#connection);
+    this.#connection = link;
     link.carried = this;
     link.input = (input) => this.#feed(input);
     this.#lostFor = null;
@@ -200,7 +200,7 @@ export class ResumableTransport implements Transport, Carried {
 
   disconnected(reason: CloseReason): void {
     if (this.#isOver) return;
-    this.#link = null;
+    this.#connection = null;
     // Unless we are ending, delay reporting the loss until all input is read: it may hold the peer's End.
     const hasUnread = this.#resumable.hasUnread || this.#reader.hasUnread;
     this.#lostFor = hasUnread && !this.#isEnding ? reason : null;
@@ -227,8 +227,8 @@ export class ResumableTransport implements Transport, Carried {
     this.#writer.compression.close();
     this.#reader.close();
     this.#forgetAsked();
-    if (reason === "Protocol Violation") this.#link?.write(endFrame(End.Violation), 0, 2);
-    this.#link?.endOutput();
+    if (reason === "Protocol Violation") this.#connection?.write(endFrame(End.Violation), 0, 2);
+    this.#connection?.endOutput();
     this.events.over(reason, why);
   }
 
@@ -246,7 +246,7 @@ export class ResumableTransport implements Transport, Carried {
     // Silence does not count while we are paused: the acknowledgement may be waiting in our socket.
     if (this.#silence.check(isOwed && !this.#resumable.isPaused, this.isDisconnected, now))
       this.events.overdue(this.#silence.isOverdue);
-    if (this.#silence.isBroken(now)) this.#link?.close("Stale Connection");
+    if (this.#silence.isBroken(now)) this.#connection?.close("Stale Connection");
     else if (this.#resumable.owesAcknowledgement && now - this.#acknowledgedAt >= ACKNOWLEDGE_MILLIS) {
       this.#acknowledgedAt = now;
       this.#resumable.acknowledge();
@@ -267,7 +267,7 @@ export class ResumableTransport implements Transport, Carried {
   // ---- input ----
 
   #feed(input: Uint8Array): void {
-    const link = this.#link;
+    const link = this.#connection;
     if (link === null) return; // A late tick closed the connection. The peer will resend this input.
     // Instead of the first frame, the peer sent a line that says why it refuses the login.
     if (this.#isUnanswered && input[0] === MINUS) {
@@ -280,7 +280,7 @@ export class ResumableTransport implements Transport, Carried {
 
   #fed(link: Link | null, ending: Ending | null): void {
     // The session may have closed the connection meanwhile.
-    if (link !== this.#link) return;
+    if (link !== this.#connection) return;
     this.marks.acknowledge(this.#resumable.acknowledged);
     // Only the sender of a gateway's messages needs many contexts. No other peer may use up the pool.
     if (!this.#receivesMessages) this.#writer.compression.contextsMax = this.#reader.peerLimits.contextsMax;
@@ -340,7 +340,7 @@ export class ResumableTransport implements Transport, Carried {
 
   /** Writes frames until the connection takes no more. */
   #pump(): void {
-    const link = this.#link;
+    const link = this.#connection;
     if (link === null) return;
     for (let head = this.#resumable.head(); head !== null; head = this.#resumable.head()) {
       const taken = link.write(head, 0, head.length);
@@ -365,19 +365,19 @@ export class ResumableTransport implements Transport, Carried {
     if (this.#isEnding || this.#isOver) return;
     this.#isEnding = true;
     this.#resumable.end();
-    if (this.#link === null) this.giveUp("");
+    if (this.#connection === null) this.giveUp("");
     else this.#pump();
   }
 
   terminate(): void {
     this.#isEnding = true;
-    if (this.#link === null) this.giveUp("");
-    else this.#link.transport.terminate();
+    if (this.#connection === null) this.giveUp("");
+    else this.#connection.transport.terminate();
   }
 
   pause(): void {
     this.#resumable.isPaused = true;
-    this.#link?.transport.pause?.();
+    this.#connection?.transport.pause?.();
   }
 
   resume(): void {
@@ -385,9 +385,9 @@ export class ResumableTransport implements Transport, Carried {
     this.#reader.passOn();
     if (this.#reader.hasUnread) return;
     // If called during the delivery of a chunk, nothing is unread, and the delivering loop continues.
-    if (this.#resumable.hasUnread) this.#fed(this.#link, this.#resumable.readOn(this.#deliver));
+    if (this.#resumable.hasUnread) this.#fed(this.#connection, this.#resumable.readOn(this.#deliver));
     if (this.#resumable.isPaused) return;
-    this.#link?.transport.resume?.();
+    this.#connection?.transport.resume?.();
     if (this.#lostFor !== null) this.disconnected(this.#lostFor);
   }
 }

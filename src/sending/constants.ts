@@ -1,4 +1,4 @@
-// All figures that decide when a message is sent, in the order of the steps in README.md.
+// The figures that decide when a message is sent, in the order of the steps in README.md.
 
 import type { Millis } from "../lib/clock.ts";
 
@@ -11,7 +11,7 @@ export const LARGE_OUTPUT_BYTES = 256 * 1024;
  *  in each turn, so that neither kind starves the other. */
 export const OUTPUT_MILLIS: Millis = 2;
 /** A flush of more pending bytes than this counts as slow, so the output budget may postpone it. The first
- *  limit is for output that is compressed, the second for all other output. */
+ *  limit is for compressed output and resumable links, the second for all other output. */
 export const QUICK_COMPRESSED_BYTES = 256;
 export const QUICK_BYTES = 512 * 1024;
 /** If more connections than this have output in a turn, even small flushes are charged to the output budget,
@@ -52,59 +52,60 @@ export const UNSENT_BYTES_MAX = 4 * 1024 * 1024;
 export const RATE_HEADROOM = 1.5;
 /** A connection's recent rate is an average over about this time. */
 export const RATE_AVERAGE_MILLIS: Millis = 1_000;
-/** Older demands of other tunnels only say how many connections there are. */
+/** After this time, the connections of other tunnels still count for the equal share, but lend nothing. */
 export const DEMAND_FRESH_MILLIS: Millis = 3_000;
 
 // ---- 4. Which waiting message goes next (egress.ts, flow-queue.ts) ----
 
-/** Messages that wait longer than this move to the queue. A link that keeps up never uses the queue, however
- *  busy it is, and so does not pay its cost. */
+/** Messages that wait longer than this move to the queue. So a link that keeps up seldom pays its cost. */
 export const UNSORTED_MILLIS = 20;
 /** A larger message moves to the queue at once if it can cross in parts. Once begun, it would hold the
  *  link. */
 export const UNSORTED_MESSAGE_BYTES = 64 * 1024;
 /** Bytes that a flow, or an account of weight 1, may send in one round. */
 export const QUANTUM_BYTES = 4 * 1024;
-/** The queue gives out as many bytes at once as the link sends in this time, so an urgent message waits at
- *  most this long behind them. With less, a fast link would make a system call for every few messages. */
+/** The queue gives out as many bytes at once as the link sends in this time, within these bounds. An urgent
+ *  message waits behind them. With less, a fast link would make a system call for every few messages. */
 export const DEQUEUE_MILLIS: Millis = 5;
 export const DEQUEUE_BYTES_MIN = 4 * 1024;
 export const DEQUEUE_BYTES_MAX = 32 * 1024;
-/** A larger message crosses in parts, if the peer takes parts. */
+/** A larger message in the queue crosses in parts, if the peer takes parts. */
 export const WHOLE_BYTES_MAX = 32 * 1024;
 /** An account begins a further large message only while its begun ones take at most this part of what the
  *  peer holds. */
 export const ACCOUNT_PART = 1 / 4;
-/** Maximum number of flows, and of subjects whose order is tracked. Further messages share one flow. */
+/** For each account and lane: the most flows, and subjects whose order is tracked. Further messages share one
+ *  flow. */
 export const FLOWS_MAX = 1_024;
 export const SUBJECTS_MAX = 4_096;
-/** The most that a forged header can make an account wait for, beyond doubling its own backlog: a tenth of a
- *  second at 20 Mbit/s. See claim() in backlog.ts. */
+/** An account waits behind an unproven call in its name only if at most this much, and its own backlog, is
+ *  ahead: a tenth of a second at 20 Mbit/s. See claim() in backlog.ts. */
 export const CLAIMED_BYTES_MAX = 256 * 1024;
 
 // ---- 5. When the sender is paused, or a message dropped (backlog-bound.ts, link-limit.ts) ----
 
 /** A link may hold this multiple of what is still free of `max_backlog`. So one link gets four fifths of it,
- *  and several that drain get equal parts. Source: Choudhury and Hahne, "Dynamic
+ *  and several full ones get equal parts. Source: Choudhury and Hahne, "Dynamic
  *  queue length thresholds for shared-memory packet switches", 1998. */
 export const FREE_MULTIPLE = 4;
 /** A link may always hold this much, so that an ordinary burst passes while other links are full. */
 export const LINK_BYTES_MIN = 256 * 1024;
-/** Messages are dropped only when the backlog exceeds the limit by this fraction. Between the limit and that
- *  point, queue groups choose other members and sources are paused. */
+/** A router begins to drop this far above the limit, and ends at the limit. Below it, queue groups choose
+ *  other members and sources are paused. */
 export const SURPLUS = 0.25;
-/** An account whose backlog is below this fraction of the limit may keep sending while the link is over the
- *  limit. */
+/** In a router, an account whose backlog is below this fraction of the limit may keep sending while the link
+ *  is over the limit. */
 export const SMALL_PART = 1 / 16;
 /** Many small backlogs can add up. When the total exceeds this multiple of the limit, an account may keep
  *  sending only if its backlog is also below SMALL_BYTES. */
 export const CROWDED = 1.5;
 export const SMALL_BYTES = 64 * 1024;
-/** A tunnel pauses the opposite socket while more bytes than this are pending outside the queue. Messages
- *  then wait at their sender, which can still prioritize them. */
+/** While more bytes than this wait outside the queue of its dialed socket, a tunnel does not read the
+ *  accepted one, except in a failover. Messages then wait at their sender, which can still prioritize
+ *  them. */
 export const UNSORTED_BYTES_MAX = 4 * 1024 * 1024;
-/** When one socket of a tunnel has closed, the other has this time to send its pending output. Towards our
- *  cluster that is little, and waiting longer is useless: the peer's PINGs are no longer answered. Towards
- *  the WAN it is as long as a nats-server flushes a gateway when it stops. Its clients go on at another
- *  server, so a longer backlog would arrive far behind their newer messages. */
+/** When one socket of a tunnel's connection has closed, the other has this time to send its output. Inbound,
+ *  only a few MiB can wait for our server. Outbound, it is as long as a stopping nats-server flushes a
+ *  gateway: its clients go on at another server, so a longer backlog would arrive far behind their newer
+ *  messages. */
 export const DRAIN_MILLIS = { inbound: 60_000, outbound: 2_000 } as const;

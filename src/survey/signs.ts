@@ -13,7 +13,8 @@ const LATE_MILLIS = 500;
 /** No round trip on earth takes this long, not even by satellite. */
 const RTT_MILLIS_MAX = 1_500;
 
-const POLLS_MIN = 6;
+/** Fewer polls do not tell a full link from a hiccup. */
+export const POLLS_MIN = 6;
 
 /** `rate`, `reverseRate`: the bytes a second on this link, and in the other direction. */
 export function stateOf(
@@ -76,6 +77,10 @@ function holdsResponses({ gateways, system, pollCount }: Watch, { from, to, dial
   return dialers.entries().some(([id, busyAt]) => busyAt === pollCount - 1 && answeredAt(id) < busyAt - 1);
 }
 
+export function isLate(watch: Watch, link: WatchedLink): boolean {
+  return lateMillis(watch, link) >= LATE_MILLIS;
+}
+
 /** By how much the far region has answered later than our own and a round trip: the median of the polls. */
 function lateMillis({ gateways, system }: Watch, { from, to, rttMillisMin }: WatchedLink): number {
   const home = system.home.region;
@@ -88,7 +93,7 @@ function lateMillis({ gateways, system }: Watch, { from, to, rttMillisMin }: Wat
   return medianOf(extras) - Math.min(rttMillisMin, LATE_MILLIS);
 }
 
-/** Returns 0 for too few polls to tell a full link from a hiccup. */
+/** Returns 0 for too few polls. */
 function medianOf(values: readonly number[]): number {
   return values.length < POLLS_MIN ? 0 : values.toSorted((a, b) => a - b)[(values.length - 1) >> 1]!;
 }

@@ -8,7 +8,7 @@ import { type Amount, plus, sumOf, total, weightOf } from "./amount.ts";
 import { bytesOf, type Part, partsOf } from "./attribution.ts";
 import type { WatchedLink } from "./gateway-counters.ts";
 import type { Survey, SurveyCause, SurveyLink, SurveyTraffic } from "./shape.ts";
-import { commonSigns, listOf, stateOf } from "./signs.ts";
+import { commonSigns, isLate, listOf, POLLS_MIN, stateOf } from "./signs.ts";
 import { linkName } from "./tables.ts";
 import { verdictOf } from "./verdict.ts";
 import { Watch } from "./watch.ts";
@@ -60,7 +60,8 @@ export async function runSurvey(
     unseen: parts.length === 0 ? [] : [...missingServers(watch), ...missingDetails(watch, parts)],
     own_bytes: weightOf(total(gateways.links.map(({ from, to }) => own(from, to)))),
   };
-  return { ...found, verdict: verdictOf(found, blindSpotOf(watch, rates.size)) };
+  const hasTunnels = rates.size > 0 && gateways.links.every(({ hasTunnel }) => hasTunnel);
+  return { ...found, verdict: verdictOf(found, blindSpotOf(watch, rates.size), hasTunnels) };
 }
 
 function trafficOf(parts: readonly Part[], pricePerGb: number): SurveyTraffic {
@@ -124,7 +125,8 @@ function causesOf(parts: readonly Part[], pricePerGb: number): SurveyCause[] {
 }
 
 /** Why a link may be full although it shows no sign; "" if there is no such doubt. */
-function blindSpotOf({ system, gateways, failure, pollCount }: Watch, linkCount: number): string {
+function blindSpotOf(watch: Watch, linkCount: number): string {
+  const { system, gateways, failure, pollCount } = watch;
   if (system.isRefused)
     return "This login is not of the system account, which alone may see gateways. Give one with --context, --creds or --user.";
   if (gateways.servers.length === 0) return `${failure || `${system.home.name} has not answered`}.`;
@@ -136,8 +138,11 @@ function blindSpotOf({ system, gateways, failure, pollCount }: Watch, linkCount:
     gateways.silentCount(region) === 0 &&
     gateways.serversOf(region).every(({ poll }) => poll === pollCount - 1);
   const silent = gateways.regions.filter((region) => !isHeard(region));
-  if (silent.length === 0 && linkCount > 0) return "";
-  return `Too few responses came from ${listOf(silent)}. A link may be full, or a server down; run the survey there.`;
+  if (silent.length > 0 || linkCount === 0)
+    return `Too few responses came from ${listOf(silent)}. A link may be full, or a server down; run the survey there.`;
+  if (pollCount < POLLS_MIN) return "It was too short to rule out a full link; raise --seconds.";
+  const late = gateways.links.filter((link) => isLate(watch, link)).map(linkName);
+  return late.length === 0 ? "" : `Responses are late on ${listOf(late)}. A thin link may be full.`;
 }
 
 function missingServers({ gateways, pollCount, failure, seconds }: Watch): string[] {

@@ -26,8 +26,9 @@ const BEST_SAVED_SHARE = 0.85;
 
 type Findings = Omit<Survey, "verdict">;
 
-/** `blindSpot`: a sentence on why the survey cannot rule out a full link; "" if it can. */
-export function verdictOf(found: Findings, blindSpot: string): SurveyVerdict {
+/** `blindSpot`: a sentence on why the survey cannot rule out a full link; "" if it can. `hasTunnels`: every
+ *  link has some. */
+export function verdictOf(found: Findings, blindSpot: string, hasTunnels: boolean): SurveyVerdict {
   const loads = loadsOf(found);
   const cores = sumOf(loads, coresFor);
   const tunnels = { count: loads.length, memory_bytes: loads.length * TUNNEL.memoryBytes, cores };
@@ -40,6 +41,12 @@ export function verdictOf(found: Findings, blindSpot: string): SurveyVerdict {
   const { links, totals } = found;
   if (links.length === 0 && blindSpot === "")
     return verdict("not needed", "You do not need Isthmus.", "This is a single cluster, without gateways.");
+  if (hasTunnels)
+    return verdict(
+      "unclear",
+      "Tunnels run already.",
+      "The servers count bytes before compression: see isthmus status.",
+    );
   const needs = needsText(tunnels, Math.max(0, ...loads));
   const saving = savingText(found);
   const [full, unstable] = ["full", "unstable"].map((state) => links.filter((link) => link.state === state));

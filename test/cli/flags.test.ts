@@ -75,7 +75,7 @@ describe("mistakes", () => {
     ["-D=maybe", '-D must be true or false, not "maybe"'],
     ["-t", "-t requires a configuration file; write -c <file>"],
     ["-c=", "-c requires a value; write -c <file>"],
-    ["serve", 'unknown command "serve"; see --help'],
+    ["launch", 'unknown command "launch"; see --help'],
     ["relaod", 'unknown command "relaod"; did you mean reload?'],
     ["-D tap", 'unexpected argument "tap"; see --help'],
     ["-", "invalid flag -; see --help"],

@@ -61,11 +61,11 @@ try {
 }
 process.exit(0);
 
-async function take(name: string, tab: string, height: number, colorScheme: "light" | "dark" = "light") {
+async function take(name: string, tab: string, height: number) {
   if (WANTED.length > 0 && !WANTED.includes(name)) return;
   const url = `${world.member("frankfurt/1").monitorUrl}/ui/#/${tab}`;
   const viewport = { width: 1_200, height };
-  const { page } = await openPage(browser, url, { viewport, colorScheme, reducedMotion: "reduce" });
+  const { page } = await openPage(browser, url, { viewport, reducedMotion: "reduce" });
   await page.locator(".chart canvas, .event, .share").first().waitFor();
   await page.waitForLoadState("networkidle");
   const { length } = await page.screenshot({ path: join(IMAGES, `${name}.png`) });

@@ -2,6 +2,7 @@
 
 import { DEFAULT_BUDGET } from "../../src/border/budgets/region-budget.ts";
 import { LARGE_BLOCK_BYTES, SNAPSHOT_SLICE_BYTES } from "../../src/lib/limits.ts";
+import { WINDOW_MILLIS_MAX } from "../../src/sending/constants.ts";
 import type { CoreOptions } from "../../src/server/options.ts";
 import type { GatewayOptions } from "../../src/sessions/gateway-common/options.ts";
 import type { ResumableOptions } from "../../src/wan/resumable/options.ts";
@@ -63,14 +64,16 @@ export class SimulatedAppliance extends SimulatedServer {
     }
   }
 
-  /** Checks that output waits no longer than one turn of the event loop while its socket is writable. */
+  /** Checks that output waits no longer than one turn of the event loop while its socket is writable. Towards
+   *  another region it may also wait for a batch window, which ends with a turn. */
   #checkFlushed(): void {
     const now = this.world.clock.now();
     for (const socket of this.process.sockets) {
       const session = socket?.data?.session;
       if (!socket?.isWritable || !session || session.egress.pendingBytes === 0) continue;
       socket.unsentSince = Math.min(socket.unsentSince, now);
-      if (now - socket.unsentSince > READS_MILLIS)
+      const windowMillis = session.isLongDistance ? WINDOW_MILLIS_MAX + READS_MILLIS : 0;
+      if (now - socket.unsentSince > READS_MILLIS + windowMillis)
         this.world.fail(`${session.egress.pendingBytes} bytes for ${session.name} are not flushed`);
     }
   }

@@ -27,7 +27,6 @@ export interface Carried {
   disconnected(reason: CloseReason): void;
 }
 
-/** The state that belongs to a Bun socket. */
 export class Link extends LinkInput {
   /** Shared by all links of a driver; null: slow output never waits. */
   outputBudget: OutputBudget | null = null;

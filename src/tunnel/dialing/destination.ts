@@ -216,7 +216,7 @@ export class Destination extends ResumableRemote<never> {
     else this.paused(session, this.#linkWords, why, now);
   }
 
-  /** They flow again. `movedFor`: why the connection has moved; null if it has kept its peer. */
+  /** They pass again. `movedFor`: why the connection has moved; null if it has kept its peer. */
   continued(session: DialedSession, movedFor: string | null, troubledSince: Millis, now: Millis): void {
     if (movedFor === null) return this.resumed(session, this.#linkWords, now, troubledSince);
     const seconds = ((now - troubledSince) / 1_000).toFixed(1);

@@ -16,7 +16,7 @@ import { SentMessages } from "./sent-messages.ts";
 import { FAILOVER, type FailoverEvent, type FailoverState } from "./states.ts";
 
 /** Messages wait in all other states. */
-const FLOWING: ReadonlySet<FailoverState> = new Set(["Connected", "Leaving"]);
+const PASSING: ReadonlySet<FailoverState> = new Set(["Connected", "Leaving"]);
 const FAILING: ReadonlySet<FailoverState> = new Set(["Stalled", "Doubted", "Broken"]);
 const NOT_SEARCHING: ReadonlySet<FailoverState> = new Set(["Connected", "Joining", "Settling"]);
 
@@ -27,7 +27,7 @@ const SETTLING_MILLIS: Millis = 50;
 /** A nats-server closes a silent gateway connection after at least this time, by default. */
 const STALE_MILLIS: Millis = 30_000;
 
-/** The interval of heartbeats while messages flow, and otherwise. */
+/** The interval of heartbeats while messages pass, and otherwise. */
 const HEARTBEAT_MILLIS = { busy: 1_000, idle: 5_000 } as const;
 
 /** More moves than this in FLAP_MILLIS close the connection. */
@@ -61,7 +61,7 @@ interface FailingConnection {
 
 export class TunnelFailover implements SocketFailover {
   state: FailoverState = "Connected";
-  /** Since when messages wait for a peer; NEVER while they flow. */
+  /** Since when messages wait for a peer; NEVER while they pass. */
   heldSince: Millis = NEVER;
   /** While they wait: when the fault began, which is before it was noticed. */
   troubledSince: Millis = NEVER;
@@ -130,7 +130,7 @@ export class TunnelFailover implements SocketFailover {
       this.#failed ??= { server: session.serverName || session.serverId, suspect };
     }
     if (state !== "Settling") this.#enteredAt = now;
-    this.#hold(!FLOWING.has(state), before, now);
+    this.#hold(!PASSING.has(state), before, now);
     if (NOT_SEARCHING.has(state)) this.stop();
     else this.#search ??= new Search(this.connection.destination, session, this, now);
     if (state === "Draining") session.egress.text(noticeLine("release"));
@@ -298,7 +298,7 @@ export class TunnelFailover implements SocketFailover {
 
   get #lateAt(): Millis {
     const { state } = this;
-    if (FLOWING.has(state)) return NEVER;
+    if (PASSING.has(state)) return NEVER;
     if (state === "Gone") return this.#goneAt + STEP_MILLIS;
     if (state === "Settling") return this.#enteredAt + SETTLING_MILLIS;
     if (state === "Draining" || state === "Joining") return this.#enteredAt + STEP_MILLIS;
@@ -308,13 +308,13 @@ export class TunnelFailover implements SocketFailover {
 
   /** A resumable link reports silence by itself, from its acknowledgements. */
   get #silentAt(): Millis {
-    const isJudged = FLOWING.has(this.state) && this.session.resumable === null;
+    const isJudged = PASSING.has(this.state) && this.session.resumable === null;
     return isJudged ? this.session.silentSince + DOUBT_MILLIS : NEVER;
   }
 
   get #nextHeartbeatAt(): Millis {
     const { session } = this;
-    if (!FLOWING.has(this.state) || !session.confirmed || !this.connection.ready) return NEVER;
+    if (!PASSING.has(this.state) || !session.confirmed || !this.connection.ready) return NEVER;
     const isBusy = session.sentMessages !== this.#heartbeatMessages;
     return this.#heartbeatAt + HEARTBEAT_MILLIS[isBusy ? "busy" : "idle"];
   }

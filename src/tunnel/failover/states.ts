@@ -4,7 +4,7 @@
 import type { Notice } from "../lines/greeting.ts";
 
 /**
- * Connected: messages flow.
+ * Connected: messages pass.
  * Leaving: they still do, but the far server is in lame duck mode.
  * Stalled: the far tunnel gets no answer from its server.
  * Doubted: the peer has been silent for seconds.

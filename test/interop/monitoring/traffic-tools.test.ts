@@ -117,17 +117,17 @@ describeWith("the traffic of tunnels", ["isthmus", "2.15"], () => {
   });
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 
-  test("adds up over several --url", async () => {
+  test("counts each message once, also with several --url", async () => {
     const urls = cluster.tunnels("east").flatMap(({ monitorUrl }) => ["--url", monitorUrl]);
     const { out } = await isthmus("traffic", "--account", "APP", ...urls);
-    expect(out).toMatch(/^Traffic of .* at gw-1\.east, gw-2\.east\n/);
-    expect(out).toMatch(new RegExp(`^to west +APP +orders\\.eu +sent +${ORDERS} `, "m"));
+    expect(out).toMatch(/^Traffic of .* at 3 tunnels\n/);
+    expect(out).toMatch(new RegExp(`^east → west +APP +orders\\.eu +sent +${ORDERS} `, "m"));
   });
 
   test("shows a typo in accounts before the reload; the system account has no rules", async () => {
     const { text, trial } = await planned(busy, { accounts: { AP: {} } });
     expect(text).toMatch(/They would stop .*\n.*\n +to west +APP +orders\.eu +600 .*\[west\]\.accounts\n/);
-    expect((await commandAt(busy, "traffic", "--account", "SYS")).out).toMatch(/^to west +SYS /m);
+    expect((await commandAt(busy, "traffic", "--account", "SYS")).out).toMatch(/^east → west +SYS /m);
     expect(new Set(trial.stopped.map(({ account }) => account))).toEqual(new Set(["APP"]));
   });
 });

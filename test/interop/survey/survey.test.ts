@@ -37,7 +37,7 @@ describe.concurrent("isthmus survey", () => {
 
   test("says that a quiet link does not need Isthmus, and leaves out its own traffic", async () => {
     await using cluster = await up({ regions: ["east", "west", "north"] });
-    const found = await survey(cluster.servers("east")[0]!, SECONDS);
+    const found = await survey(cluster.servers("east")[0]!, 2 * SECONDS);
     expect(found.verdict.title).toBe("You do not need Isthmus.");
     expect(found.links.map(({ state }) => state)).toEqual(Array(6).fill("ok"));
     const isResponse = ({ args }: { args: readonly string[] }) => args[1]!.includes("_INBOX.");
@@ -50,7 +50,8 @@ describe.concurrent("isthmus survey", () => {
     // What remains is the statistics that the servers send each other.
     const others = sum(crossed(cluster, "SYS").map(({ size }) => size + 50)) - own;
     const toEast = sum(["west", "north"].map((from) => linkOf(found, from, "east").bytes_per_second));
-    expect(toEast * SECONDS).toBeLessThan(others);
+    expect(toEast * 2 * SECONDS).toBeLessThan(others);
+    expect((await survey(cluster.servers("east")[0]!, 1)).verdict.reasons.join()).toContain("too short");
   });
 
   test("asks for a sample if the cost is high, and says no if that does not compress", async () => {
@@ -58,7 +59,7 @@ describe.concurrent("isthmus survey", () => {
     using _ = await events(cluster, "APP", 200, "noise", 2_000);
     const [east] = cluster.servers("east");
     const [blind, sampled] = await Promise.all(
-      [[], ["APP"]].map((each) => survey(east!, SECONDS, each, "--price", "1")),
+      [[], ["APP"]].map((each) => survey(east!, 2 * SECONDS, each, "--price", "1")),
     );
     const link = linkOf(blind!, "west", "east");
     expectNear(link.bytes_per_second / link.messages_per_second, bytesPerMessage(cluster), 0.05);

@@ -3,7 +3,6 @@
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { rmSync } from "node:fs";
-import { join } from "node:path";
 import type { NatsConnection } from "@nats-io/transport-node";
 import type { Estatez } from "../../../src/monitoring-api/shapes/estatez.ts";
 import type { Trafficz } from "../../../src/monitoring-api/shapes/trafficz.ts";
@@ -140,8 +139,12 @@ describeUnless(whyNoTunnels(), "the estate", () => {
     frozen.process.signal("SIGSTOP");
     for (let i = 0; i < 100; i++) sender.publish("lost", "x");
     const lost = ({ totals }: Estatez): number => totals.lost_messages!;
-    const during = await untilEstate(hosts.east2.tunnel, "losses", (estate) => lost(estate) >= 100);
-    expect(statesOf(during)).toContain(`${far} missing`);
+    const isMissing = (estate: Estatez): boolean => statesOf(estate).includes(`${far} missing`);
+    const during = await untilEstate(
+      hosts.east2.tunnel,
+      "losses",
+      (now) => lost(now) >= 100 && isMissing(now),
+    );
     expect(during.problems).toContainEqual(expect.objectContaining({ kind: "server silent", about: far }));
     await frozen.kill();
     await frozen.start();
@@ -156,7 +159,7 @@ describeUnless(whyNoTunnels(), "the estate", () => {
       const east1 = estate.regions.flatMap(({ servers }) => servers).find(({ name }) => name === "east-1")!;
       expect(east1.totals.wire_bytes).toBeGreaterThan(10_000_000);
     }
-    rmSync(join(hosts.east1.written, "../isthmus-state.json"));
+    rmSync(`${hosts.east1.written}.state`, { recursive: true });
     await hosts.east1.tunnel.start();
     const after = await untilEstate(hosts.east1.tunnel, "all answer", (estate) => statesOf(estate) === WHOLE);
     expect(lost(after)).toBeGreaterThanOrEqual(lost(during));

@@ -33,6 +33,8 @@ const GROWTH_MAX: Holding = {
 const FORGET_MILLIS = 4_500;
 /** A closed connection may linger. */
 const RETURN_MILLIS = 15_000;
+/** A tunnel that has asked another one through a relay keeps that socket for 90 s. */
+const TUNNEL_RETURN_MILLIS = 105_000;
 const REST_MILLIS = 90_000;
 
 /** The command that runs an executable of Isthmus with probe.ts, and with the variable of the image. */
@@ -49,7 +51,8 @@ export class Holdings {
 
   /** The first call finds out where the servers are. Returns a sentence for all that has not returned. */
   async check(): Promise<string[]> {
-    for (const end = performance.now() + RETURN_MILLIS; ; ) {
+    const millis = this.topology.connectionsAt === undefined ? RETURN_MILLIS : TUNNEL_RETURN_MILLIS;
+    for (const end = performance.now() + millis; ; ) {
       const grown = (await this.#atRest()).flatMap(([role, now]) => {
         const first = this.byRole[role]?.[0] ?? now;
         this.byRole[role] = [first, now];
