@@ -9,7 +9,7 @@ import { whyNoCertificates } from "../../lab/certificates.ts";
 import { describeUnless, whyNoLinux } from "../../lab/skip.ts";
 import { REPO_ROOT, whyMissing } from "../../lab/tools/nats-server.ts";
 
-const TIMEOUT_MILLIS = 300_000;
+const TIMEOUT_MILLIS = 180_000;
 const whyNot = whyMissing("2.15") ?? whyNoCertificates() ?? whyNoLinux();
 
 describeUnless(whyNot, "the soak", () => {

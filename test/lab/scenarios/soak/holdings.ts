@@ -8,7 +8,8 @@ import { until } from "../../wait.ts";
 import type { Setup } from "./setup.ts";
 
 export interface Holding {
-  /** Without the two sockets of each connection that passes a tunnel: faults move these between tunnels. */
+  /** Without the two sockets of each connection that passes a tunnel: faults move these between tunnels. Also
+   *  without those on which tunnels ask each other, which come and go: at most two for each other tunnel. */
   readonly descriptors: number;
   /** Without those that a tunnel needs: JetStream's interest changes with its leaders. */
   readonly rows: number;
@@ -16,6 +17,11 @@ export interface Holding {
   /** After a full garbage collection. Without WebAssembly memory, which only counts as resident. */
   readonly heapBytes: number;
   readonly residentBytes: number;
+}
+
+/** Of /-/state. */
+interface State extends Record<"connections" | "inbound_gateways" | "outbound_gateways", number> {
+  readonly interest: { readonly rows: number };
 }
 
 const MIB = 2 ** 20;
@@ -33,8 +39,6 @@ const GROWTH_MAX: Holding = {
 const FORGET_MILLIS = 4_500;
 /** A closed connection may linger. */
 const RETURN_MILLIS = 15_000;
-/** A tunnel that has asked another one through a relay keeps that socket for 90 s. */
-const TUNNEL_RETURN_MILLIS = 105_000;
 const REST_MILLIS = 90_000;
 
 /** The command that runs an executable of Isthmus with probe.ts, and with the variable of the image. */
@@ -51,8 +55,7 @@ export class Holdings {
 
   /** The first call finds out where the servers are. Returns a sentence for all that has not returned. */
   async check(): Promise<string[]> {
-    const millis = this.topology.connectionsAt === undefined ? RETURN_MILLIS : TUNNEL_RETURN_MILLIS;
-    for (const end = performance.now() + millis; ; ) {
+    for (const end = performance.now() + RETURN_MILLIS; ; ) {
       const grown = (await this.#atRest()).flatMap(([role, now]) => {
         const first = this.byRole[role]?.[0] ?? now;
         this.byRole[role] = [first, now];
@@ -108,11 +111,13 @@ async function holdingOf(server: Member, topology: Setup): Promise<Holding> {
     unix: server.config["admin"] as string,
     keepalive: false,
   });
-  const { interest } = (await answer.json()) as { interest: { rows: number } };
+  const state = (await answer.json()) as State;
+  const others = state.connections - 2 * (state.inbound_gateways + state.outbound_gateways);
+  const asking = topology.connectionsAt ? Math.min(others, 2 * (topology.isthmuses.length - 1)) : 0;
   return {
     ...probed,
-    descriptors,
-    rows: Math.max(0, interest.rows - ((await topology.rowsNeededBy?.(server)) ?? 0)),
+    descriptors: descriptors - asking,
+    rows: Math.max(0, state.interest.rows - ((await topology.rowsNeededBy?.(server)) ?? 0)),
     residentBytes: memoryOf(server.process.pid).resident,
   };
 }
