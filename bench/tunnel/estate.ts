@@ -1,6 +1,7 @@
-// `isthmus status` in a large estate: 10 regions of 9 nats-servers, each with its tunnel.
+// `isthmus status` in a large estate: 10 regions of 9 nats-servers. Two of each region have a tunnel.
 
 import { untilEstate } from "../../test/lab/monitoring/commands.ts";
+import { startLargeEstate } from "../../test/lab/topology/large-estate.ts";
 import { SuperCluster } from "../../test/lab/topology/super-cluster.ts";
 import type { SuiteOptions } from "../lib/report.ts";
 import { isthmus } from "../lib/systems.ts";
@@ -14,7 +15,7 @@ const LINES_MAX = 23;
 
 export const ESTATE_CASE: Case = {
   name: "estate",
-  says: "Status of 10 regions of 9 servers, on the loopback",
+  says: "Status of 10 regions of 9 servers and 2 tunnels, on the loopback",
   measure,
 };
 
@@ -22,9 +23,9 @@ async function measure({ isthmus: [path], env }: SuiteOptions): Promise<Outcome>
   const { command } = isthmus(path, env);
   const layout = { regions: REGIONS, servers: SERVERS, tunnels: "beside", isSecure: true } as const;
   await using cluster = new SuperCluster({ ...layout, tunnelCommand: command });
-  for (const host of cluster.hosts()) await host.enable();
-  await cluster.linked(120_000);
-  const [first, second] = cluster.tunnels();
+  const withTunnel = REGIONS.flatMap((region) => [`${region}-1`, `${region}-2`]);
+  await startLargeEstate(cluster, withTunnel);
+  const [first, second] = cluster.hosts().map(({ tunnel }) => tunnel);
   await untilEstate(first!, "no problem", ({ problems }) => problems.length === 0);
   const failures: string[] = [];
   const timed = async (name: string, words: string[]): Promise<Row[]> => {
@@ -32,7 +33,7 @@ async function measure({ isthmus: [path], env }: SuiteOptions): Promise<Outcome>
     const child = Bun.spawn([...command, ...words, "--admin", second!.config["admin"] as string]);
     const text = await new Response(child.stdout).text();
     const [seconds, lines] = [(performance.now() - begun) / 1_000, text.trimEnd().split("\n").length];
-    if ((await child.exited) !== 0 || !/ 90 (servers|tunnels)/.test(text)) failures.push(text);
+    if ((await child.exited) !== 0 || !/ (90 servers|20 tunnels)/.test(text)) failures.push(text);
     const row = (what: string, figure: number, max: number): Row => {
       return {
         name: what,

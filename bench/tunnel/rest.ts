@@ -19,7 +19,7 @@ const MEASURED_MILLIS = 120_000;
 const PERCENT_MAX = 0.5;
 const MIB_MAX = 70;
 
-export const REST_CASE: Case = { name: "rest", says: "At rest, beside single servers", measure };
+export const REST_CASE: Case = { name: "at rest", says: "At rest, beside single servers", measure };
 
 async function measure({ isthmus: [path], env, seconds }: SuiteOptions): Promise<Outcome> {
   await using stack = new AsyncDisposableStack();

@@ -9,6 +9,7 @@ import type { Member } from "../../test/lab/member.ts";
 import { type Contents, linkOf, listen, Steady, savedPercent, survey, urlOf } from "../../test/lab/survey.ts";
 import { SuperCluster } from "../../test/lab/topology/super-cluster.ts";
 import { sum } from "../../test/lab/traffic/delivery.ts";
+import { until } from "../../test/lab/wait.ts";
 import type { SuiteOptions } from "../lib/report.ts";
 import type { Case, Outcome, Row } from "./case.ts";
 import { placedOn, receivedBytes, requirePacketNetwork, startJetStream, startRegions } from "./regions.ts";
@@ -63,8 +64,10 @@ async function measure(load: Load, options: SuiteOptions): Promise<Outcome> {
   const [east, west] = [await cluster.client("east"), await cluster.client("west")];
   if (load.isMirrored) {
     const { streams } = await jetstreamManager(west);
-    await streams.add({ name: "ORDERS", subjects: ["orders.>"], placement: placedOn("west").placement });
-    await streams.add({ name: "COPY", mirror: { name: "ORDERS" }, placement: placedOn("east").placement });
+    const orders = { name: "ORDERS", subjects: ["orders.>"], ...placedOn("west") };
+    const copy = { name: "COPY", mirror: { name: "ORDERS" }, ...placedOn("east") };
+    for (const stream of [orders, copy])
+      await until(`${stream.name} exists`, () => streams.add(stream), 60_000);
   } else await listen(east, "orders.>");
   const traffic = () => new Steady(west, "orders.eu.created", load.perSecond, load.contents, load.size);
   const first = stack.use(traffic());
@@ -91,9 +94,10 @@ async function measure(load: Load, options: SuiteOptions): Promise<Outcome> {
   first[Symbol.dispose]();
   const link = linkOf(found, "west", "east");
   const { kind } = found.verdict;
+  // The survey leaves out its own traffic, nearly all of which is responses on this link.
   const rows = [
-    errorRow("bytes ÷ TCP's, with TLS", link.bytes_per_second, tcp / span),
-    errorRow("bytes with packets ÷ IP's", link.packet_bytes_per_second, ip / span),
+    errorRow("bytes ÷ TCP's, with TLS", link.bytes_per_second, (tcp - found.own_bytes) / span),
+    errorRow("bytes with packets ÷ IP's", link.packet_bytes_per_second, (ip - found.own_bytes) / span),
     {
       name: "verdict",
       nats: kind,

@@ -1,7 +1,6 @@
 // The dashboard of a tunnel in a real browser, with 10 regions of 9 real nats-servers.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
-import type { JsonObject } from "../lab/member.ts";
 import { guardProcesses } from "../lab/process.ts";
 import {
   describeInBrowser,
@@ -11,6 +10,7 @@ import {
   tooWide,
   untilShown,
 } from "../lab/tools/browser.ts";
+import { startLargeEstate } from "../lab/topology/large-estate.ts";
 import { describeWith } from "../lab/topology/sides.ts";
 import { SuperCluster } from "../lab/topology/super-cluster.ts";
 import { until } from "../lab/wait.ts";
@@ -24,27 +24,11 @@ const WITH_TUNNEL = ["region0-1", "region0-2", "region4-5", "region9-9"];
 /** A tunnel gives the same estate again for this long. */
 const CACHE_MILLIS = 2_000;
 
-/** With pools of routes, and statistics from each server to each other, 90 servers overload two cores. */
-async function start(cluster: SuperCluster): Promise<void> {
-  const hosts = cluster.hosts();
-  const tunneled = hosts.filter(({ server }) => WITH_TUNNEL.includes(server.name));
-  for (const host of hosts) {
-    await host.server.edit(({ system_account, ...config }) => ({
-      ...config,
-      ...(tunneled.includes(host) ? { system_account: system_account! } : { no_system_account: true }),
-      cluster: { ...(config["cluster"] as JsonObject), pool_size: -1 },
-    }));
-  }
-  await Promise.all(tunneled.map((host) => host.enable()));
-  await cluster.world.startAll(cluster.servers().filter(({ running }) => !running));
-  await cluster.linked(120_000);
-}
-
 describeInBrowser("the dashboard", () => {
   describeWith("of a tunnel", ["isthmus", "2.15"], () => {
     test("shows 10 regions of 9 servers on one screen in 2 s, also with a problem", async () => {
       await using cluster = new SuperCluster({ regions: REGIONS, servers: 9, tunnels: "beside" });
-      await start(cluster);
+      await startLargeEstate(cluster, WITH_TUNNEL);
       await using browser = await launchBrowser();
       const { page, complaints } = await openPage(browser, `${cluster.tunnels()[0]!.monitorUrl}/ui/`);
       const icons = page.locator(".server-icons a");
