@@ -1,8 +1,8 @@
 // What can happen to the packets between a site and the rest of a WAN, in both directions. Each function
 // begins a fault and returns its repair.
 
-import { LOOPBACK_PORT } from "../../../src/tunnel/common/loopback.ts";
 import type { Member } from "../member.ts";
+import { HOP_PORT } from "../topology/host-tunnel.ts";
 import type { Conditions, Direction } from "../wan/uplink.ts";
 import type { Site } from "../wan/wan.ts";
 import type { Repair } from "./faults.ts";
@@ -66,7 +66,7 @@ export function resetAll(site: Site): Repair {
 export function silence(site: Site, { process }: Member): Repair {
   process.signal("SIGSTOP");
   // All tunnels and nats-servers of a site share the port of the loopback hop.
-  const ports = portsOf(site, process.pid).filter((port) => port !== LOOPBACK_PORT);
+  const ports = portsOf(site, process.pid).filter((port) => port !== HOP_PORT);
   const rules = ports.map((port) => `pref 1 ipproto tcp sport ${port} blackhole`);
   const ip = (command: string): string => site.run("ip", "rule", ...command.split(" "));
   // The rule for local addresses comes first, unless it is moved.
