@@ -1,7 +1,8 @@
 // How right `isthmus survey` is. It watches plain gateways, while the link counts what crosses. Then each
 // host gets its tunnel, and the same traffic shows what they save.
 
-import { jetstreamManager } from "@nats-io/jetstream";
+import { jetstreamManager, type StreamAPI } from "@nats-io/jetstream";
+import type { NatsConnection } from "@nats-io/transport-node";
 import type { Statusz } from "../../src/monitoring-api/shapes/statusz.ts";
 import type { Survey } from "../../src/survey/shape.ts";
 import { isthmus } from "../../test/lab/admin.ts";
@@ -16,6 +17,7 @@ import { placedOn, receivedBytes, requirePacketNetwork, startJetStream, startReg
 
 const SECONDS = 10;
 const WARM_UP_MILLIS = 2_000;
+const STREAM_MILLIS = 90_000;
 /** A high price of the large clouds, between continents. */
 const PRICE = "0.09";
 
@@ -62,13 +64,8 @@ async function measure(load: Load, options: SuiteOptions): Promise<Outcome> {
   const start = load.isMirrored ? startJetStream : startRegions;
   const { cluster, sites } = await start(stack, "isthmus", options, layout);
   const [east, west] = [await cluster.client("east"), await cluster.client("west")];
-  if (load.isMirrored) {
-    const { streams } = await jetstreamManager(west);
-    const orders = { name: "ORDERS", subjects: ["orders.>"], ...placedOn("west") };
-    const copy = { name: "COPY", mirror: { name: "ORDERS" }, ...placedOn("east") };
-    for (const stream of [orders, copy])
-      await until(`${stream.name} exists`, () => streams.add(stream), 60_000);
-  } else await listen(east, "orders.>");
+  const streams = load.isMirrored ? await addMirror(west) : null;
+  if (streams === null) await listen(east, "orders.>");
   const traffic = () => new Steady(west, "orders.eu.created", load.perSecond, load.contents, load.size);
   const first = stack.use(traffic());
   await Bun.sleep(WARM_UP_MILLIS);
@@ -108,7 +105,12 @@ async function measure(load: Load, options: SuiteOptions): Promise<Outcome> {
   await Promise.all(cluster.hosts().map((host) => host.enable()));
   await cluster.linked();
   stack.use(traffic());
-  await Bun.sleep(load.isMirrored ? 10 * WARM_UP_MILLIS : WARM_UP_MILLIS);
+  if (streams !== null) {
+    const lastOf = async (name: string) => (await streams.info(name)).state.last_seq;
+    const stored = await until("ORDERS is back", () => lastOf("ORDERS"), STREAM_MILLIS);
+    await until("the mirror goes on", async () => (await lastOf("COPY")) > stored, STREAM_MILLIS);
+  }
+  await Bun.sleep(WARM_UP_MILLIS);
   const [wire, saved] = await sentIn(cluster, seconds);
   const [predicted, real] = [savedPercent(link), (100 * saved) / (saved + wire)];
   const goal = { wanted: "± 10", holds: Math.abs(predicted - real) <= 10 };
@@ -118,6 +120,16 @@ async function measure(load: Load, options: SuiteOptions): Promise<Outcome> {
       { name: "saved, %: predicted, and then", nats: predicted.toFixed(0), isthmus: real.toFixed(0), goal },
     ],
   };
+}
+
+/** In files, because the servers restart when they get their tunnels. */
+async function addMirror(client: NatsConnection): Promise<StreamAPI> {
+  const { streams } = await jetstreamManager(client);
+  const orders = { name: "ORDERS", subjects: ["orders.>"], placement: placedOn("west").placement };
+  const copy = { name: "COPY", mirror: { name: "ORDERS" }, placement: placedOn("east").placement };
+  for (const stream of [orders, copy])
+    await until(`${stream.name} exists`, () => streams.add(stream), STREAM_MILLIS);
+  return streams;
 }
 
 function errorRow(name: string, surveyed: number, counted: number): Row {
