@@ -1,17 +1,18 @@
 // What tunnels cost on a link that is not full: the CPU time of all servers and the delay, beside the same
-// two nats-servers with plain gateways. Messages and rounds are those of the sidecar suite.
+// two nats-servers with plain gateways and with the least relay. Messages and rounds are those of the sidecar
+// suite.
 
 import { progress } from "../lib/progress.ts";
 import { figureText, spreadText } from "../lib/ratios.ts";
 import type { SuiteOptions } from "../lib/report.ts";
-import { spread } from "../lib/stats.ts";
+import { type Spread, spread } from "../lib/stats.ts";
 import { isthmus, natsServer } from "../lib/systems.ts";
 import { grouped } from "../lib/table.ts";
 import { type Figures, figuresOf } from "../sidecar/figures.ts";
 import type { Mix } from "../sidecar/mixes.ts";
 import type { Sample } from "../sidecar/rounds.ts";
 import { type Case, memoryRow, type Outcome, type Row } from "./case.ts";
-import { LOADS, PAIR, startPairs } from "./pairs.ts";
+import { LEAST_RELAY, LOADS, PAIR, startPairs } from "./pairs.ts";
 
 const ROUNDS = 7;
 const ROUND_SECONDS = 2;
@@ -48,16 +49,17 @@ async function measure(options: SuiteOptions): Promise<Outcome> {
     millis: 1_000 * Number(options.seconds ?? ROUND_SECONDS),
   };
   await using stack = new AsyncDisposableStack();
-  const systems = [natsServer(), ...paths.map((path) => isthmus(path, options.env))];
+  const systems = [natsServer(), LEAST_RELAY, ...paths.map((path) => isthmus(path, options.env))];
   const { rounds, middles } = await startPairs(stack, systems);
   await rounds.warmUp(method);
   const [rows, failures]: [Row[], string[]] = [[], []];
   let peakBytes = 0;
   for (const [mix, goals] of GOALS) {
     progress(`tunnel: cost: ${mix.title}`);
-    const [gateways, ...all] = (await rounds.measure(mix, method)).map(
+    const [gateways, least, ...all] = (await rounds.measure(mix, method)).map(
       (samples, at): Measured => ({ ...figuresOf(mix, middles[at]!, samples, undefined), samples }),
     );
+    rows.push(floorRow(mix, gateways!, least!, goals));
     for (const tunnels of all) {
       const { system, lost, duplicated, changed } = tunnels;
       const title = all.length === 1 ? mix.title : `${system}, ${mix.title}`;
@@ -76,7 +78,7 @@ function rowsOf(gateways: Measured, tunnels: Measured, { cpuMax, rateMin, addedM
   const rows: Row[] = [];
   const cells = (text: (figures: Measured) => string) => ({ nats: text(gateways), isthmus: text(tunnels) });
   if (cpuMax !== undefined) {
-    const ratio = spread(tunnels.samples.map((one, at) => cpuMicros(one) / cpuMicros(gateways.samples[at]!)));
+    const ratio = cpuRatio(gateways, tunnels);
     const own = spread(tunnels.samples.map((one) => cpuMicros(one, 2))).median;
     rows.push(
       { name: "CPU µs a message, in all servers", ...cells((one) => figureText(one.cpuMicros!.median)) },
@@ -99,6 +101,23 @@ function rowsOf(gateways: Measured, tunnels: Measured, { cpuMax, rateMin, addedM
     rows.push({ name: `${percentile}, ms`, ...cells((one) => millis(one).toFixed(1)), goal });
   }
   return rows;
+}
+
+/** What the least relay reaches. It has no goal. */
+function floorRow({ title }: Mix, gateways: Measured, least: Measured, { cpuMax, rateMin }: Goals): Row {
+  const row = (what: string, isthmus: string) => ({
+    name: `${title}: least relay, ${what}`,
+    nats: "",
+    isthmus,
+  });
+  if (cpuMax === undefined) return row("p50, ms", (least.latency!.p50 / 1_000).toFixed(1));
+  const rate =
+    rateMin === undefined ? "" : `, at ${figureText(least.perSecond / gateways.perSecond)}× the rate`;
+  return row(`CPU ÷ gateways${rate}`, spreadText(cpuRatio(gateways, least)));
+}
+
+function cpuRatio(gateways: Measured, { samples }: Measured): Spread {
+  return spread(samples.map((one, at) => cpuMicros(one) / cpuMicros(gateways.samples[at]!)));
 }
 
 /** Of the first `count` servers of the path, by default of all. */
