@@ -38,6 +38,9 @@ const LEAFNODES = { compression: "off", isolate_leafnode_interest: true };
 /** nats-server has no /metrics. prometheus-nats-exporter makes them from these endpoints. */
 const EXPORTED = ["varz", "connz", "subsz", "routez", "gatewayz?accs=1", "leafz", "accstatz", "healthz"];
 
+/** With a million subscriptions, each login stalls the nats-server for 10 s or more, and may be repeated. */
+const PAIR_MILLIS = 120_000;
+
 /** EAST and WEST are single servers of this kind. Adds to `costs` after each step. */
 export async function withGateways(size: Size, kind: Kind, costs: Costs): Promise<void> {
   const regions = otherRegions(size, kind, ["EAST"]);
@@ -96,13 +99,13 @@ export async function withSidecars(size: Size, costs: Costs): Promise<void> {
     await load.crosses();
     await allQuiet(world);
     await standby.start();
-    await pair.settled();
+    await pair.settled(PAIR_MILLIS);
     await allQuiet(world);
     if (pair.active !== active) throw new Error("the active server has changed without a fault");
     const kill = async (): Promise<void> => {
       await active.kill();
       load.killed(active);
-      await pair.takenOver();
+      await pair.takenOver(PAIR_MILLIS);
       await load.crosses();
     };
     costs["failover"] = await costOf(kill, standby, load);

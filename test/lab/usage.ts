@@ -85,7 +85,7 @@ export async function settledBytes(pid: number, millis: number): Promise<number>
 /** A server is done when it uses less than this share of a core for this long. */
 const QUIET_SHARE = 0.3;
 const QUIET_MILLIS = 100;
-const QUIET_TRIES = 100;
+const QUIET_TRIES = 600;
 
 /** Waits for the work that a server does after its last answer. */
 export async function quiet(pid: number): Promise<void> {

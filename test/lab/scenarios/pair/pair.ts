@@ -89,14 +89,14 @@ export class Pair {
   }
 
   /** Waits until the standby says that it is active. */
-  async takenOver(): Promise<void> {
+  async takenOver(withinMillis = this.#withinMillis): Promise<void> {
     const { standby } = this;
     const isActive = async (): Promise<boolean> => (await regionAt(standby)).active === standby.name;
-    await until(`${standby.name} takes over`, isActive, this.#withinMillis);
+    await until(`${standby.name} takes over`, isActive, withinMillis);
   }
 
   /** Waits until all running servers agree on the active one, hear each other and miss nothing. */
-  async settled(): Promise<void> {
+  async settled(withinMillis = this.#withinMillis): Promise<void> {
     const running = this.servers.filter((server) => server.running);
     const agreed = async (): Promise<Member> => {
       const views = await Promise.all(running.map(regionAt));
@@ -109,7 +109,7 @@ export class Pair {
       if (active === undefined || !running.every(isWhole)) throw new Error(JSON.stringify(views));
       return active;
     };
-    this.active = await until("one is active, and the other is its standby", agreed, this.#withinMillis);
+    this.active = await until("one is active, and the other is its standby", agreed, withinMillis);
     await this.facing?.settled();
   }
 
