@@ -6,15 +6,18 @@ import { failuresOf, type WholeReport } from "../../../bench/lib/report.ts";
 import { natsServer } from "../../../bench/lib/systems.ts";
 import { summaryText } from "../../../bench/report/summary.ts";
 import { whyNoCertificates } from "../../lab/certificates.ts";
+import { ISTHMUS_COMMAND } from "../../lab/member.ts";
 import { testUnless } from "../../lab/skip.ts";
 import { REPO_ROOT, whyMissing } from "../../lab/tools/nats-server.ts";
 
 const missing = whyMissing("2.15") ?? whyNoCertificates();
 
+/** That of the runner starts faster than the sources. */
+const EXECUTABLE = ISTHMUS_COMMAND.length === 1 ? ["--isthmus", ...ISTHMUS_COMMAND] : [];
 const SHORT = ["--variant", "default", "--rounds", "1", "--seconds", "0.1"];
 
 async function bench(...args: string[]): Promise<{ report: WholeReport; code: number }> {
-  const command = [process.execPath, "bench/main.ts", "--quick", "--json", ...args];
+  const command = [process.execPath, "bench/main.ts", "--quick", "--json", ...EXECUTABLE, ...args];
   const child = Bun.spawn(command, { cwd: REPO_ROOT, stderr: "ignore" });
   return { report: (await child.stdout.json()) as WholeReport, code: await child.exited };
 }

@@ -31,10 +31,13 @@ const PATHS: readonly Path[] = [
   ),
 ];
 
+/** How a nats-server reads depends on its own kind of connection alone. Version 2.15 checks each sender. */
+const ONE_PER_RECEIVER = PATHS.filter(({ from }) => from === "leaf" || from === "route");
+
 for (const kind of ["2.15", "2.10"] as const) {
   describeIfInstalled(`${describeKind(kind)} reads what Isthmus has read`, [kind], () => {
     const world = useWorld("each");
-    for (const path of PATHS) {
+    for (const path of kind === "2.15" ? PATHS : ONE_PER_RECEIVER) {
       const title = `from a ${path.from}${path.allow ? " with an allow list" : ""} to a ${path.to}`;
       // How Isthmus reads verbs and sizes depends on the sender alone.
       const hasFraming = kind === "2.15" && path === PATHS.find(({ from }) => from === path.from);
