@@ -33,11 +33,12 @@ const statesOf = ({ regions }: Estatez): string =>
 const WHOLE =
   "east-1 tunnel, east-2 tunnel, east-3 no tunnel, west-1 tunnel, west-2 tunnel, west-3 no tunnel";
 
+/** If a connection happened to end at a tunnel that was killed, its failover is shown for a minute. */
 function untilWhole(tunnel: Member): Promise<Estatez> {
   return untilEstate(
     tunnel,
     "all answer",
-    (estate) => statesOf(estate) === WHOLE && estate.problems.length === 0,
+    (estate) => statesOf(estate) === WHOLE && estate.problems.every(({ kind }) => kind === "recent failover"),
   );
 }
 
