@@ -138,7 +138,8 @@ describeUnless(whyNoCluster(), "tunnels in the pods of NATS's chart", () => {
     for (const region of REGIONS) {
       const { spec } = await cluster.request<Service>("GET", `namespaces/${region}/services/nats`);
       const reconnects = { maxReconnectAttempts: -1, reconnectTimeWait: 500, ignoreClusterUpdates: true };
-      clients.push(await connect({ servers: spec!.clusterIP!, ...APP_LOGIN, ...reconnects }));
+      const options = { servers: spec!.clusterIP!, ...APP_LOGIN, ...reconnects };
+      clients.push(await until("the service leads to its pods", () => connect(options), WAIT_MILLIS));
     }
     const stream = { name: "ORDERS", num_replicas: 3, placement: { cluster: "west" } };
     await jetStream("$JS.API.STREAM.CREATE.ORDERS", stream);
