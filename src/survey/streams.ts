@@ -65,7 +65,9 @@ export class Streams {
       this.skippedCount += streams + consumers - listed;
       this.#room -= listed;
       if (listed === 0) return;
-      const options = { accounts: true, streams: true, consumer: listed > streams, direct_consumer: true };
+      // The consumer of a mirror is not in the count, and is listed only together with the others.
+      const consumer = listed === streams + consumers;
+      const options = { accounts: true, streams: true, consumer, direct_consumer: true };
       this.#asked.push([server, options]);
       this.#list(server, { ...options, config: true });
     });

@@ -50,7 +50,7 @@ describe.concurrent("a survey of JetStream", () => {
     ).toEqual([]);
   });
 
-  test("names the mirror that fills a link from either end, though the other end's responses wait behind it", async () => {
+  test("names the mirror that fills a link from each server, though responses or requests wait behind it", async () => {
     await using cluster = new SuperCluster({ tunnels: 0, isTapped: true, jetstream: true, servers: 2 });
     throttle(cluster.taps("east"), 200_000);
     await cluster.start();
@@ -62,10 +62,11 @@ describe.concurrent("a survey of JetStream", () => {
     await west.request("orders", payloads[0], { timeout: 30_000 });
     await addStream(west, "east", { name: "COPY", mirror: { name: "ORDERS" } });
     await until("the mirror has begun", () => crossed(cluster).length > 30, 30_000);
-    const homes = ["east", "west"].map((region) => cluster.servers(region)[0]!);
-    const [atMirror, atOrigin] = await Promise.all(homes.map((home) => survey(home, 2 * SECONDS, ["APP"])));
-    expect([atMirror!.verdict.kind, atOrigin!.verdict.kind]).toEqual(["full", "full"]);
-    for (const { causes } of [atMirror!, atOrigin!]) {
+    // At the leader of ORDERS, the requests wait behind the mirror too, so that east never answers.
+    const homes = ["east", "west"].flatMap((region) => cluster.servers(region));
+    const surveys = await Promise.all(homes.map((home) => survey(home, 2 * SECONDS, ["APP"])));
+    for (const { causes, verdict } of surveys) {
+      expect(verdict.kind).toBe("full");
       const mirror = causes.find(({ kind }) => kind === "mirror");
       expect(mirror, JSON.stringify(causes)).toMatchObject({
         name: expect.stringMatching(/COPY|of ORDERS/),
