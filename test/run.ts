@@ -29,8 +29,14 @@ const UNIT_LANES = 2;
 const REAL_LANES = 5;
 
 /** These run alone, because they load both cores while they compare times or boot machines. */
-const ALONE =
-  /^test\/(?:dashboard\/estate-size\.|interop\/(?:attacks\/exhaustion|tunnel\/unauthenticated)\.|kubernetes\/|systemd\/)/;
+const ALONE = [
+  "test/dashboard/estate-size.test.ts",
+  "test/interop/attacks/exhaustion.test.ts",
+  "test/interop/examples/demo.test.ts",
+  "test/interop/tunnel/unauthenticated.test.ts",
+  "test/kubernetes/",
+  "test/systemd/",
+];
 
 /** A job that takes longer hangs. The timeout of a test cannot end an endless loop. */
 const JOB_MILLIS = 30 * 60_000;
@@ -65,7 +71,7 @@ async function main(part: Part, executable: string, options: Options): Promise<n
   const inBackground = inLanes(UNIT_LANES, background, runAndPrint);
   await Promise.all([inLanes(UNIT_LANES, unit, runAndPrint), ...preparations]);
   const { alone = [], together = [] } = Object.groupBy(real, ({ title }) =>
-    ALONE.test(title) ? "alone" : "together",
+    ALONE.some((path) => title.startsWith(path)) ? "alone" : "together",
   );
   await Promise.all([inLanes(REAL_LANES, together, runAndPrint), inBackground]);
   await inLanes(1, alone, runAndPrint);

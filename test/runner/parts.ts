@@ -68,7 +68,6 @@ const SLOWEST = [
   "test/interop/tunnel/full-link.test.ts",
   "test/interop/network/lost-packets.test.ts",
   "test/interop/tunnel/same-operator.test.ts",
-  "test/interop/examples/demo.test.ts",
   "test/interop/tunnel/estate-layouts.test.ts",
   "test/interop/scenarios/soak.test.ts",
   "test/interop/monitoring/system-events.test.ts",
