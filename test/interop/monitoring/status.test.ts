@@ -13,6 +13,8 @@ guardProcesses();
 
 const ACCOUNTS = Array.from({ length: 1_000 }, (_, at) => `TENANT_${at}`);
 const ADMIN = ["--admin", socketOf("east")];
+/** Connecting the accounts takes about 15 s of processor time, and five files share two cores. */
+const WAIT_MILLIS = 75_000;
 
 /** Waits for a screen that matches, and checks that it fits a terminal of 80 by 24. */
 async function screenWith(pattern: RegExp): Promise<{ code: number; out: string }> {
@@ -23,7 +25,7 @@ async function screenWith(pattern: RegExp): Promise<{ code: number; out: string 
       expect(told.out).toMatch(pattern);
       return told;
     },
-    30_000,
+    WAIT_MILLIS,
   );
   const lines = shown.out.split("\n");
   expect(lines.length).toBeLessThanOrEqual(24);

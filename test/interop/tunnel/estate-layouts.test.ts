@@ -4,6 +4,7 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { connect, createServer } from "node:net";
 import type { Estatez } from "../../../src/monitoring-api/shapes/estatez.ts";
+import type { RegionProblem } from "../../../src/monitoring-api/shapes/statusz.ts";
 import type { JsonObject } from "../../lab/member.ts";
 import { untilEstate } from "../../lab/monitoring/commands.ts";
 import { freePort, loopback } from "../../lab/ports.ts";
@@ -65,16 +66,13 @@ describeUnless(whyNoTunnels(), "the estate", () => {
     });
     await apart!.server.edit(alone);
     await apart!.enable();
-    const isSplit = ({ kind }: { kind: string }): boolean => kind === "cluster partitioned";
+    // The servers report their routes one by one, so the first finding may name fewer of them.
+    const isSplit = ({ kind, reason }: RegionProblem): boolean =>
+      kind === "cluster partitioned" && reason.includes("east-1 has no route to east-2, east-3");
     const { problems } = await untilEstate(cluster.tunnels("west")[0]!, "split", (now) =>
       now.problems.some(isSplit),
     );
-    expect(problems.find(isSplit)).toMatchObject({
-      region: "east",
-      hop: "routes",
-      critical: true,
-      reason: expect.stringContaining("east-1 has no route to east-2, east-3"),
-    });
+    expect(problems.find(isSplit)).toMatchObject({ region: "east", hop: "routes", critical: true });
   });
 
   test("does not take the restart of a server without a tunnel for a split", async () => {
