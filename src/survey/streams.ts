@@ -85,11 +85,13 @@ export class Streams {
 
   /** Those that are at work, and may cross regions. */
   transfers(): Transfer[] {
-    const all = [...this.#streams.values()].flatMap((stream) => [
-      ...this.#copies(stream),
-      ...consumersOf(stream),
-    ]);
-    return all.filter(({ from, to, rate, lag }) => from !== to && (rate.messages > 0 || lag > 0));
+    const streams = [...this.#streams.values()];
+    const copies = streams.flatMap((stream) => this.#copies(stream));
+    const copiesOf = Map.groupBy(copies, ({ origin }) => origin);
+    const consumers = streams.flatMap((stream) => withoutCopies(consumersOf(stream), copiesOf.get(stream)));
+    return [...copies, ...consumers].filter(
+      ({ from, to, rate, lag }) => from !== to && (rate.messages > 0 || lag > 0),
+    );
   }
 
   #list(server: ServerIdentity, options: object): void {
@@ -119,13 +121,12 @@ export class Streams {
     }
   }
 
-  #copies(stream: WatchedStream): Transfer[] {
+  #copies(stream: WatchedStream): (Transfer & { origin: WatchedStream | undefined })[] {
     const { account, name, first, last } = stream;
     const mirror = last.detail.at("mirror");
     const inputs = mirror.exists ? [mirror] : last.detail.at("sources").items;
     return inputs.map((input, at) => {
       const origin = this.#originOf(account, input);
-
       const stores = [...(mirror.exists ? [stream] : []), ...(origin ? [origin] : [])];
       const lag = input.at("lag").number;
       let perSecond = growthOf(stream, "state", "last_seq");
@@ -144,6 +145,7 @@ export class Streams {
         ...rateOf(perSecond, stores[0] ?? stream),
         lag,
         stores,
+        origin,
       };
     });
   }
@@ -169,6 +171,17 @@ function consumersOf(stream: WatchedStream): Transfer[] {
     lag: consumer.last.detail.at("num_pending").number,
     stores: [stream],
   }));
+}
+
+/** A mirror or a source is also a consumer of its origin, under a name that does not identify it. So each
+ *  copy with a known rate replaces the consumer whose rate is nearest. */
+function withoutCopies(consumers: readonly Transfer[], copies: readonly Transfer[] = []): Transfer[] {
+  const { mirror: unnamed = [], consumer: others = [] } = Object.groupBy(consumers, ({ kind }) => kind);
+  for (const { rate } of copies.filter((copy) => copy.rate.messages > 0)) {
+    const distanceOf = (each: Transfer): number => Math.abs(each.rate.messages - rate.messages);
+    unnamed.sort((a, b) => distanceOf(b) - distanceOf(a)).pop();
+  }
+  return [...others, ...unnamed];
 }
 
 /** Without a cluster, JSZ names no leader. */

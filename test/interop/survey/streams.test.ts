@@ -75,9 +75,12 @@ describe.concurrent("a survey of JetStream", () => {
       expect(savedPercent(mirror!)).toBeGreaterThan(70);
     }
   });
+
+  test("counts a mirror once, though its origin lists it too and other traffic has the same rate", () =>
+    surveysMirrorAndEvents("2.15"));
 });
 
-async function surveysOld(kind: (typeof OLD_LINES)[number]): Promise<void> {
+async function surveysMirrorAndEvents(kind: (typeof OLD_LINES)[number] | "2.15"): Promise<void> {
   await using cluster = await up({ kind, jetstream: true, servers: 2 });
   const [east, west] = [await cluster.client("east"), await cluster.client("west")];
   await addStream(west, "west", { name: "LOG", subjects: ["log"] });
@@ -89,17 +92,18 @@ async function surveysOld(kind: (typeof OLD_LINES)[number]): Promise<void> {
   const link = linkOf(found, "west", "east");
   expectNear(link.bytes_per_second, 100 * 1_100 + 200 * 557, 0.15);
   expect(savedPercent(link)).toBeWithin(60, 90);
-  expect(found.causes.map(({ name }) => name)).toContain("COPY");
+  expect(found.causes.flatMap(({ name }) => name ?? [])).toEqual(["COPY"]);
   expect(found.unseen.join().includes("nats-server 2.11 or later")).toBe(
     ["2.8", "2.9", "2.10"].includes(kind),
   );
 }
 
 describeIfInstalled("isthmus survey with the oldest nats-server", ["2.8"], () =>
-  test("reports links and mirrors, and says that it cannot see accounts", () => surveysOld("2.8")),
+  test("reports links and mirrors, and says that it cannot see accounts", () =>
+    surveysMirrorAndEvents("2.8")),
 );
 
 for (const kind of OLD_LINES.slice(0, -1))
   describeWith(`isthmus survey with nats-server ${kind}`, [kind], () =>
-    test("reports what it can", () => surveysOld(kind)),
+    test("reports what it can", () => surveysMirrorAndEvents(kind)),
   );
