@@ -6,6 +6,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { whyNoCertificates } from "../../lab/certificates.ts";
+import { withPortShare } from "../../lab/ports.ts";
 import { describeUnless, whyNoLinux } from "../../lab/skip.ts";
 import { REPO_ROOT, whyMissing } from "../../lab/tools/nats-server.ts";
 
@@ -14,15 +15,16 @@ const whyNot = whyMissing("2.15") ?? whyNoCertificates() ?? whyNoLinux();
 
 describeUnless(whyNot, "the soak", () => {
   test.concurrent.each([
-    ["kill: the active server", "sidecars", []],
-    ["kill: a tunnel", "tunnels", ["--tunnels"]],
+    ["kill: the active server", "sidecars", [], 0],
+    ["kill: a tunnel", "tunnels", ["--tunnels"], 1],
   ])(
     "causes %j among %s with TLS, and all promises hold",
-    async (fault, setup, flags) => {
+    async (fault, setup, flags, index) => {
       const out = mkdtempSync(join(tmpdir(), "soak-"));
       const options = [...flags, "--hours=0", "--seed=7", `--only=${fault}`, `--out=${out}`];
       const command = [process.execPath, "test/lab/main.ts", "soak", ...options];
-      const child = Bun.spawn(command, { cwd: REPO_ROOT, timeout: TIMEOUT_MILLIS - 5_000 });
+      const env = withPortShare(index, 2);
+      const child = Bun.spawn(command, { cwd: REPO_ROOT, env, timeout: TIMEOUT_MILLIS - 5_000 });
       const [text, code] = await Promise.all([child.stdout.text(), child.exited]);
       rmSync(out, { recursive: true });
       const lost = /: (\d+) lost, gap/.exec(text)?.[1];
