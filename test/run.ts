@@ -33,6 +33,7 @@ const ALONE = [
   "test/dashboard/estate-size.test.ts",
   "test/interop/attacks/exhaustion.test.ts",
   "test/interop/examples/demo.test.ts",
+  "test/interop/scenarios/soak.test.ts",
   "test/interop/tunnel/unauthenticated.test.ts",
   "test/kubernetes/",
   "test/systemd/",

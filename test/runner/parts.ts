@@ -69,7 +69,6 @@ const SLOWEST = [
   "test/interop/network/lost-packets.test.ts",
   "test/interop/tunnel/same-operator.test.ts",
   "test/interop/tunnel/estate-layouts.test.ts",
-  "test/interop/scenarios/soak.test.ts",
   "test/interop/monitoring/system-events.test.ts",
   "test/interop/tunnel/same-passwords.test.ts",
   "test/interop/failover/busy.test.ts",
