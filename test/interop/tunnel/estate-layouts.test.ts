@@ -116,15 +116,18 @@ describeUnless(whyNoTunnels(), "the estate", () => {
     const received = await collect(receiver, "bulk");
     for (const sender of senders) await reaches(sender, receiver);
     let sent = 0;
-    const secondsFor = async (some: typeof senders): Promise<number> => {
+    /** The time for 600 messages, after `untimed` others. */
+    const secondsFor = async (some: typeof senders, untimed = 0): Promise<number> => {
+      for (let i = 0; i < untimed + 600; i++) some[i % some.length]!.publish("bulk", new Uint8Array(10_000));
+      await received.has(sent + untimed, 60_000);
       const begun = performance.now();
-      for (let i = 0; i < 600; i++) some[i % some.length]!.publish("bulk", new Uint8Array(10_000));
-      sent += 600;
+      sent += untimed + 600;
       await received.has(sent, 60_000);
       return (performance.now() - begun) / 1_000;
     };
     // If each tunnel had the whole rate, 6 MB would need 2 s. If one had only a third, it would need 18.
-    expect(await secondsFor(senders)).toBeGreaterThan(5);
+    // Tunnels that begin together may each use the whole rate for the first second (decision 63).
+    expect(await secondsFor(senders, 390)).toBeGreaterThan(5);
     expect(await secondsFor(senders.slice(0, 1))).toBeLessThan(14);
   });
 });
