@@ -11,7 +11,7 @@ import { seededBytes } from "../../lab/seed.ts";
 import { describeUnless, whyNoLinux } from "../../lab/skip.ts";
 import { loginOf } from "../../lab/topology/description.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
-import { allReach, reaches } from "../../lab/traffic/messages.ts";
+import { allReach } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 import { expectSameBytes, publisherOf, READER } from "./same/comparison.ts";
 import { hasMetaLeader, REGIONS, WAIT_MILLIS } from "./same/deployment.ts";
@@ -85,12 +85,16 @@ function coreCases(): void {
     const [east, west] = links.map(([link]) => link!);
     const groups = Array.from({ length: 200 }, (_, i) => `SUB many ${"q".repeat(200)}${i} ${2_000 + i}\r\n`);
     await send(west!, groups.join(""));
-    await reaches(await recorded.cluster.client("east"), await recorded.cluster.client("west"));
+    const { forth } = recorded.connection("east", "west").acceptor;
+    // The subscriptions take a moment to reach east, which until then names fewer groups.
+    const namesAll = async (): Promise<boolean> => {
+      await send(east!, "PUB many 0\r\n\r\n");
+      return forth.frames.some((frame) => frame.startsWith("RMSG APP many |") && frame.length > 40_000);
+    };
+    await until("a line names all groups", namesAll, WAIT_MILLIS);
     const bodies = [...LARGE_SIZES.map(noise), "tea ".repeat(1_500_000)];
-    await send(east!, `PUB many 0\r\n\r\n${bodies.map((body) => publication(body, BULK)).join("")}`);
+    await send(east!, bodies.map((body) => publication(body, BULK)).join(""));
     await expectAllSame();
-    const { frames } = recorded.connection("east", "west").acceptor.forth;
-    expect(frames.some((frame) => frame.startsWith("RMSG APP many |") && frame.length > 40_000)).toBe(true);
   });
 }
 
