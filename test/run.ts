@@ -8,9 +8,7 @@
 //   kubernetes  the charts on a real node
 //   systemd the packages under a real systemd
 //   FILE…   these files, as they run in the other parts; after the name of a part, as they run in that one
-// Options:
-//   --no-skip    a skipped test fails, unless its reason is in ALLOWED_SKIPS of lab/skip.ts
-//   --no-repeat  no file runs a second time
+// With --no-skip, a skipped test fails unless its reason is in ALLOWED_SKIPS of lab/skip.ts.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -20,7 +18,6 @@ import { TEST_SEED } from "./lab/seed.ts";
 import { compileForTests } from "./runner/executable.ts";
 import { type Job, type JobResult, runJob } from "./runner/job.ts";
 import { type Part, partOf } from "./runner/parts.ts";
-import { withRepeats } from "./runner/repeat.ts";
 import { resultLine, summaryLines, totalsOf } from "./runner/summary.ts";
 
 /** Jobs that run at once, on two cores. A unit job keeps a core busy. A job with real peers waits for their
@@ -44,14 +41,11 @@ const JOB_MILLIS = 30 * 60_000;
 /** A job in the background may have to wait until all others have ended. */
 const BACKGROUND_JOB_MILLIS = 2 * JOB_MILLIS;
 
-const OPTIONS = { "no-skip": { type: "boolean" }, "no-repeat": { type: "boolean" } } as const;
-type Options = { readonly [name in keyof typeof OPTIONS]?: boolean };
-
-async function main(part: Part, executable: string, options: Options): Promise<number> {
+async function main(part: Part, executable: string, maySkip: boolean): Promise<number> {
   const { unit, background = [], real, tools } = part;
   console.log(`TEST_SEED=${TEST_SEED}`);
   const results: JobResult[] = [];
-  const run = async (job: Job, lane: number): Promise<JobResult> => {
+  const run = async (job: Job, lane: number): Promise<void> => {
     const env = {
       TEST_SEED: String(TEST_SEED),
       ISTHMUS_TEST_LANE: `${lane}/${REAL_LANES}`,
@@ -59,32 +53,22 @@ async function main(part: Part, executable: string, options: Options): Promise<n
     };
     const isBackground = background.includes(job);
     const timeoutMillis = isBackground ? BACKGROUND_JOB_MILLIS : JOB_MILLIS;
-    const result = await runJob(job, { env, maySkip: !options["no-skip"], timeoutMillis, isBackground });
+    const result = await runJob(job, { env, maySkip, timeoutMillis, isBackground });
     if (result.failures.length > 0) console.log(`\n── ${job.title}\n${result.output}`);
-    return result;
-  };
-  const runAndPrint = async (job: Job, lane: number): Promise<void> => {
-    const result = await run(job, lane);
     results.push(result);
     console.log(`[${results.length}/${unit.length + background.length + real.length}] ${resultLine(result)}`);
   };
   const preparations = real.length === 0 ? [] : [fetchTools(tools), compileForTests(executable)];
-  const inBackground = inLanes(UNIT_LANES, background, runAndPrint);
-  await Promise.all([inLanes(UNIT_LANES, unit, runAndPrint), ...preparations]);
+  const inBackground = inLanes(UNIT_LANES, background, run);
+  await Promise.all([inLanes(UNIT_LANES, unit, run), ...preparations]);
   const { alone = [], together = [] } = Object.groupBy(real, ({ title }) =>
     ALONE.some((path) => title.startsWith(path)) ? "alone" : "together",
   );
-  await Promise.all([inLanes(REAL_LANES, together, runAndPrint), inBackground]);
-  await inLanes(1, alone, runAndPrint);
+  await Promise.all([inLanes(REAL_LANES, together, run), inBackground]);
+  await inLanes(1, alone, run);
 
-  const runAgain = async ({ job }: JobResult): Promise<JobResult> => {
-    const second = await run(job, 0);
-    console.log(`[again, alone] ${resultLine(second)}`);
-    return second;
-  };
-  const final = options["no-repeat"] ? results : await withRepeats(results, runAgain);
-  console.log(summaryLines(final, TEST_SEED).join("\n"));
-  return totalsOf(final).failed > 0 ? 1 : 0;
+  console.log(summaryLines(results, TEST_SEED).join("\n"));
+  return totalsOf(results).failed > 0 ? 1 : 0;
 }
 
 /** Each lane takes the next job when its last one has ended. */
@@ -105,10 +89,13 @@ async function fetchTools(tools: readonly string[]): Promise<void> {
   await Bun.spawn(command, { stdout: "inherit", stderr: "inherit" }).exited;
 }
 
-const { values, positionals } = parseArgs({ options: OPTIONS, allowPositionals: true });
+const { values, positionals } = parseArgs({
+  options: { "no-skip": { type: "boolean" } },
+  allowPositionals: true,
+});
 const part = partOf(positionals);
 const scratch = mkdtempSync(join(tmpdir(), "isthmus-tests-"));
 process.on("exit", () => rmSync(scratch, { recursive: true }));
 process.on("SIGINT", () => process.exit(130));
 process.on("SIGTERM", () => process.exit(143));
-process.exit(await main(part, join(scratch, "isthmus"), values));
+process.exit(await main(part, join(scratch, "isthmus"), !values["no-skip"]));

@@ -6,11 +6,6 @@ on:
     branches: [main]
   pull_request:
   workflow_call:
-    inputs:
-      option:
-        description: An option of test/run.ts
-        type: string
-        required: true
 
 permissions:
   contents: read
@@ -30,9 +25,7 @@ jobs:
           key: tools-${{ hashFiles('test/lab/tools/*.ts') }}
       # Root installs packages, and makes the network namespaces of the tests.
       - name: Test
-        env:
-          OPTION: ${{ inputs.option }}
         run: |
           sudo git config --system --add safe.directory "$PWD"
-          sudo env "PATH=$PATH" CI=true .ci/run ${OPTION:+"$OPTION"}
+          sudo env "PATH=$PATH" CI=true .ci/run
           sudo chown -R "$USER" .cache

@@ -11,8 +11,6 @@ permissions:
 jobs:
   test:
     uses: ./.github/workflows/ci.yaml
-    with:
-      option: --no-repeat
 
   # Runs the code of dependencies, so it may neither sign nor publish.
   build:

@@ -15,8 +15,6 @@ export interface Job {
   /** "check": types or lint. "tests": `bun test`. "selection": `bun test` with a pattern for titles, which
    *  leaves tests out, and may leave out all of a file. */
   readonly kind: "check" | "tests" | "selection";
-  /** Only such a job may run a second time. */
-  readonly hasRealPeers: boolean;
   /** The words after `bun run test` that run it again. */
   readonly words: string;
 }
@@ -34,8 +32,6 @@ export interface JobOptions {
 export interface Failure {
   readonly title: string;
   readonly error: string;
-  /** False for what is no failed test: a crash, a job without tests, a forbidden skip, types or lint. */
-  readonly isTest: boolean;
 }
 
 export interface JobResult {
@@ -44,8 +40,6 @@ export interface JobResult {
   readonly failures: readonly Failure[];
   /** The reason of each skipped test. */
   readonly skipped: readonly string[];
-  /** What failed in its first run, if this is the result of the second. */
-  readonly firstFailures?: readonly Failure[];
   readonly output: string;
   readonly seconds: number;
   /** If true, `seconds` is mostly the wait for a free core. */
@@ -78,10 +72,10 @@ export async function runJob(job: Job, options: JobOptions): Promise<JobResult> 
 
   const millis = performance.now() - from;
   const counts = countsOf(job, cases, maySkip);
-  const fail = (error: string) => counts.failures.push({ title: job.title, error, isTest: false });
+  const fail = (error: string) => counts.failures.push({ title: job.title, error });
   if (millis >= timeoutMillis) fail(`timed out after ${timeoutMillis / 1e3} s`);
   else if (child.signalCode !== null) fail(`ended by ${child.signalCode}`);
-  else if (child.exitCode !== 0 && !counts.failures.some(({ isTest }) => isTest))
+  else if (child.exitCode !== 0 && !cases.some(({ outcome }) => outcome === "failed"))
     fail(`ended with exit code ${child.exitCode}`);
   else if (job.kind !== "check" && cases.length === 0) fail("has no test, or ended before its last one");
   const cpuSeconds = Number(child.resourceUsage()?.cpuTime.total ?? 0) / 1e6;
@@ -90,7 +84,7 @@ export async function runJob(job: Job, options: JobOptions): Promise<JobResult> 
 
 function countsOf(job: Job, cases: readonly TestCase[], maySkip: boolean) {
   const { passed = [], failed = [], skipped = [] } = Object.groupBy(cases, ({ outcome }) => outcome);
-  const failures: Failure[] = failed.map(({ title, error }) => ({ title, error, isTest: true }));
+  const failures: Failure[] = failed.map(({ title, error }) => ({ title, error }));
   // The report also lists as skipped what a pattern has left out.
   const reasons = skipped.flatMap(
     ({ title }) => reasonIn(title) ?? (job.kind === "selection" ? [] : `no reason is given for "${title}"`),
@@ -98,6 +92,6 @@ function countsOf(job: Job, cases: readonly TestCase[], maySkip: boolean) {
   const allowed: readonly string[] = Object.values(ALLOWED_SKIPS);
   const isForbidden = (why: string): boolean => !maySkip && !allowed.includes(why);
   for (const why of new Set(reasons.filter(isForbidden)))
-    failures.push({ title: `${job.title} may not skip tests`, error: why, isTest: false });
+    failures.push({ title: `${job.title} may not skip tests`, error: why });
   return { passed: passed.length, failures, skipped: reasons.filter((why) => !isForbidden(why)) };
 }

@@ -5,7 +5,6 @@ import { join } from "node:path";
 import { Glob } from "bun";
 import { OLD_MARK } from "../lab/tools/nats-server.ts";
 import type { Job } from "./job.ts";
-import { hasRealPeers } from "./repeat.ts";
 
 export interface Part {
   /** Jobs that only compute. */
@@ -184,22 +183,14 @@ function filesIn(folder: string): string[] {
 
 function checkJob(line: string): Job {
   const command = [process.execPath, "run", ...line.split(" ")];
-  return { title: line, command, env: {}, kind: "check", hasRealPeers: false, words: "unit" };
+  return { title: line, command, env: {}, kind: "check", words: "unit" };
 }
 
 function testJob(path: string, ...flags: string[]): Job {
   const timeout = `--timeout=${TIMELESS.test(path) ? 0 : TEST_MILLIS}`;
   const command = [process.execPath, "test", "--only-failures", timeout, ...flags, path];
-  const isReal = REAL.test(path);
-  const env = isReal ? REAL_JIT : UNIT_JIT;
-  return {
-    title: path,
-    command,
-    env,
-    kind: "tests",
-    hasRealPeers: isReal && hasRealPeers(path),
-    words: path,
-  };
+  const env = REAL.test(path) ? REAL_JIT : UNIT_JIT;
+  return { title: path, command, env, kind: "tests", words: path };
 }
 
 function selectionJob(file: string, pattern: string, ...flags: string[]): Job {

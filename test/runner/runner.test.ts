@@ -8,7 +8,6 @@ import { Glob } from "bun";
 import { REPO_ROOT } from "../lab/tools/nats-server.ts";
 import { type Job, type JobOptions, type JobResult, runJob } from "./job.ts";
 import { partOf, TIMELESS } from "./parts.ts";
-import { withRepeats } from "./repeat.ts";
 import { summaryLines, totalsOf } from "./summary.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "isthmus-runner-"));
@@ -36,9 +35,9 @@ function run(text: string, options: Partial<JobOptions> = {}, pattern?: string):
 }
 
 /** The result of a job of three tests, of which these have failed. */
-function result(title: string, failed: readonly string[] = [], hasRealPeers = false): JobResult {
-  const job: Job = { title, command: [], env: {}, kind: "tests", hasRealPeers, words: title };
-  const failures = failed.map((name) => ({ title: name, error: `error of ${name}`, isTest: true }));
+function result(title: string, failed: readonly string[] = []): JobResult {
+  const job: Job = { title, command: [], env: {}, kind: "tests", words: title };
+  const failures = failed.map((name) => ({ title: name, error: `error of ${name}` }));
   return { job, passed: 3 - failed.length, failures, skipped: [], output: "", seconds: 1, cpuSeconds: 1 };
 }
 
@@ -52,8 +51,8 @@ describe("a job", () => {
       test("hangs", () => new Promise(() => {}), 10);`);
     expect(passed).toBe(1);
     expect(failures).toEqual([
-      { title: "a <b> > throws", error: "one\n& two", isTest: true },
-      { title: "hangs", error: "test timed out", isTest: true },
+      { title: "a <b> > throws", error: "one\n& two" },
+      { title: "hangs", error: "test timed out" },
     ]);
   });
 
@@ -62,9 +61,9 @@ describe("a job", () => {
     ["exits with 0 in a test", `${PASSES} test("exits", () => process.exit(0));`, "ended before its last"],
     ["is killed", `${PASSES} test("dies", () => process.kill(process.pid, "SIGKILL"));`, "ended by SIGKILL"],
     ["throws outside of a test", `${PASSES} throw new Error("early");`, "ended with exit code 1"],
-  ])("fails, and not as a test does, if it %s", async (_, text, error) => {
+  ])("fails as a whole if it %s", async (_, text, error) => {
     const { failures } = await run(text);
-    expect(failures).toEqual([{ title: "job", error: expect.stringContaining(error), isTest: false }]);
+    expect(failures).toEqual([{ title: "job", error: expect.stringContaining(error) }]);
   });
 
   test("is killed, and fails, if it never ends", async () => {
@@ -105,47 +104,14 @@ describe("a skipped test", () => {
   });
 });
 
-describe("a second run", () => {
-  const passes = async ({ job }: JobResult) => result(job.title, [], true);
-
-  test("is for failed tests with real peers, and for nothing else", async () => {
-    const crashed = { ...result("crashed", [], true), failures: [{ title: "", error: "", isTest: false }] };
-    const others = [result("unit", ["x"]), crashed, result("fine", [], true)];
-    const [real, ...rest] = await withRepeats([result("real", ["y"], true), ...others], passes);
-    expect(real).toMatchObject({ failures: [], firstFailures: [{ title: "y" }] });
-    expect(rest).toEqual(others);
-  });
-
-  test("does not happen if more than five files have failed", async () => {
-    const results = Array.from({ length: 6 }, (_, i) => result(`real-${i}`, ["x"], true));
-    expect(await withRepeats(results, passes)).toEqual(results);
-  });
-
-  test("is named in the last lines, with the errors of the first", async () => {
-    const results = await withRepeats([result("real", ["y"], true), result("unit", ["x"])], passes);
-    expect(summaryLines(results, 17).slice(-9)).toEqual([
-      "FAILED unit",
-      "  (fail) x",
-      "    error of x",
-      "  To reproduce: TEST_SEED=17 bun run test unit",
-      "REPEATED real, which passed alone. Its first run had:",
-      "  (fail) y",
-      "    error of y",
-      "  To reproduce: TEST_SEED=17 bun run test real",
-      "5 passed, 1 failed",
-    ]);
-  });
-
-  test("is not for unit tests and properties, also in the folders of tests with real peers", () => {
-    const [{ unit }, { real }] = [partOf(["unit"]), partOf(["all"])];
-    const repeatable = [...unit, ...real].filter((job) => job.hasRealPeers).map(({ title }) => title);
-    expect(repeatable).toContain("test/interop/link/tcp.test.ts");
-    expect(repeatable).toContain("test/net/leaf-dialer.test.ts");
-    expect(repeatable).toContain("test/dashboard/page.test.ts");
-    expect(unit.filter((job) => job.hasRealPeers)).toEqual([]);
-    for (const name of ["cli/flags", "dashboard/model", "net/rate-limit", "net/resumable-transport"])
-      expect(repeatable).not.toContain(`test/${name}.test.ts`);
-  });
+test("the last lines name each failure and the command that reproduces it", () => {
+  expect(summaryLines([result("fine"), result("unit", ["x"])], 17).slice(-5)).toEqual([
+    "FAILED unit",
+    "  (fail) x",
+    "    error of x",
+    "  To reproduce: TEST_SEED=17 bun run test unit",
+    "5 passed, 1 failed",
+  ]);
 });
 
 test("a run in which no test has passed is not green", () => {
@@ -185,11 +151,6 @@ test("the command that reproduces a failure runs the same job", () => {
   }
 });
 
-test("CI allows no skip, and a release no second run", () => {
-  const read = (path: string): string => readFileSync(join(REPO_ROOT, path), "utf8");
-  expect(read(".ci/run")).toContain('test/run.ts all --no-skip "$@"');
-  expect(read(".github/workflows/ci.yaml")).toMatch(/OPTION: .*inputs\.option.*\.ci\/run .*\$OPTION/s);
-  expect(Bun.YAML.parse(read(".github/workflows/release.yaml"))).toMatchObject({
-    jobs: { test: { with: { option: "--no-repeat" } } },
-  });
+test("CI allows no skip", () => {
+  expect(readFileSync(join(REPO_ROOT, ".ci/run"), "utf8")).toContain("test/run.ts all --no-skip");
 });

@@ -23,7 +23,7 @@ export function totalsOf(results: readonly JobResult[]): { passed: number; faile
   return { passed, failed: passed + failed === 0 ? 1 : failed };
 }
 
-/** The slowest jobs, the skipped tests, the failures, the repeated files, and last `N passed, N failed`. */
+/** The slowest jobs, the skipped tests, the failures, and last `N passed, N failed`. */
 export function summaryLines(results: readonly JobResult[], seed: number): string[] {
   const { passed, failed } = totalsOf(results);
   const cpuSeconds = results.reduce((total, result) => total + result.cpuSeconds, 0);
@@ -34,11 +34,7 @@ export function summaryLines(results: readonly JobResult[], seed: number): strin
     results.flatMap((result) => result.skipped),
     (why) => why,
   );
-  const section = (head: string, { job }: JobResult, failures: readonly Failure[]): string[] => [
-    head,
-    ...failures.flatMap(failureLines),
-    `  To reproduce: TEST_SEED=${seed} bun run test ${job.words}`,
-  ];
+  const failedJobs = results.filter(({ failures }) => failures.length > 0);
   return [
     "",
     `The run with seed ${seed} took ${process.uptime().toFixed(0)} s, CPU ${cpuSeconds.toFixed(0)} s. The slowest:`,
@@ -47,15 +43,11 @@ export function summaryLines(results: readonly JobResult[], seed: number): strin
     ),
     "",
     ...[...skipped].map(([why, all]) => `SKIPPED ${all.length}: ${why}`),
-    ...results.flatMap((result) =>
-      result.failures.length === 0 ? [] : section(`FAILED ${result.job.title}`, result, result.failures),
-    ),
-    ...results.flatMap((result) => {
-      if (result.firstFailures === undefined) return [];
-      const outcome = result.failures.length === 0 ? "passed" : "failed again";
-      const head = `REPEATED ${result.job.title}, which ${outcome} alone. Its first run had:`;
-      return section(head, result, result.firstFailures);
-    }),
+    ...failedJobs.flatMap(({ job, failures }) => [
+      `FAILED ${job.title}`,
+      ...failures.flatMap(failureLines),
+      `  To reproduce: TEST_SEED=${seed} bun run test ${job.words}`,
+    ]),
     ...(passed === 0 ? ["No test has passed."] : []),
     `${passed} passed, ${failed} failed`,
   ];
