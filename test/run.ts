@@ -23,7 +23,7 @@ import { resultLine, summaryLines, totalsOf } from "./runner/summary.ts";
 /** Jobs that run at once, on two cores. A unit job keeps a core busy. A job with real peers waits for their
  *  timers most of the time, and needs a free core when they fire. */
 const UNIT_LANES = 2;
-const REAL_LANES = 5;
+const REAL_LANES = 3;
 
 /** These run alone, because they load both cores while they compare times or boot machines. */
 const ALONE = [
@@ -38,11 +38,9 @@ const ALONE = [
 
 /** A job that takes longer hangs. The timeout of a test cannot end an endless loop. */
 const JOB_MILLIS = 30 * 60_000;
-/** A job in the background may have to wait until all others have ended. */
-const BACKGROUND_JOB_MILLIS = 2 * JOB_MILLIS;
 
 async function main(part: Part, executable: string, maySkip: boolean): Promise<number> {
-  const { unit, background = [], real, tools } = part;
+  const { unit, real, tools } = part;
   console.log(`TEST_SEED=${TEST_SEED}`);
   const results: JobResult[] = [];
   const run = async (job: Job, lane: number): Promise<void> => {
@@ -51,20 +49,17 @@ async function main(part: Part, executable: string, maySkip: boolean): Promise<n
       ISTHMUS_TEST_LANE: `${lane}/${REAL_LANES}`,
       ...(real.includes(job) ? { ISTHMUS_TEST_EXECUTABLE: executable } : {}),
     };
-    const isBackground = background.includes(job);
-    const timeoutMillis = isBackground ? BACKGROUND_JOB_MILLIS : JOB_MILLIS;
-    const result = await runJob(job, { env, maySkip, timeoutMillis, isBackground });
+    const result = await runJob(job, { env, maySkip, timeoutMillis: JOB_MILLIS });
     if (result.failures.length > 0) console.log(`\n── ${job.title}\n${result.output}`);
     results.push(result);
-    console.log(`[${results.length}/${unit.length + background.length + real.length}] ${resultLine(result)}`);
+    console.log(`[${results.length}/${unit.length + real.length}] ${resultLine(result)}`);
   };
   const preparations = real.length === 0 ? [] : [fetchTools(tools), compileForTests(executable)];
-  const inBackground = inLanes(UNIT_LANES, background, run);
   await Promise.all([inLanes(UNIT_LANES, unit, run), ...preparations]);
   const { alone = [], together = [] } = Object.groupBy(real, ({ title }) =>
     ALONE.some((path) => title.startsWith(path)) ? "alone" : "together",
   );
-  await Promise.all([inLanes(REAL_LANES, together, run), inBackground]);
+  await inLanes(REAL_LANES, together, run);
   await inLanes(1, alone, run);
 
   console.log(summaryLines(results, TEST_SEED).join("\n"));

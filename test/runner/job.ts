@@ -25,8 +25,6 @@ export interface JobOptions {
   readonly maySkip: boolean;
   /** The process is killed after this time. */
   readonly timeoutMillis: number;
-  /** The process gets the lowest priority. */
-  readonly isBackground?: boolean;
 }
 
 export interface Failure {
@@ -42,22 +40,19 @@ export interface JobResult {
   readonly skipped: readonly string[];
   readonly output: string;
   readonly seconds: number;
-  /** If true, `seconds` is mostly the wait for a free core. */
-  readonly isBackground?: boolean;
   /** Processor time of the process and of the servers that it started. */
   readonly cpuSeconds: number;
 }
 
 export async function runJob(job: Job, options: JobOptions): Promise<JobResult> {
-  const { env, maySkip, timeoutMillis, isBackground = false } = options;
+  const { env, maySkip, timeoutMillis } = options;
   const from = performance.now();
   const dir = mkdtempSync(join(tmpdir(), "isthmus-job-"));
   const [outputFile, reportFile] = [join(dir, "output"), join(dir, "report.xml")];
   const reporter = job.kind === "check" ? [] : ["--reporter=junit", `--reporter-outfile=${reportFile}`];
-  const priority = isBackground ? ["nice", "-n", "19"] : [];
   // A file, because a server that outlives a crashed job would keep a pipe open.
   const descriptor = openSync(outputFile, "a");
-  const child = Bun.spawn([...priority, ...job.command, ...reporter], {
+  const child = Bun.spawn([...job.command, ...reporter], {
     stdout: descriptor,
     stderr: descriptor,
     env: { ...process.env, ...env, ...job.env },
@@ -79,7 +74,7 @@ export async function runJob(job: Job, options: JobOptions): Promise<JobResult> 
     fail(`ended with exit code ${child.exitCode}`);
   else if (job.kind !== "check" && cases.length === 0) fail("has no test, or ended before its last one");
   const cpuSeconds = Number(child.resourceUsage()?.cpuTime.total ?? 0) / 1e6;
-  return { job, ...counts, output, seconds: millis / 1e3, isBackground, cpuSeconds };
+  return { job, ...counts, output, seconds: millis / 1e3, cpuSeconds };
 }
 
 function countsOf(job: Job, cases: readonly TestCase[], maySkip: boolean) {

@@ -9,8 +9,6 @@ import type { Job } from "./job.ts";
 export interface Part {
   /** Jobs that only compute. */
   readonly unit: readonly Job[];
-  /** Unit jobs that run beside the real ones, in the processor time that these leave. */
-  readonly background?: readonly Job[];
   /** Jobs that may use real processes or real time. */
   readonly real: readonly Job[];
   /** Arguments of lab/tools/fetch.ts; none fetches all tools. */
@@ -26,7 +24,7 @@ const REAL = /^test\/(?:interop|cli|net|packaging|dashboard)\//;
 /** These folders take minutes and need root, so they run only as a part of their own. */
 const BY_NAME = /^test\/(?:kubernetes|systemd)\//;
 
-/** These never wait for real time, so they may wait for a core. Their timeouts are 0, which is none. */
+/** These only compute, so a timeout would only measure the machine. Their timeouts are 0, which is none. */
 export const TIMELESS = /^test\/(?:simulation|routing|sessions|protocol|server|sending|wan|sidecar)\//;
 
 /** These start first, because a long job at the end would run alone. From the lines of a run. Files that
@@ -111,12 +109,7 @@ const PARTS: Readonly<Record<string, () => Part>> = {
     tools: ["2.15", "chromium"],
   }),
   full: () => ({ unit: [], real: realJobs(), tools: [] }),
-  all: () => {
-    const { background = [], unit = [] } = Object.groupBy(unitJobs(), ({ title }) =>
-      TIMELESS.test(title) ? "background" : "unit",
-    );
-    return { unit, background, real: realJobs(), tools: [] };
-  },
+  all: () => ({ unit: unitJobs(), real: realJobs(), tools: [] }),
   old: () => ({ unit: [], real: filesIn("test/interop").map(oldJob), tools: [] }),
   kubernetes: () => ({
     unit: [],
@@ -148,9 +141,9 @@ export function partOf(words: readonly string[]): Part {
     throw new Error(`usage: bun run test [${Object.keys(PARTS).join(" | ")}] [test/FILE…]`);
   if (named !== undefined) {
     const isChosen = ({ title }: Job): boolean => titles.length === 0 || titles.includes(title);
-    const { unit, background = [], real, tools } = named;
+    const { unit, real, tools } = named;
     const chosen = (jobs: readonly Job[]): Job[] => jobs.filter(isChosen);
-    return { unit: chosen(unit), background: chosen(background), real: chosen(real), tools };
+    return { unit: chosen(unit), real: chosen(real), tools };
   }
   const paths = words.flatMap((path) =>
     path.endsWith(".ts") || !REAL.test(join(path, "/")) ? path : filesIn(path),

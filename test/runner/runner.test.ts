@@ -126,14 +126,14 @@ test("the summary names the ten slowest jobs", () => {
 
 test("a whole run and the parts that run by name have each test file in exactly one job", () => {
   const parts = ["all", "kubernetes", "systemd"].map((name) => partOf([name]));
-  const jobs = parts.flatMap(({ unit, background = [], real }) => [...unit, ...background, ...real]);
+  const jobs = parts.flatMap(({ unit, real }) => [...unit, ...real]);
   const jobsOf = (file: string) => jobs.filter(({ title }) => file.startsWith(title));
   const files = [...new Glob("test/**/*.test.ts").scanSync()];
   expect(files.length).toBeGreaterThan(100);
   expect(files.filter((file) => jobsOf(file).length !== 1)).toEqual([]);
 });
 
-test("a test that may wait for a core has no timeout, and does not wait for real time", () => {
+test("a test that only computes has no timeout, and does not wait for real time", () => {
   const timed =
     /setDefaultTimeout\([^0]|^ *\}, [\d_]{5,}\);$|^ *\},\n *[\d_]{5,},\n *\);$|Bun\.sleep\(|\buntil\(/m;
   const files = [...new Glob("test/**/*.test.ts").scanSync()].filter((file) => TIMELESS.test(file));

@@ -28,8 +28,7 @@ export function summaryLines(results: readonly JobResult[], seed: number): strin
   const { passed, failed } = totalsOf(results);
   const cpuSeconds = results.reduce((total, result) => total + result.cpuSeconds, 0);
   const column = (seconds: number): string => `${seconds.toFixed(0).padStart(4)} s`;
-  const cost = (result: JobResult): number => (result.isBackground ? result.cpuSeconds : result.seconds);
-  const slowest = results.toSorted((a, b) => cost(b) - cost(a)).slice(0, SLOWEST_COUNT);
+  const slowest = results.toSorted((a, b) => b.seconds - a.seconds).slice(0, SLOWEST_COUNT);
   const skipped = Map.groupBy(
     results.flatMap((result) => result.skipped),
     (why) => why,
