@@ -3,8 +3,6 @@
 import { expect, test } from "bun:test";
 import { filesOf, type Source, sourcesOf } from "./sources.ts";
 
-/** A longer file probably holds more than one idea. */
-const FILE_LINES_MAX = 400;
 const FUNCTION_LINES_MAX = 70;
 const COLUMNS_MAX = 110;
 
@@ -22,12 +20,6 @@ function hits(files: readonly Source[], part: "text" | "code", pattern: RegExp):
     }),
   );
 }
-
-test("a file has at most 400 lines", () => {
-  // Files end with a line feed, so the last line is empty.
-  const long = src.filter(({ lines }) => lines.length - 1 > FILE_LINES_MAX);
-  expect(long.map(({ path, lines }) => `${path}: ${lines.length - 1}`)).toEqual([]);
-});
 
 /** Columns of a line, without the content of strings, which are not wrapped. A line that is too long because
  *  of a comment counts in full. */

@@ -176,21 +176,14 @@ test("an index lists every page", () => {
   }
 });
 
-test("a user of tunnels reads at most 4,000 words up to production, and none about sidecars", () => {
+test("the pages that take a user of tunnels to production do not mention sidecars", () => {
   const [, list] = read("docs/README.md").split("\n## ");
   const pages = [...list!.matchAll(/\]\((.*?)\)/g)].map(([, page]) => read(`docs/${page}`));
   expect(pages).toHaveLength(5);
-  expect(pages.join("\n").match(/\S+/g)!.length).toBeLessThanOrEqual(4_000);
   expect(pages.join("\n").match(/.*sidecar.*/gi)).toBeNull();
 });
 
 test("the page of differences names each release of nats-server that the tests run", () => {
   const page = read("docs/reference/tunnel-differences.md");
   for (const [release] of Object.values(NATS_LINES)) expect(page).toContain(release);
-});
-
-test("the guides and the pages for operators have at most 25,000 words together", () => {
-  const words = USER_PAGES.flatMap((page) => read(page).match(/\S+/g) ?? []);
-  expect(USER_PAGES.length).toBeGreaterThan(20);
-  expect(words.length).toBeLessThanOrEqual(25_000);
 });

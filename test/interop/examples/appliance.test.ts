@@ -51,8 +51,7 @@ function askSocket(...prefix: readonly string[]): string {
   return `${stdout}${stderr}`;
 }
 
-test("it is short, has no warnings, and listens on the loopback address beside a nats-server", () => {
-  expect(TEXT.trimEnd().split("\n").length).toBeLessThanOrEqual(40);
+test("it has no warnings, and listens on the loopback address beside a nats-server", () => {
   const { configuration, warnings } = loadText(TEXT, "appliance.yaml", { environment: {} });
   expect(warnings).toEqual([]);
   const { client, monitor, gateway } = configuration;

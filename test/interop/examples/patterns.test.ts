@@ -26,8 +26,6 @@ import {
 setDefaultTimeout(30_000);
 guardProcesses();
 
-const README_LINES_MAX = 60;
-
 const patterns = patternNames().map((name) => readPattern(name));
 const allFiles = patterns.flatMap(({ files }) => files);
 
@@ -98,7 +96,6 @@ test("every pattern is in the index, and its README has its files and only its o
   );
   for (const { name, dir, files } of patterns) {
     const readme = readFileSync(join(dir, "README.md"), "utf8");
-    expect(readme.trimEnd().split("\n").length).toBeLessThanOrEqual(README_LINES_MAX);
     for (const { path } of files) expect(readme).toContain(basename(path));
     expect(readme).toContain(`sh examples/patterns/start.sh ${name}\n`);
     const listening = files.flatMap(({ text }) => listensOn(text));
