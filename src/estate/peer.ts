@@ -7,7 +7,7 @@ import { after, type Millis } from "../lib/clock.ts";
 import { printableName } from "../lib/printable.ts";
 import { text } from "../protocol/documents.ts";
 import { Op } from "../protocol/op.ts";
-import type { DialFailure } from "../sessions/common/close.ts";
+import { closedEarly, type DialFailure } from "../sessions/common/close.ts";
 import type { ServerUrl } from "../sessions/dialing/server-url.ts";
 import { urlKey } from "../sessions/gateway-common/options.ts";
 import type { Destination } from "../tunnel/dialing/destination.ts";
@@ -194,17 +194,15 @@ export class EstatePeer {
     this.#session = null;
     // A socket that has worked may be closed because its tunnel was restarted or reloaded.
     if (this.respondedAt >= session.startedAt) this.#redial();
-    else this.#failed({ reason: session.closing!, why: session.lastError || session.closing! });
+    else this.#failed(closedEarly(session.closing!, session.lastError || session.closing!));
   }
 
-  #failed({ reason, why }: DialFailure): void {
+  #failed({ reason, kind, why }: DialFailure): void {
     this.#dial = this.#kept = null;
     this.tunnelId = "";
-    const isRefused = reason === "Authentication Failure" || (/^TLS/.test(reason) && !/timeout/.test(why));
-    const failure = /connection refused/.test(why)
-      ? "its gateway port is closed"
-      : why.replace(/^(dial )?\S+:\d+: /, "");
-    this.#endAll({ failure, isSilent: /timeout|no INFO/.test(why) }, isRefused);
+    const isRefused = reason === "Authentication Failure" || reason === "TLS Handshake Failure";
+    const failure = kind === "refused" ? "its gateway port is closed" : why.replace(/^(dial )?\S+:\d+: /, "");
+    this.#endAll({ failure, isSilent: kind === "timeout" }, isRefused);
   }
 
   #endAll(reply: Reply, isKept: boolean): void {

@@ -6,6 +6,7 @@ import type { Socket } from "bun";
 import { after, type Millis } from "../lib/clock.ts";
 import { LOOKUP_MILLIS } from "../lib/limits.ts";
 import { authority, dialFault, type SystemError } from "../lib/system-error.ts";
+import type { CloseReason, DialFailure, DownReason } from "../sessions/common/close.ts";
 import type { Outage } from "../sessions/dialing/outage.ts";
 import { rotated } from "./address-rotation.ts";
 import type { Driver } from "./driver.ts";
@@ -31,8 +32,17 @@ interface Place {
   readonly port: number;
 }
 
-/** Reports that an address does not accept the connection. */
-export type Unreached = (cause: SystemError | string) => void;
+/** Reports that an address does not accept the connection. Without `kind`, it follows from the error code. */
+export type Unreached = (cause: SystemError | string, kind?: DialFailure["kind"]) => void;
+
+const KINDS = new Map<string | undefined, DialFailure["kind"]>([
+  ["ECONNREFUSED", "refused"],
+  ["ETIMEDOUT", "timeout"],
+]);
+
+function kindOf(cause: SystemError | string): DialFailure["kind"] {
+  return typeof cause === "string" ? "other" : (KINDS.get(cause.code) ?? "other");
+}
 
 export class DialAttempt {
   #isOver = false;
@@ -44,7 +54,7 @@ export class DialAttempt {
   constructor(
     private readonly driver: Driver,
     private readonly remote: Dialed,
-    private readonly onFailure: (why: string) => void,
+    private readonly onFailure: (failure: DialFailure) => void,
   ) {}
 
   /** Opens a TCP connection and calls `opened`, after the handshake if there is TLS. A host that does not
@@ -62,30 +72,32 @@ export class DialAttempt {
       socket.setNoDelay(true);
       opened(socket);
     };
-    const late = (why: string): void => this.fail(dialFault(authority(place.host, place.port), why));
+    const closed = (reason: CloseReason, why = "connection closed during the handshake"): void =>
+      this.fail(why, "other", reason === "TLS Handshake Failure" ? reason : "Dial Failed");
     this.tryAddresses(place, timeoutMillis, (hostname, unreached) => {
       // If there is no route to the host, Bun calls connectError before connect() returns. Our caller cannot
       // handle a failure that early, so that call is ignored, and the rejected promise reports the failure.
+      // Its code is ECONNREFUSED, although no SYN was sent.
       let hasReturned = false;
       const connecting = this.driver.sockets.connect({
         hostname,
         port: place.port,
         ...(tls === null ? {} : { tls: tls.context.client(tls.names) }),
         socket: {
-          ...socketHandlers(this.driver, (why = "connection closed during the handshake") => this.fail(why)),
+          ...socketHandlers(this.driver, closed),
           open: (socket) => {
             this.socket = socket;
             socket.data = new Link(this.driver.clock, socket);
             // Bun.connect cannot be aborted: this is the first moment at which a late socket can be closed.
             if (this.#isOver) socket.terminate();
             else if (tls === null) ready(socket);
-            else this.expireAfter(timeoutMillis + tls.context.timeoutMillis, late);
+            else this.expireAfter(timeoutMillis + tls.context.timeoutMillis, this.unreachedAt(place));
           },
           handshake: (socket, success, error) => {
             if (tls === null) return;
             const refusal = tls.context.refusalOfServer(socket, success, error, tls.names);
             if (refusal === null) ready(socket);
-            else this.fail(`TLS handshake error: ${refusal}`);
+            else this.failHandshake(refusal);
           },
           connectError: (_socket, error) => {
             if (hasReturned) unreached(error);
@@ -93,7 +105,7 @@ export class DialAttempt {
         },
       });
       hasReturned = true;
-      connecting.catch(unreached);
+      connecting.catch((error) => unreached(error, "other"));
     });
   }
 
@@ -105,36 +117,46 @@ export class DialAttempt {
     open: (address: string, unreached: Unreached) => void,
   ): void {
     const place = authority(host, port);
-    const unreached: Unreached = (cause) => this.fail(dialFault(place, cause));
+    const unreached = this.unreachedAt({ host, port });
     const begin = (addresses: readonly string[]): void => {
       if (this.#isOver) return;
       this.expireAfter(timeoutMillis, unreached);
       const others = addresses.filter((address) => this.remote.ownAddresses?.has(address) !== true);
       const left = rotated(others.length > 0 ? others : addresses, place, this.remote.outage);
-      const next: Unreached = (cause) => {
+      let haveAllRefused = true;
+      const next = (cause: SystemError | string, kind: DialFailure["kind"]): void => {
         if (this.#isOver) return;
         const { done, value } = left.next();
-        if (done === true) return unreached(cause);
+        if (done === true) return unreached(cause, kind === "refused" && !haveAllRefused ? "other" : kind);
         // Bun reports a failure twice. Ignore the second report, which would otherwise start another address.
         let hasFailed = false;
-        open(value, (why) => {
+        open(value, (why, whyKind = kindOf(why)) => {
           if (hasFailed) return;
           hasFailed = true;
-          next(why);
+          haveAllRefused &&= whyKind === "refused";
+          next(why, whyKind);
         });
       };
-      next("no such host");
+      next("no such host", "other");
     };
     const { lookup } = this.driver.sockets;
     if (lookup === null || isIP(host) !== 0) return begin([host]);
-    this.expireAfter(LOOKUP_MILLIS, () => unreached("i/o timeout of the name server"));
+    this.expireAfter(LOOKUP_MILLIS, () => unreached("i/o timeout of the name server", "timeout"));
     lookup(host).then(begin).catch(unreached);
   }
 
+  /** Returns a function that fails the attempt with a text that names `place`. */
+  unreachedAt({ host, port }: Place): Unreached {
+    return (cause, kind = kindOf(cause)) => this.fail(dialFault(authority(host, port), cause), kind);
+  }
+
   /** Replaces the time limit: `late` is called after this time unless the attempt is over. */
-  expireAfter(millis: Millis, late: (why: string) => void = (why) => this.fail(why)): void {
+  expireAfter(
+    millis: Millis,
+    late: (why: string, kind: "timeout") => void = (why, kind) => this.fail(why, kind),
+  ): void {
     this.#cancelTimer();
-    this.#cancelTimer = after(this.driver.clock, millis, () => late("i/o timeout"));
+    this.#cancelTimer = after(this.driver.clock, millis, () => late("i/o timeout", "timeout"));
   }
 
   /** Ends the attempt with a connection; false if it has failed already. */
@@ -145,10 +167,14 @@ export class DialAttempt {
     return true;
   }
 
-  fail(why: string): void {
+  failHandshake(cause: string): void {
+    this.fail(`TLS handshake error: ${cause}`, "other", "TLS Handshake Failure");
+  }
+
+  fail(why: string, kind: DialFailure["kind"] = "other", reason: DownReason = "Dial Failed"): void {
     if (!this.succeed()) return;
     this.socket?.terminate();
-    this.onFailure(why);
+    this.onFailure({ reason, kind, why });
     this.driver.turn();
   }
 }

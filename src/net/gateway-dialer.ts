@@ -2,7 +2,7 @@
 
 import { textOf } from "../lib/bytes.ts";
 import { DIAL_MILLIS, KEPT_TEXT_MAX } from "../lib/limits.ts";
-import { type DialFailure, REFUSED_CERTIFICATE, reasonOfDial } from "../sessions/common/close.ts";
+import { type DialFailure, REFUSED_CERTIFICATE } from "../sessions/common/close.ts";
 import type { DialRequest } from "../sessions/gateway-common/dial-request.ts";
 import { DialAttempt } from "./dial-attempt.ts";
 import type { Driver } from "./driver.ts";
@@ -13,7 +13,9 @@ export function dialGateway(driver: Driver, request: DialRequest): void {
   const { clock, core } = driver;
   const { context } = driver.gatewayTls(request.remote);
   const tls = context && { context, names: [request.tlsName, request.url.host] as const };
-  const attempt = new DialAttempt(driver, request, (why) => core.dialFailed(request, why, clock.now()));
+  const attempt = new DialAttempt(driver, request, (failure) =>
+    core.dialFailed(request, failure, clock.now()),
+  );
   attempt.connect(request.url, tls, DIAL_MILLIS, (socket) => {
     attempt.succeed();
     const { data: link } = socket;
@@ -34,8 +36,8 @@ export function tryGatewayHandshake(driver: Driver, request: DialRequest): Promi
   return new Promise((resolve) => {
     let isSecured = false;
     // A server that refuses our certificate may close the connection without an alert.
-    const attempt = new DialAttempt(driver, request, (why) =>
-      resolve({ reason: isSecured ? "TLS Handshake Failure" : reasonOfDial(why), why }),
+    const attempt = new DialAttempt(driver, request, (failure) =>
+      resolve(isSecured ? { ...failure, reason: "TLS Handshake Failure" } : failure),
     );
     attempt.connect(request.url, tls, DIAL_MILLIS, (socket) => {
       const { data: link } = socket;

@@ -29,8 +29,8 @@ export class LeafDialer {
     private readonly tls: LeafDialTls,
   ) {
     this.#names = [request.tlsName, request.url.host];
-    this.#attempt = new DialAttempt(driver, request.remote, (why) =>
-      driver.router.leafDialFailed(request, why, driver.clock.now()),
+    this.#attempt = new DialAttempt(driver, request.remote, (failure) =>
+      driver.router.leafDialFailed(request, failure, driver.clock.now()),
     );
   }
 
@@ -74,7 +74,7 @@ export class LeafDialer {
       context: hub,
       names: this.#names,
       done: (secure) => this.#dialed(secure, true),
-      failed: (why) => this.#attempt.fail(`TLS handshake error: ${why}`),
+      failed: (why) => this.#attempt.failHandshake(why),
     });
   }
 

@@ -10,8 +10,8 @@ import { addressOf } from "./socket-handlers.ts";
 export function dialRoute(driver: Driver, remote: RouteRemote): void {
   const { clock, router } = driver;
   const { url } = remote;
-  const attempt = new DialAttempt(driver, remote, (why) =>
-    router.routes.dialFailed(remote, why, clock.now()),
+  const attempt = new DialAttempt(driver, remote, (failure) =>
+    router.routes.dialFailed(remote, failure, clock.now()),
   );
   const { context } = driver.routeTls;
   const tls = context && { context, names: [remote.tlsName, url.host] as const };

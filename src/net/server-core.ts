@@ -4,6 +4,7 @@ import type { Arena } from "../lib/arena.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { Log } from "../lib/log.ts";
 import type { DirtyList } from "../sending/egress.ts";
+import type { DialFailure } from "../sessions/common/close.ts";
 import type { Address, Session } from "../sessions/common/session.ts";
 import type { CertificateNames, SessionTransport } from "../sessions/common/transport.ts";
 import type { Outage } from "../sessions/dialing/outage.ts";
@@ -25,7 +26,7 @@ export interface RouterCore extends ServerCore {
   acceptLeaf(remote: Address, now: Millis, transport: SessionTransport): Session;
   /** The connection is open; `transport` says whether TLS is done. */
   leafDialed(request: LeafDialTarget, remote: Address, now: Millis, transport: SessionTransport): Session;
-  leafDialFailed(request: LeafDialTarget, why: string, now: Millis): void;
+  leafDialFailed(request: LeafDialTarget, failure: DialFailure, now: Millis): void;
   acceptClient(remote: Address, now: Millis, transport?: SessionTransport): Session;
   /** Whether leaf nodes are accepted. */
   readonly acceptsLeafs: boolean;
@@ -34,7 +35,7 @@ export interface RouterCore extends ServerCore {
 interface RouteCore {
   /** A route is open; `remote` is null if the other server opened it. */
   opened(remote: RouteRemote | null, address: Address, now: Millis): Session;
-  dialFailed(remote: RouteRemote, why: string, now: Millis): void;
+  dialFailed(remote: RouteRemote, failure: DialFailure, now: Millis): void;
 }
 
 interface GatewayCore {
@@ -48,7 +49,7 @@ interface GatewayCore {
   ): Session;
   /** `local`: our end of the connection. */
   dialed(request: DialRequest, remote: Address, now: Millis, local: Address): Session;
-  dialFailed(request: DialRequest, why: string, now: Millis): void;
+  dialFailed(request: DialRequest, failure: DialFailure, now: Millis): void;
 }
 
 /** What a router and a tunnel both offer. */

@@ -18,10 +18,13 @@ const FREED_BYTES = 64 * 1024;
 const CERTIFICATE_ALERT = /_ALERT_(UNKNOWN_CA|\w*CERTIFICATE\w*)/;
 
 /** Handlers for Bun.listen, Bun.connect and upgradeTLS. Each socket has its Link as data. */
-export function socketHandlers(driver: Driver, beforeSession: (why?: string) => void = () => {}) {
+export function socketHandlers(
+  driver: Driver,
+  beforeSession: (reason: CloseReason, why?: string) => void = () => {},
+) {
   const gone = (link: Link, reason: CloseReason, why?: string): void => {
     driver.linkClosed(link, reason);
-    if (link.session === null) beforeSession(why);
+    if (link.session === null) beforeSession(reason, why);
   };
   return {
     binaryType: "uint8array" as const,

@@ -1,6 +1,6 @@
 // Opens a WebSocket to a hub with Bun's WebSocket client. Source: leafnode.md §15, §16.
 
-import { authority, dialFault } from "../lib/system-error.ts";
+import { authority } from "../lib/system-error.ts";
 import type { LeafProxy } from "../sessions/leaf/options.ts";
 import { DialAttempt, type Unreached } from "./dial-attempt.ts";
 import type { Driver } from "./driver.ts";
@@ -18,7 +18,9 @@ export function dialWebSocket(driver: Driver, request: LeafDialTarget, tls: Leaf
   const { router, clock } = driver;
   const { remote, url } = request;
   const { options } = remote;
-  const attempt = new DialAttempt(driver, remote, (why) => router.leafDialFailed(request, why, clock.now()));
+  const attempt = new DialAttempt(driver, remote, (failure) =>
+    router.leafDialFailed(request, failure, clock.now()),
+  );
   const proxy = options.proxy === null ? null : proxyAddress(options.proxy);
   if (typeof proxy === "string") return attempt.fail(proxy);
   // The upgrade is part of the wait for the first INFO, as in nats-server.
@@ -30,7 +32,7 @@ export function dialWebSocket(driver: Driver, request: LeafDialTarget, tls: Leaf
   const dial = { driver, request, tls, attempt };
   if (proxy === null) return attempt.tryAddresses(url, timeoutMillis, (at, failed) => open(dial, at, failed));
   // The proxy resolves the name of the hub.
-  const unreached: Unreached = (cause) => attempt.fail(dialFault(authority(proxy.host, proxy.port), cause));
+  const unreached = attempt.unreachedAt(proxy);
   attempt.expireAfter(timeoutMillis, unreached);
   open(dial, url.host, unreached);
 }
@@ -63,7 +65,7 @@ function open({ driver, request, tls, attempt }: WebSocketDial, host: string, un
   const link: Link = new Link(clock, new DialedWebSocket(socket, flush));
   socket.onopen = () => {
     const refusal = secure?.refusal() ?? null;
-    if (refusal !== null) return attempt.fail(`TLS handshake error: ${refusal}`);
+    if (refusal !== null) return attempt.failHandshake(refusal);
     if (!attempt.succeed()) return;
     const transport = { secure: secure !== null, webSocket: true, certificate: null };
     const address = { ip: host, port: url.port };

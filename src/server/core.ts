@@ -11,7 +11,7 @@ import { Propagator } from "../routing/propagate.ts";
 import type { RoutingHost } from "../routing/receivers/host.ts";
 import { NONE } from "../routing/receivers/targets.ts";
 import type { ClientSession } from "../sessions/client/session.ts";
-import type { CloseReason } from "../sessions/common/close.ts";
+import type { CloseReason, DialFailure } from "../sessions/common/close.ts";
 import type { Address, Session } from "../sessions/common/session.ts";
 import type { SwitchoverGroup } from "../sessions/common/switchover-group.ts";
 import { type CertificateNames, CLEAR, type SessionTransport } from "../sessions/common/transport.ts";
@@ -137,13 +137,13 @@ export class Core extends CoreMemory implements PeerContext, RoutingHost {
     return this.opened(this.leafs!.dialed(request, { remote, now, transport }));
   }
 
-  leafDialFailed(request: LeafDialRequest, why: string, now: Millis): void {
-    this.leafs!.dialFailed(request, why, now);
+  leafDialFailed(request: LeafDialRequest, failure: DialFailure, now: Millis): void {
+    this.leafs!.dialFailed(request, failure, now);
   }
 
   /** An outbound gateway connection failed; `why` is a readable reason. */
-  dialFailed(request: DialRequest, why: string, now: Millis): void {
-    this.gateways?.dialFailed(request, why, now);
+  dialFailed(request: DialRequest, failure: DialFailure, now: Millis): void {
+    this.gateways?.dialFailed(request, failure, now);
   }
 
   /** Starts to connect to remotes. The listeners must accept connections already. */

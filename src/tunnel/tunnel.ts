@@ -10,6 +10,7 @@ import { type Millis, NEVER } from "../lib/clock.ts";
 import { REGION_CONNECTIONS_MAX } from "../lib/limits.ts";
 import type { Egress } from "../sending/egress.ts";
 import { type Demand, RateShares } from "../sending/rate-shares.ts";
+import type { DialFailure } from "../sessions/common/close.ts";
 import type { Address, Session } from "../sessions/common/session.ts";
 import { type CertificateNames, CLEAR } from "../sessions/common/transport.ts";
 import type { DialRequest } from "../sessions/gateway-common/dial-request.ts";
@@ -127,8 +128,8 @@ export class Tunnel {
     return this.host.opened(session);
   }
 
-  dialFailed(request: DialRequest, why: string, now: Millis): void {
-    if (this.#isStarted) (request as Dial).notOpened(why, now);
+  dialFailed(request: DialRequest, failure: DialFailure, now: Millis): void {
+    if (this.#isStarted) (request as Dial).notOpened(failure, now);
   }
 
   // ---- called by the core ----

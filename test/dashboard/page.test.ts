@@ -15,6 +15,7 @@ import {
   type Watched,
 } from "../lab/tools/browser.ts";
 import { dialing, MonitoredInstance } from "../monitoring/support.ts";
+import { REFUSED_DIAL } from "../support/dial-failure.ts";
 
 setDefaultTimeout(60_000);
 
@@ -327,7 +328,7 @@ describeInBrowser("the page", () => {
     const instance = new MonitoredInstance({ ...options, accounts });
     instance.core.start(instance.now);
     for (const name of names.slice(0, -down)) instance.hub("hub", true, { remote_account: name });
-    for (const dial of instance.leafDials) instance.core.leafDialFailed(dial, "refused", instance.now);
+    for (const dial of instance.leafDials) instance.core.leafDialFailed(dial, REFUSED_DIAL, instance.now);
     const { page } = await open(instance);
     const card = page.locator(".card").filter({ hasText: "Our cluster" });
     await card.getByText(`${down} of 203 accounts down`).waitFor();

@@ -4,6 +4,7 @@ import { describe, expect, test } from "bun:test";
 import { inUrl } from "../../src/monitoring/common/options.ts";
 import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import { GATEWAYZ_OPTIONS, gatewayz } from "../../src/monitoring/endpoints/gatewayz.ts";
+import { REFUSED_DIAL } from "../support/dial-failure.ts";
 import { expectShape, GATEWAYZ } from "./shape.ts";
 import { MonitoredInstance, OPTIONS, START } from "./support.ts";
 
@@ -85,7 +86,7 @@ describe("a configured remote that is down", () => {
       urls: ["127.0.0.1:7001"],
       reconnects: 0,
     });
-    instance.core.dialFailed(instance.dials.shift()!, "connection refused", instance.now);
+    instance.core.dialFailed(instance.dials.shift()!, REFUSED_DIAL, instance.now);
     const down = ask(instance, "history=1").outbound_gateways!;
     const failed = Object.values(down).find(({ state }) => state === "waiting")!;
     expect(failed.last_error).toBe("connection refused");

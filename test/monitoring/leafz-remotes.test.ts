@@ -5,6 +5,7 @@ import { inUrl } from "../../src/monitoring/common/options.ts";
 import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import { LEAFZ_OPTIONS, leafz } from "../../src/monitoring/endpoints/leafz.ts";
 import { varz } from "../../src/monitoring/endpoints/varz.ts";
+import { REFUSED_DIAL } from "../support/dial-failure.ts";
 import { dialing, MonitoredInstance } from "./support.ts";
 
 interface Remote {
@@ -77,7 +78,7 @@ describe("a configured remote", () => {
     const instance = new MonitoredInstance(dialing({}));
     instance.core.start(instance.now);
     expect(ask(instance).remotes).toMatchObject([{ state: "dialing", last_url: "nats://hub.example:7422" }]);
-    instance.core.leafDialFailed(instance.leafDials.shift()!, "connection refused", instance.now);
+    instance.core.leafDialFailed(instance.leafDials.shift()!, REFUSED_DIAL, instance.now);
     const [down] = ask(instance, "history=1").remotes;
     expect(down).toMatchObject({ state: "waiting", attempts: 1, last_error: "connection refused" });
     expect(Date.parse(down!.next_attempt!)).toBeGreaterThan(instance.now);
@@ -127,7 +128,7 @@ describe("a configured remote", () => {
     const [east, web] = ask(instance).remotes;
     expect(east!.urls).toEqual(["nats://hub.example:7422", "nats://10.0.0.10:7422"]);
     expect(web!.urls).toEqual(["wss://[::1]:443/base"]);
-    instance.core.leafDialFailed(instance.leafDials.shift()!, "connection refused", instance.now);
+    instance.core.leafDialFailed(instance.leafDials.shift()!, REFUSED_DIAL, instance.now);
     const listener = { host: "", port: 0, basePath: "", requests: new Map() };
     const all = JSON.stringify([ask(instance, "subs=1&history=1"), varz(instance.source, listener)]);
     expect(all).not.toContain("secret");

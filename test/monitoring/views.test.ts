@@ -13,6 +13,7 @@ import { SUBSZ_OPTIONS, subsz } from "../../src/monitoring/endpoints/subsz.ts";
 import { varz } from "../../src/monitoring/endpoints/varz.ts";
 import { ProcessMeter } from "../../src/monitoring/process-meter.ts";
 import { configuration } from "../config/support.ts";
+import { REFUSED_DIAL } from "../support/dial-failure.ts";
 import { ACCOUNTZ_DETAIL, expectShape, SUBSZ, VARZ, VARZ_LEAF_REMOTES } from "./shape.ts";
 import { dialing, MonitoredInstance, OPTIONS, RUNNING } from "./support.ts";
 
@@ -264,7 +265,7 @@ describe("/healthz", () => {
     instance.accepted("EAST");
     instance.core.dialFailed(
       instance.dials.find(({ remote }) => remote === "WEST")!,
-      "connection refused",
+      REFUSED_DIAL,
       instance.now,
     );
     expect(ask(instance, "details=true")).toEqual({
@@ -299,7 +300,7 @@ describe("/healthz", () => {
     instance.core.start(instance.now);
     expect(ask(instance, "")).toEqual({ status: 200, body: { status: "ok" } });
     const hub = instance.hub("east");
-    instance.core.leafDialFailed(instance.leafDials.shift()!, "connection refused", instance.now);
+    instance.core.leafDialFailed(instance.leafDials.shift()!, REFUSED_DIAL, instance.now);
     const name = { kind: "account down", about: "hub.example:7422" };
     const down = {
       ...name,

@@ -5,6 +5,7 @@ import { DialAttempt } from "../../src/net/dial-attempt.ts";
 import { Driver } from "../../src/net/driver.ts";
 import { type Sockets, SYSTEM_SOCKETS } from "../../src/net/link/sockets.ts";
 import { TlsContext } from "../../src/net/tls/context.ts";
+import type { DialFailure } from "../../src/sessions/common/close.ts";
 import { Outage } from "../../src/sessions/dialing/outage.ts";
 import { until } from "../lab/wait.ts";
 import { TestServer } from "../support/test-server.ts";
@@ -78,12 +79,25 @@ describe.each(["nats", "ws"] as const)("a %s:// URL with a host name", (scheme) 
 
 test("an address without a route is reported after the call that dials it, and not inside", async () => {
   const { driver } = rigWith({});
-  const failures: string[] = [];
-  const attempt = new DialAttempt(driver, { outage: new Outage() }, (why) => failures.push(why));
+  const failures: DialFailure[] = [];
+  const attempt = new DialAttempt(driver, { outage: new Outage() }, (failure) => failures.push(failure));
   // The system refuses TCP to this address without sending a packet.
   attempt.connect({ host: "255.255.255.255", port: 1 }, null, 60_000, () => {});
   expect(failures).toEqual([]);
   await until("the dial fails", () => failures.length === 1);
+});
+
+test.each([
+  ["refused", "every address refuses", async () => [ONE, TWO]],
+  ["other", "this host has no route", async () => ["255.255.255.255"]],
+  ["other", "only the last address refuses", async () => ["255.255.255.255", ONE]],
+  ["other", "the name has no address", async () => []],
+])("a failed dial is of the kind %p if %s", async (kind, _, lookup) => {
+  const { driver } = rigWith({ lookup });
+  const { promise, resolve } = Promise.withResolvers<DialFailure>();
+  const attempt = new DialAttempt(driver, { outage: new Outage() }, resolve);
+  attempt.connect({ host: "far.test", port: 1 }, null, 60_000, () => {});
+  expect(await promise).toMatchObject({ reason: "Dial Failed", kind });
 });
 
 test.each(["region", "hub", "route"])(

@@ -11,7 +11,7 @@ import type { LeafDialTarget, RouterCore } from "../../src/net/server-core.ts";
 import type { TlsContext } from "../../src/net/tls/context.ts";
 import type { LeafTls, ListenerTls, TlsSettings } from "../../src/net/tls/settings.ts";
 import { DirtyList, Egress } from "../../src/sending/egress.ts";
-import type { CloseReason } from "../../src/sessions/common/close.ts";
+import type { CloseReason, DialFailure } from "../../src/sessions/common/close.ts";
 import { Kind } from "../../src/sessions/common/kind.ts";
 import { type Address, type Connection, Session } from "../../src/sessions/common/session.ts";
 import type { CertificateNames, SessionTransport } from "../../src/sessions/common/transport.ts";
@@ -118,7 +118,7 @@ export class FakeCore implements RouterCore {
     return this.#open(remote, "leaf", transport, this.onDialed);
   }
 
-  leafDialFailed(_request: LeafDialTarget, why: string): void {
+  leafDialFailed(_request: LeafDialTarget, { why }: DialFailure): void {
     this.failures.push(why);
   }
 

@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from "bun:test";
 import { NEVER } from "../../src/lib/clock.ts";
+import { REFUSED_DIAL } from "../support/dial-failure.ts";
 import { complete, start, TestServer, url } from "../support/test-server.ts";
 
 describe("shutdown", () => {
@@ -138,7 +139,7 @@ test("two servers in one process are independent", () => {
 test("a failed dial is logged with the remote's name and the reason", () => {
   const server = new TestServer({ gateway: { remotes: [{ name: "B", urls: [url("b")] }] } });
   server.core.start(server.now);
-  server.failDial("B", "no route to host");
+  server.failDial("B", { ...REFUSED_DIAL, why: "no route to host" });
   expect(server.logged('"B"', "no route to host").length).toBeGreaterThan(0);
 });
 

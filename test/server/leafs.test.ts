@@ -3,6 +3,7 @@
 import { describe, expect, test } from "bun:test";
 import { Count } from "../../src/lib/counters.ts";
 import type { LeafSession } from "../../src/sessions/leaf/session.ts";
+import { REFUSED_DIAL } from "../support/dial-failure.ts";
 import { interest } from "../support/leaf-peer.ts";
 import type { Peer } from "../support/peer.ts";
 import { complete, connectOf, leafInfoOf, start, TestServer } from "../support/test-server.ts";
@@ -238,7 +239,7 @@ describe("connections", () => {
   test("are dialed again after a failure", () => {
     const server = new TestServer({ leaf: { remotes: [{}] } });
     server.core.start(server.now);
-    server.core.leafDialFailed(server.leafDials.shift()!, "connection refused", server.now);
+    server.core.leafDialFailed(server.leafDials.shift()!, REFUSED_DIAL, server.now);
     server.wait(2_001);
     expect(server.leafDials).toHaveLength(1);
     expect(server.core.leafs!.remotes.all[0]!.lastError).toBe("connection refused");

@@ -8,6 +8,7 @@ import type { MonitorSource } from "../../src/monitoring/common/source.ts";
 import { EXPLAINZ_OPTIONS, explainz } from "../../src/monitoring/endpoints/explainz.ts";
 import type { LeafSession } from "../../src/sessions/leaf/session.ts";
 import { problemsOf, problemsOfAccount } from "../../src/status/problems/problems.ts";
+import { REFUSED_DIAL } from "../support/dial-failure.ts";
 import type { Peer } from "../support/peer.ts";
 import { complete, leafInfoOf, start, TestServer, url } from "../support/test-server.ts";
 import { interestIn } from "./failover/scene.ts";
@@ -40,7 +41,7 @@ class Cluster {
   constructor(permissions: object | null = {}, hub = "east") {
     const { server } = this;
     this.toRegion.send(start("B", "$G"), "RS+ $G ev.x", "RS+ $G >", complete("B", "$G"));
-    if (permissions === null) server.core.leafDialFailed(server.leafDials.shift()!, "refused", server.now);
+    if (permissions === null) server.core.leafDialFailed(server.leafDials.shift()!, REFUSED_DIAL, server.now);
     else this.inspector = server.hub("east", {}, { remote_account: "SYS", ...permissions });
     this.hub = server.rawHub();
     const welcome = leafInfoOf(hub, { connect_info: true, remote_account: "APP" });
@@ -214,7 +215,7 @@ test("a remote that has failed is dialed again for a new account, which waits fo
   expect([cluster.server.leafDials.length, cluster.entering]).toEqual([1, []]);
   cluster.server.wait(3_000);
   expect(cluster.entering).toEqual(["svc.x", "own.x"]);
-  expect(cluster.problems).toEqual(["imports unknown: not connected to east:7422: refused"]);
+  expect(cluster.problems).toEqual(["imports unknown: not connected to east:7422: connection refused"]);
 });
 
 test("megabytes of open requests are left out, and make the next request later", () => {

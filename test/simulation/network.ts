@@ -202,7 +202,7 @@ export interface Dial {
   readonly to: string;
   readonly port: number;
   opened(end: End): void;
-  failed(why: string): void;
+  failed(code: "ETIMEDOUT" | "ECONNREFUSED"): void;
 }
 
 export class Network {
@@ -267,10 +267,10 @@ export class Network {
         return void this.clock.at(path.stalledUntil, attempt);
       }
       if (path.partitionedUntil > now || path.stalledUntil > now) {
-        return void this.clock.at(startedAt + CONNECT_MILLIS, () => dial.failed("i/o timeout"));
+        return void this.clock.at(startedAt + CONNECT_MILLIS, () => dial.failed("ETIMEDOUT"));
       }
       const accept = this.#listeners.get(`${dial.to}:${dial.port}`);
-      if (accept === undefined) return dial.failed("connection refused");
+      if (accept === undefined) return dial.failed("ECONNREFUSED");
       const connection = new Connection(this.clock, this.random, path, dial.port);
       this.watch(connection, dial);
       accept(connection.acceptor, dial.from);

@@ -105,7 +105,10 @@ export class SimulatedProcess implements Clock, Sockets {
       from: this.place,
       to: hostname,
       port,
-      failed: (why) => this.#run(null, () => handlers.connectError?.({} as Socket<Link>, new Error(why))),
+      failed: (code) =>
+        this.#run(null, () =>
+          handlers.connectError?.({} as Socket<Link>, Object.assign(new Error(code), { code })),
+        ),
       opened: (end) => {
         if (this.#hasEnded) end.terminate();
         else this.#open(end, handlers, hostname, port);

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import type { DialFailure } from "../../src/sessions/common/close.ts";
 import { LoginProbes } from "../../src/status/login-probes.ts";
 
-const REFUSED: DialFailure = { reason: "TLS Handshake Failure", why: "bad certificate" };
+const REFUSED: DialFailure = { reason: "TLS Handshake Failure", kind: "other", why: "bad certificate" };
 
 /** One peer, whose answer the test sets. `wait` returns the number of probes in that time. */
 function probing() {
@@ -41,9 +41,9 @@ test("a refusal counts when it is repeated, and ends when the peer is repaired",
 });
 
 test.each<DialFailure>([
-  { reason: "Dial Failed", why: "connection refused" },
-  { reason: "TLS Handshake Failure", why: "i/o timeout" },
-  { reason: "Maximum Account Connections Exceeded", why: "" },
+  { reason: "Dial Failed", kind: "refused", why: "connection refused" },
+  { reason: "TLS Handshake Failure", kind: "timeout", why: "i/o timeout" },
+  { reason: "Maximum Account Connections Exceeded", kind: "other", why: "" },
 ])("%j is no refusal", async (answer) => {
   const { state, probes, wait } = probing();
   Object.assign(state, { answer, ownChanges: 1 });

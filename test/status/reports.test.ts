@@ -23,6 +23,7 @@ import { problemsOf } from "../../src/status/problems/problems.ts";
 import { ReportSender } from "../../src/status/problems/report-sender.ts";
 import { reportedRules } from "../../src/status/problems/reported-rules.ts";
 import { ROLLOUT_MILLIS } from "../../src/status/problems/severity.ts";
+import { REFUSED_DIAL } from "../support/dial-failure.ts";
 import {
   complete,
   routeInfoOf,
@@ -307,7 +308,7 @@ describe("the list of all regions", () => {
     route.send(...hello.toReversed());
     route.disconnect();
     server.wait(1_100);
-    core.routes.dialFailed(server.routeDials.shift()!, "connection refused", server.now);
+    core.routes.dialFailed(server.routeDials.shift()!, REFUSED_DIAL, server.now);
     expect(status().notices).toMatchObject([{ kind: "server down", about: "m:6222" }]);
     server.route("M", { gateway_url: "m:7222" });
     expect(status().notices).toBeUndefined();

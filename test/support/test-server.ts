@@ -29,6 +29,7 @@ import type { RouteOptions } from "../../src/sessions/route/options.ts";
 import type { RouteRemote } from "../../src/sessions/route/remotes.ts";
 import type { RouteSession } from "../../src/sessions/route/session.ts";
 import { PLAIN_LINK } from "../../src/wan/resumable/options.ts";
+import { REFUSED_DIAL } from "./dial-failure.ts";
 import { Peer } from "./peer.ts";
 
 export interface TestServerOptions {
@@ -413,8 +414,8 @@ export class TestServer {
   }
 
   /** Fails the pending dial of this remote. */
-  failDial(remote: string, why = "connection refused"): void {
-    this.core.dialFailed(this.takeDial(remote), why, this.now);
+  failDial(remote: string, failure = REFUSED_DIAL): void {
+    this.core.dialFailed(this.takeDial(remote), failure, this.now);
     this.settle();
   }
 

@@ -6,7 +6,7 @@ import { isOwnRegion } from "../../lib/region-name.ts";
 import type { GatewayInfo } from "../../protocol/documents.ts";
 import { CommandWriter, gossipLine, infoLine, PONG_LINE } from "../../protocol/gateway-writer.ts";
 import type { Forwarder } from "../../routing/forward.ts";
-import type { CloseReason } from "../../sessions/common/close.ts";
+import type { CloseReason, DialFailure } from "../../sessions/common/close.ts";
 import type { GatewayHost, OwnInfo } from "../../sessions/gateway/host.ts";
 import { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
@@ -130,10 +130,10 @@ export class Gateways implements GatewayHost {
   }
 
   /** `why` is a readable reason. */
-  dialFailed(request: DialRequest, why: string, now: Millis): void {
-    this.core.world.log.debug(`Error trying to connect to gateway "${request.remote}": ${why}`);
+  dialFailed(request: DialRequest, failure: DialFailure, now: Millis): void {
+    this.core.world.log.debug(`Error trying to connect to gateway "${request.remote}": ${failure.why}`);
     const remote = this.remotes.all.get(request.remote);
-    if (remote !== undefined) this.remotes.dialFailed(remote, why, now);
+    if (remote !== undefined) this.remotes.dialFailed(remote, failure, now);
   }
 
   reconfigure(options: GatewayOptions, now: Millis): void {

@@ -9,7 +9,7 @@ import { base62 } from "../../lib/random.ts";
 import { gatewayOf } from "../../lib/region-name.ts";
 import type { LeafConnect } from "../../protocol/leaf-documents.ts";
 import type { RoutingHost } from "../../routing/receivers/host.ts";
-import { type CloseReason, reasonOfDial } from "../../sessions/common/close.ts";
+import type { CloseReason, DialFailure } from "../../sessions/common/close.ts";
 import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
 import type { LeafHost } from "../../sessions/leaf/host.ts";
 import type { HubSession } from "../../sessions/leaf/hub-session.ts";
@@ -129,10 +129,10 @@ export class Leafs implements LeafHost {
       : limits;
   }
 
-  dialFailed(request: LeafDialRequest, why: string, now: Millis): void {
+  dialFailed(request: LeafDialRequest, failure: DialFailure, now: Millis): void {
     this.remotes.logins?.end(request, true);
-    if (request.fence !== undefined) request.fence.attemptEnded(false, { reason: reasonOfDial(why), why });
-    else this.remotes.dialFailed(request.remote, why, now);
+    if (request.fence !== undefined) request.fence.attemptEnded(false, failure);
+    else this.remotes.dialFailed(request.remote, failure, now);
   }
 
   /** Closes the connections to all hubs. */

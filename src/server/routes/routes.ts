@@ -8,7 +8,7 @@ import type { RouteInfo } from "../../protocol/route-documents.ts";
 import { routeMovedLine, routeReplyKeyLine } from "../../protocol/route-writer.ts";
 import { addVolume, type RouteTable, type Volumes } from "../../routing/receivers/targets.ts";
 import { ONE_LANE } from "../../sending/options.ts";
-import type { CloseReason } from "../../sessions/common/close.ts";
+import type { CloseReason, DialFailure } from "../../sessions/common/close.ts";
 import { RoutedReplies } from "../../sessions/common/routed-replies.ts";
 import type { Address } from "../../sessions/common/session.ts";
 import type { RouteHost, RouteLogin } from "../../sessions/route/host.ts";
@@ -62,8 +62,8 @@ export class Routes implements RouteHost, RouteTable {
     return session;
   }
 
-  dialFailed(remote: RouteRemote, why: string, now: Millis): void {
-    this.remotes.dialFailed(remote, why, now);
+  dialFailed(remote: RouteRemote, failure: DialFailure, now: Millis): void {
+    this.remotes.dialFailed(remote, failure, now);
   }
 
   /** Applies new options. Closes the routes to servers that are no longer configured, or all routes if

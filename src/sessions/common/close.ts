@@ -1,6 +1,6 @@
 // The reasons for closing a connection, as monitoring and logs show them. The names are those of nats-server,
-// where it has one. A reason is also derived from the text of an -ERR or of a dial error, so that both ends
-// report the same failure under the same name.
+// where it has one. A reason is also derived from the text of an -ERR, so that both ends report the same
+// failure under the same name.
 
 export type CloseReason =
   | "Client Closed"
@@ -50,8 +50,20 @@ export type DownReason = CloseReason | "Dial Failed" | "Disabled" | "Not Connect
 /** Why an attempt to connect has failed. */
 export interface DialFailure {
   readonly reason: DownReason;
-  /** A readable text. */
+  /**
+   * refused: every address has rejected the SYN. That is usually a reset from the remote host, but Bun
+   * reports an ICMP "unreachable" and a failed ARP request with the same code, so a refusal alone does not
+   * prove that the network works. timeout: the lookup, the dial, the TLS handshake or the first INFO got no
+   * answer in time. other: anything else, including a missing route on this host.
+   */
+  readonly kind: "refused" | "timeout" | "other";
+  /** A text for people. No decision may depend on it. */
   readonly why: string;
+}
+
+/** Returns the failure of a connection that was opened, but closed before its handshake was complete. */
+export function closedEarly(reason: CloseReason, why: string): DialFailure {
+  return { reason, kind: reason === "Stale Connection" ? "timeout" : "other", why };
 }
 
 /** The start of the -ERR text that Isthmus sends when it refuses another server's certificate. */
@@ -84,9 +96,4 @@ const ERROR_REASONS: readonly (readonly [RegExp, CloseReason])[] = [
 /** Returns the reason for the text of an -ERR; null if it does not close the connection by itself. */
 export function reasonOfError(text: string): CloseReason | null {
   return ERROR_REASONS.find(([words]) => words.test(text))?.[1] ?? null;
-}
-
-/** Returns the reason for a dial error. */
-export function reasonOfDial(why: string): DownReason {
-  return why.startsWith("TLS handshake error") ? "TLS Handshake Failure" : "Dial Failed";
 }

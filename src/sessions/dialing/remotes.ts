@@ -9,7 +9,7 @@ import { type Millis, NEVER } from "../../lib/clock.ts";
 import { REDIAL_MILLIS, REDIAL_MILLIS_MAX } from "../../lib/limits.ts";
 import type { Log, LogFields } from "../../lib/log.ts";
 import { below, type Random } from "../../lib/random.ts";
-import { type CloseReason, type DownReason, reasonOfDial, reasonOfError } from "../common/close.ts";
+import type { CloseReason, DialFailure, DownReason } from "../common/close.ts";
 import type { Session } from "../common/session.ts";
 import { Outage, pauseFactor } from "./outage.ts";
 
@@ -106,10 +106,10 @@ export abstract class Remotes<S extends Session, R extends Remote<S, string>> {
     remote.enter("connected");
   }
 
-  /** Records a failed dial, and decides what to try next. `why` is a human-readable reason. */
-  dialFailed(remote: R, why: string, now: Millis): void {
+  /** Records a failed dial, and decides what to try next. */
+  dialFailed(remote: R, { reason, why }: DialFailure, now: Millis): void {
     if (remote.state !== "dialing") return;
-    remote.reason = reasonOfError(why) ?? reasonOfDial(why);
+    remote.reason = reason;
     remote.lastError = why;
     this.tryNext(remote, now);
   }

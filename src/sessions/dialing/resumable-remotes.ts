@@ -127,7 +127,7 @@ export abstract class ResumableRemotes<
     if (earlier.disconnectedAt === NEVER) {
       session.isReplaced = true;
       session.close("Not Resumed", null, true);
-      this.dialFailed(remote, why, now);
+      this.dialFailed(remote, { reason: "Dial Failed", kind: "other", why }, now);
       return "elsewhere";
     }
     earlier.refuse("Not Resumed", why, null);
@@ -164,7 +164,8 @@ export abstract class ResumableRemotes<
     const remote = this.remoteOf(session);
     if (remote === undefined) return;
     remote.next = null;
-    this.dialFailed(remote, why, now);
+    const ownReason = session.closing === "TLS Handshake Failure" ? session.closing : "Dial Failed";
+    this.dialFailed(remote, { reason: reasonOfError(why) ?? ownReason, kind: "other", why }, now);
   }
 
   /** The session's resumable link continues on a new connection. Call it before `disconnectedAt` is reset. */

@@ -7,7 +7,7 @@ import { SERVER_LINE_BYTES } from "../../lib/limits.ts";
 import type { LeafInfo } from "../../protocol/leaf-documents.ts";
 import { jetStreamNameOf } from "../../protocol/subject/jetstream-name.ts";
 import { isServersOwn } from "../../protocol/subject/reserved.ts";
-import { type CloseReason, reasonOfError } from "../common/close.ts";
+import { type CloseReason, closedEarly, reasonOfError } from "../common/close.ts";
 import { COLUMNS } from "../common/receivers.ts";
 import type { Connection } from "../common/session.ts";
 import { SWITCHOVER_PREFIX } from "../common/switchover-group.ts";
@@ -127,7 +127,7 @@ export class LeafSolicited extends HubSession {
   protected override onClosing(): void {
     super.onClosing();
     this.refusedInterest.clear();
-    this.fence?.attemptEnded(this.handshake.isDone, { reason: this.closing!, why: this.lastError });
+    this.fence?.attemptEnded(this.handshake.isDone, closedEarly(this.closing!, this.lastError));
   }
 
   override get permitted(): HubSession["permitted"] {

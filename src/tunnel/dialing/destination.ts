@@ -69,7 +69,7 @@ export class Destination extends ResumableRemote<never> {
   /** Whether it is our own region, as other regions see it. */
   readonly isHome: boolean = false;
   /** Why the last login at the destination was refused; null if it was accepted. */
-  refusal: (DialFailure & { readonly since: Millis; readonly lastAt: Millis }) | null = null;
+  refusal: (Omit<DialFailure, "kind"> & { readonly since: Millis; readonly lastAt: Millis }) | null = null;
   /** Since when the nats-server of this host runs without a connection to the region; otherwise NEVER. */
   unusedSince: Millis = NEVER;
   /** Of the last connection that has closed: when its server was last known to read, and the cause of its
@@ -168,7 +168,7 @@ export class Destination extends ResumableRemote<never> {
       if (kept === null || kept.reason === "Dial Failed") kept = failure;
       if (left.length > 0) return dialNext();
       this.#unreached(kept, at);
-      events.failed({ reason: kept.reason, why: this.lastError }, at);
+      events.failed({ ...kept, why: this.lastError }, at);
     };
     const greeted = (session: DialedSession, at: Millis): void => {
       this.#reached(session, at);

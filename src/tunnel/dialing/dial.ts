@@ -3,7 +3,7 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import { text } from "../../protocol/documents.ts";
-import { type DialFailure, reasonOfDial } from "../../sessions/common/close.ts";
+import { closedEarly, type DialFailure } from "../../sessions/common/close.ts";
 import type { Outage } from "../../sessions/dialing/outage.ts";
 import type { ServerUrl } from "../../sessions/dialing/server-url.ts";
 import { tlsNameOf } from "../../sessions/dialing/tls-name.ts";
@@ -66,11 +66,11 @@ export class Dial implements SocketDial {
     else if (this.firstLine !== null) session.egress.text(this.firstLine);
   }
 
-  /** The socket could not be opened. `why` is the error text from the network layer. */
-  notOpened(why: string, now: Millis): void {
-    const reason = reasonOfDial(why);
+  /** The socket could not be opened. */
+  notOpened(failure: DialFailure, now: Millis): void {
+    const { reason, why } = failure;
     const hint = reason === "TLS Handshake Failure" ? `${urlKey(this.url)}: ${why} (see gateway.tls)` : why;
-    this.#fail({ reason, why: hint }, now);
+    this.#fail({ ...failure, why: hint }, now);
   }
 
   greeted(now: Millis): void {
@@ -96,7 +96,7 @@ export class Dial implements SocketDial {
 
   closed({ closing, lastError }: TunnelSession, now: Millis): void {
     const hint = closing === "TLS Handshake Failure" ? " (see gateway.tls)" : "";
-    this.#fail({ reason: closing!, why: `${urlKey(this.url)}: ${lastError || closing}${hint}` }, now);
+    this.#fail(closedEarly(closing!, `${urlKey(this.url)}: ${lastError || closing}${hint}`), now);
   }
 
   #fail(failure: DialFailure, now: Millis): void {

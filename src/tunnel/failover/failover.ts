@@ -78,6 +78,8 @@ export class TunnelFailover implements SocketFailover {
   /** The peer that it is leaving, if that has failed without announcing a stop. */
   #failed: Pick<LastFailover, "server" | "suspect"> | null = null;
   #search: Search | null = null;
+  /** The failure of the search with which the connection was given up. */
+  #finalFailure: DialFailure | null = null;
   #enteredAt: Millis = 0;
   #goneAt: Millis = NEVER;
   readonly #movedAt: Millis[] = [];
@@ -224,7 +226,7 @@ export class TunnelFailover implements SocketFailover {
 
   /** See Search.failure. */
   get dialFailure(): DialFailure | null {
-    return this.#search?.failure ?? null;
+    return this.#search?.failure ?? this.#finalFailure;
   }
 
   noticed(notice: Notice, now: Millis): void {
@@ -274,6 +276,7 @@ export class TunnelFailover implements SocketFailover {
   }
 
   #close(detail: string): void {
+    this.#finalFailure = this.dialFailure;
     this.session.lastError = `${this.#cause}; ${detail}`;
     this.session.close("Not Resumed", null, true);
   }

@@ -119,11 +119,10 @@ export class Search {
       this.#peerUrlAnswered(next, now);
     };
     const failed = (failure: DialFailure, now: Millis): void => {
-      const { why } = failure;
       this.#ownDials.delete(dial);
       this.#note(failure);
       // A refusal proves something only after another peer has shown that the network works.
-      if (/timeout$|no INFO/.test(why)) return;
+      if (failure.kind === "timeout") return;
       const isProof = dialedAt >= (this.#answers?.firstAt ?? NEVER);
       if (isProof && this.#candidate !== null) this.#peerIsUnreachable(now);
       else if (this.#misses > 0) this.#missed(now);

@@ -19,13 +19,13 @@ interface Evidence {
 /** The kernel of a frozen process still acknowledges what it is sent. */
 export function suspectOf(connection: Evidence): Suspect {
   const { dialed, failover, relay } = connection;
-  const { progress, greeting, peerTunnel, lastError } = dialed!;
+  const { progress, greeting, peerTunnel } = dialed!;
   if (failover!.isServerAtFault) return "far server";
   if (failover!.resumedAt > relay!.toAcceptor.owedSince && progress.tcp?.isStuck) return "mtu";
   // If only this process were frozen, the connection would have moved to another one.
   const hasOthers = realUrlsIn(greeting!).length > 1;
   // A frozen process resets no socket, and the host of a dead one refuses the next dial.
-  const isRefused = (failover!.dialFailure?.why ?? lastError).includes("connection refused");
+  const isRefused = failover!.dialFailure?.kind === "refused";
   const isUnreachable = failover!.wasReset && !isRefused;
   if (progress.tcp?.isStuck !== false || isUnreachable || hasOthers || isBehindProxy(connection))
     return "network";

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { reasonOfDial, reasonOfError } from "../../../src/sessions/common/close.ts";
+import { reasonOfError } from "../../../src/sessions/common/close.ts";
 
 test.each([
   ["'Authorization Violation'", "Authentication Failure"],
@@ -28,9 +28,4 @@ test("an -ERR that does not close the connection has no close reason", () => {
     "''",
   ];
   expect(said.map(reasonOfError)).toEqual([null, null, null, null]);
-});
-
-test("a dial that fails because of a certificate has the close reason of a failed TLS handshake", () => {
-  expect(reasonOfDial("TLS handshake error: certificate has expired")).toBe("TLS Handshake Failure");
-  expect(reasonOfDial("dial 10.0.0.2:7222: connection refused")).toBe("Dial Failed");
 });

@@ -3,6 +3,7 @@
 import { describe, expect, test } from "bun:test";
 import type { GatewayOptions } from "../../../src/sessions/gateway-common/options.ts";
 import { parseGatewayUrl, urlKey } from "../../../src/sessions/gateway-common/options.ts";
+import { REFUSED_DIAL } from "../../support/dial-failure.ts";
 import { infoOf, readable, TestServer, url } from "../../support/test-server.ts";
 
 /** A server with one configured remote with these hosts, which it has started to dial. */
@@ -285,7 +286,7 @@ describe("configured remotes after a lost connection", () => {
     const remote = remoteB(server)!;
     expect([remote.state, remote.lastClose, remote.reconnects]).toEqual(["waiting", "Client Closed", 0]);
     server.wait(1_101);
-    server.failDial("B", "no route to host");
+    server.failDial("B", { ...REFUSED_DIAL, why: "no route to host" });
     expect(remote.lastError).toBe("no route to host");
     server.wait(1_101);
     server.outbound("B");
@@ -305,7 +306,7 @@ test("the history of a long outage keeps its start and each new reason", () => {
   const fail = (why: string, times: number): void => {
     for (let i = 0; i < times; i++) {
       server.wait(1_101);
-      server.failDial("B", why);
+      server.failDial("B", { ...REFUSED_DIAL, why });
     }
   };
   fail("no route to host", 4_000);

@@ -61,7 +61,7 @@ test("trap 2: with TLS, INFO is sent after the TLS handshake", () => {
   server.core.start(server.now);
   expect(server.dials).toHaveLength(1);
   expect(server.core.sessions.size).toBe(0);
-  server.failDial("B", "TLS handshake error");
+  server.failDial("B", { reason: "TLS Handshake Failure", kind: "other", why: "TLS handshake error" });
   expect(server.core.sessions.size).toBe(0);
 });
 

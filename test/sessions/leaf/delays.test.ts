@@ -4,6 +4,7 @@
 import { describe, expect, test } from "bun:test";
 import { Fence } from "../../../src/sessions/leaf/fence.ts";
 import type { LeafRemoteOptions } from "../../../src/sessions/leaf/options.ts";
+import { REFUSED_DIAL } from "../../support/dial-failure.ts";
 import { interest } from "../../support/leaf-peer.ts";
 import { connectOf, leafInfoOf, TestServer } from "../../support/test-server.ts";
 
@@ -200,7 +201,11 @@ test("a failed dial of a fence causes no second dial of the hub", () => {
   server.core.start(server.now);
   const seat = { name: "other", cluster: "A/2(x)", hub: "" };
   const fence = new Fence({ seat, isNeeded: () => true }, 1, () => {});
-  server.core.leafDialFailed({ ...server.leafDials[0]!, fence }, "i/o timeout", server.now);
+  server.core.leafDialFailed(
+    { ...server.leafDials[0]!, fence },
+    { ...REFUSED_DIAL, kind: "timeout", why: "i/o timeout" },
+    server.now,
+  );
   server.wait(3_000);
   expect(server.leafDials).toHaveLength(1);
 });

@@ -9,6 +9,7 @@ import type { LeafRemoteOptions } from "../../../src/sessions/leaf/options.ts";
 import { type LeafDialRequest, type LeafRemote, LeafRemotes } from "../../../src/sessions/leaf/remotes.ts";
 import type { LeafSolicited } from "../../../src/sessions/leaf/solicited.ts";
 import { LinkProgress } from "../../../src/wan/link-progress.ts";
+import { REFUSED_DIAL } from "../../support/dial-failure.ts";
 
 function optionsOf(
   urls: readonly string[],
@@ -87,7 +88,7 @@ class Bench {
 
   fail(why = "connection refused"): string {
     const { remote, url } = this.take();
-    this.remotes.dialFailed(remote, why, this.now);
+    this.remotes.dialFailed(remote, { ...REFUSED_DIAL, why }, this.now);
     return url.host;
   }
 
@@ -336,7 +337,7 @@ describe("the state of a remote", () => {
     const bench = Bench.dialing(["nats://a"]);
     bench.fail();
     const before = bench.remotes.deadline;
-    bench.remotes.dialFailed(bench.remote, "again", bench.now);
+    bench.remotes.dialFailed(bench.remote, { ...REFUSED_DIAL, why: "again" }, bench.now);
     bench.lose();
     expect([bench.remotes.deadline, bench.remote.outage.attempts]).toEqual([before, 1]);
     expect(bench.remote.lastClose).toBe("");
