@@ -205,6 +205,14 @@ export interface Dial {
   failed(code: "ETIMEDOUT" | "ECONNREFUSED"): void;
 }
 
+export function isLoopback(address: string): boolean {
+  return address.startsWith("127.");
+}
+
+function listenerKey(place: string, address: string, port: number): string {
+  return `${place} ${isLoopback(address) ? address : ""}:${port}`;
+}
+
 export class Network {
   readonly #paths = new Map<string, Path>();
   readonly #listeners = new Map<string, (end: End, from: string) => void>();
@@ -249,16 +257,18 @@ export class Network {
     return [...this.#paths.values()];
   }
 
-  listen(place: string, port: number, accept: (end: End, from: string) => void): void {
-    this.#listeners.set(`${place}:${port}`, accept);
+  /** `address` matters only if it is a loopback address, which no other place can reach. */
+  listen(place: string, port: number, accept: (end: End, from: string) => void, address = place): void {
+    this.#listeners.set(listenerKey(place, address, port), accept);
   }
 
-  stopListening(place: string, port: number): void {
-    this.#listeners.delete(`${place}:${port}`);
+  stopListening(place: string, port: number, address = place): void {
+    this.#listeners.delete(listenerKey(place, address, port));
   }
 
   dial(dial: Dial): void {
-    const path = this.path(dial.from, dial.to);
+    const place = isLoopback(dial.to) ? dial.from : dial.to;
+    const path = this.path(dial.from, place);
     const startedAt = this.clock.now();
     const roundTrip = 2 * path.delayMillis;
     const attempt = (): void => {
@@ -269,7 +279,7 @@ export class Network {
       if (path.partitionedUntil > now || path.stalledUntil > now) {
         return void this.clock.at(startedAt + CONNECT_MILLIS, () => dial.failed("ETIMEDOUT"));
       }
-      const accept = this.#listeners.get(`${dial.to}:${dial.port}`);
+      const accept = this.#listeners.get(listenerKey(place, dial.to, dial.port));
       if (accept === undefined) return dial.failed("ECONNREFUSED");
       const connection = new Connection(this.clock, this.random, path, dial.port);
       this.watch(connection, dial);

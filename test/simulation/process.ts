@@ -92,9 +92,10 @@ export class SimulatedProcess implements Clock, Sockets {
     this.after((READS_MILLIS * below(this.random, 1_000)) / 1_000, act);
   }
 
-  listen({ port, socket: handlers }: TCPSocketListenOptions<Link>): TCPSocketListener<Link> {
-    this.world.network.listen(this.place, port, (end, from) => this.#open(end, handlers, from, port));
-    const stop = (): void => this.world.network.stopListening(this.place, port);
+  listen({ hostname, port, socket: handlers }: TCPSocketListenOptions<Link>): TCPSocketListener<Link> {
+    const { network } = this.world;
+    network.listen(this.place, port, (end, from) => this.#open(end, handlers, from, port), hostname);
+    const stop = (): void => network.stopListening(this.place, port, hostname);
     return { port, stop } as TCPSocketListener<Link>;
   }
 
