@@ -35,6 +35,10 @@ export abstract class SimulatedServer<Of extends AnyCore = Core> {
 
   protected abstract coreOptions(serverId: string): CoreOptions;
 
+  protected callsOf(driver: Driver) {
+    return callsOf(driver);
+  }
+
   start(clockError?: ClockError): void {
     const { world, host } = this;
     const random = this.#random;
@@ -46,7 +50,7 @@ export abstract class SimulatedServer<Of extends AnyCore = Core> {
       clock: process,
       random,
       log: new Log(sink, process, "info", new NoErrors()),
-      ...callsOf(driver),
+      ...this.callsOf(driver),
       passwordMatches: (given, wanted) => allOf(wanted).includes(given),
     });
     driver.core = core;
@@ -61,10 +65,14 @@ export abstract class SimulatedServer<Of extends AnyCore = Core> {
     driver.start();
   }
 
+  stopListening(): void {
+    this.driver.stopListening();
+  }
+
   /** Stops the server: `politely` shuts it down, otherwise it crashes. */
   stop(politely: boolean): void {
     this.isUp = false;
-    this.driver.stopListening();
+    this.stopListening();
     if (politely) {
       this.core.stop();
       this.driver.turn();

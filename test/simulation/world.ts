@@ -30,4 +30,10 @@ export abstract class World {
   pass(millis: Millis): void {
     this.clock.runUntil(this.clock.now() + millis);
   }
+
+  /** Lets time pass until the condition holds. Throws if that takes more than 30 s. */
+  passUntil(condition: () => boolean): void {
+    for (const end = this.clock.now() + 30_000; !condition(); this.pass(100))
+      if (this.clock.now() >= end) throw new Error(`waited in vain for ${condition}`);
+  }
 }

@@ -57,7 +57,7 @@ describe.each(["paired", "none"] as const)("with tunnels: %s", (tunnels) => {
 
   test.each([
     [{ pass: "other" }, "Authorization Violation"],
-    [{ gateway: "south" }, tunnels === "none" ? 'it leads to "south"' : "reaches no URL"],
+    [{ gateway: "south" }, tunnels === "none" ? 'it leads to "south"' : "connection refused"],
   ])("a replacement with %j gets no message", (quirks, reason) => {
     const world = new Failing({ tunnels, servers: 2 }).connect();
     for (const server of world.others) server.quirks = quirks;

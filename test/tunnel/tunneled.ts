@@ -4,6 +4,7 @@
 //   east ──▶ gw.east:7301 ═══▶ gw.west:7222 ──▶ west:7223
 
 import { coreOptions } from "../../src/appliance/core-options.ts";
+import type { Configuration } from "../../src/config/blocks/config.ts";
 import { readConfiguration } from "../../src/config/read/read.ts";
 import type { CoreOptions } from "../../src/server/options.ts";
 import type { TunnelCore } from "../../src/server/tunnel-core.ts";
@@ -71,6 +72,7 @@ export class Peer {
   }
 }
 
+/** A tunnel on a dedicated host, whose name ends with its region. */
 export class SimulatedTunnel extends SimulatedServer<TunnelCore> {
   constructor(
     world: World,
@@ -85,6 +87,10 @@ export class SimulatedTunnel extends SimulatedServer<TunnelCore> {
   }
 
   protected coreOptions(serverId: string): CoreOptions {
+    return { ...coreOptions(this.configuration(), serverId), cacheSlots: 64, fastPath: false };
+  }
+
+  protected configuration(): Configuration {
     const name = this.host.split(".")[1]!;
     const other = name === "east" ? "west" : "east";
     const urls = [`nats://gw.${other}:${GATEWAY_PORT}`];
@@ -98,8 +104,7 @@ export class SimulatedTunnel extends SimulatedServer<TunnelCore> {
       ...this.keys.gateway,
     };
     const text = JSON.stringify({ server_name: this.host, gateway, ...this.keys.top });
-    const { configuration } = readConfiguration(text, { file: this.host, environment: {} });
-    return { ...coreOptions(configuration, serverId), cacheSlots: 64, fastPath: false };
+    return readConfiguration(text, { file: this.host, environment: {} }).configuration;
   }
 
   override start(): void {

@@ -1,15 +1,19 @@
 // Two regions with tunnels across a WAN that is too slow for their load, and the faults of one trial.
+// A tunnel runs beside each nats-server, or in some trials on dedicated hosts:
 //
+//   east1, east2 ═══ west1, west2
 //   east1, east2 ──▶ gw1.east, gw2.east ═══ gw1.west, gw2.west ──▶ west1, west2
 
+import type { ClusterFile } from "../../../src/config/nats-conf/cluster-file.ts";
 import type { Millis } from "../../../src/lib/clock.ts";
-import { CLUSTER_PORT, SimulatedTunnel, TUNNEL_PORT } from "../../tunnel/tunneled.ts";
+import { SimulatedTunnel, TUNNEL_PORT } from "../../tunnel/tunneled.ts";
 import type { Path } from "../network.ts";
-import { GATEWAY_PORT } from "../server.ts";
 import { World } from "../world.ts";
 import { Ledger } from "./ledger.ts";
+import { natsConf, PlayedGateway, urlOf } from "./played-gateway.ts";
 import { PlayedServer } from "./played-server.ts";
 import { type Fault, REGIONS, type Region, TRAFFIC_MILLIS, type TunnelTrial } from "./trial.ts";
+import { TunnelRun } from "./tunnel-run.ts";
 import { BODY_BYTES_MAX } from "./workload.ts";
 
 const TICK_MILLIS: Millis = 20;
@@ -47,9 +51,7 @@ export class TunnelDeployment extends World {
 
   run(): this {
     const { trial, servers, ledger, clock } = this;
-    this.pass(500);
-    for (const server of servers) server.dial();
-    this.pass(1_000);
+    this.passUntil(() => servers.every(({ outbound }) => outbound !== null));
     for (const fault of trial.faults) clock.after(fault.at, () => this.#cause(fault));
     for (let millis = 0; millis < TRAFFIC_MILLIS; millis += TICK_MILLIS) {
       for (const server of servers)
@@ -96,30 +98,47 @@ export class TunnelDeployment extends World {
   }
 
   #addRegion(region: Region): void {
-    const { writeDeadlineMillis, backlogBytes, isCompressed } = this.trial;
-    const tunnels = this.#tunnelsOf(region);
-    const names = Array.from({ length: this.trial.servers[region] }, (_, i) => `${region}${i + 1}`);
-    for (const name of names)
-      this.servers.push(new PlayedServer(this, this.ledger, { name, region, tunnels, writeDeadlineMillis }));
-    const entryOf = (name: Region) => ({
-      name,
-      urls: this.#tunnelsOf(name).map((host) => `nats://${host}:${GATEWAY_PORT}`),
-      ...(name === region ? {} : { tunnel_port: TUNNEL_PORT }),
-    });
-    const gateway = {
-      tunnel: { urls: names.map((name) => `nats://${name}:${CLUSTER_PORT}`), system_account: "SYS" },
-      gateways: REGIONS.map(entryOf),
-      link: { compression: isCompressed ? 1 : "off" },
-    };
+    const { writeDeadlineMillis, backlogBytes, isCompressed, dedicated } = this.trial;
+    const remote = region === "east" ? "west" : "east";
+    const [names, tunnels] = [this.#serversOf(region), this.#tunnelsOf(region)];
+    const urlsOf = (hosts: string[], port?: number) => hosts.map((host) => urlOf(host, port));
+    const urls = urlsOf(this.#tunnelsOf(remote));
+    const link = { compression: isCompressed ? 1 : "off" };
     const top = backlogBytes === null ? {} : { max_backlog: backlogBytes };
-    for (const host of tunnels) {
+    const addServer = (name: string, file: ClusterFile): void => {
+      const place = { name, region, writeDeadlineMillis };
+      this.servers.push(new PlayedServer(this, this.ledger, new PlayedGateway(this, file), place));
+    };
+    for (const host of tunnels)
       for (const other of [...names, ...tunnels]) this.#path(host, other, 0.1, 100_000);
-      new SimulatedTunnel(this, host, { gateway, top }).start();
+    if (dedicated === null) {
+      for (const name of names) {
+        const conf = natsConf(name, region, { [remote]: urls });
+        const tunnel = new TunnelRun(this, conf, { ...top, gateway: { link } });
+        tunnel.start();
+        addServer(name, tunnel.serverFile);
+      }
+      return;
     }
+    const gateways = [
+      { name: region, urls: urlsOf(tunnels) },
+      { name: remote, urls, tunnel_port: TUNNEL_PORT },
+    ];
+    const gateway = { tunnel: { urls: urlsOf(names), system_account: "SYS" }, gateways, link };
+    for (const host of tunnels) new SimulatedTunnel(this, host, { gateway, top }).start();
+    for (const name of names)
+      addServer(name, natsConf(name, region, { [remote]: urlsOf(tunnels, TUNNEL_PORT) }));
   }
 
+  #serversOf(region: Region): string[] {
+    return Array.from({ length: this.trial.servers[region] }, (_, i) => `${region}${i + 1}`);
+  }
+
+  /** The hosts on which the region's tunnels run. */
   #tunnelsOf(region: Region): string[] {
-    return Array.from({ length: this.trial.tunnels[region] }, (_, i) => `gw${i + 1}.${region}`);
+    const { dedicated } = this.trial;
+    if (dedicated === null) return this.#serversOf(region);
+    return Array.from({ length: dedicated[region] }, (_, i) => `gw${i + 1}.${region}`);
   }
 
   #path(one: string, other: string, delayMillis: Millis, rate: number): Path {

@@ -4,16 +4,14 @@
 import { bytesOf } from "../../../src/lib/bytes.ts";
 import type { Millis } from "../../../src/lib/clock.ts";
 import { below, type Random } from "../../../src/lib/random.ts";
-import { connectLine, infoLine, type RawIdentity } from "../../lab/raw/raw-gateway.ts";
-import { CLUSTER_PORT, LOGIN, Peer, TUNNEL_PORT } from "../../tunnel/tunneled.ts";
+import { connectLine, infoLine } from "../../lab/raw/raw-gateway.ts";
+import { Peer } from "../../tunnel/tunneled.ts";
 import type { End } from "../network.ts";
 import type { World } from "../world.ts";
 import type { Ledger, Outbound } from "./ledger.ts";
-import { pick, type Region } from "./trial.ts";
+import type { PlayedGateway } from "./played-gateway.ts";
+import type { Region } from "./trial.ts";
 import { ACCOUNTS, Workload } from "./workload.ts";
-
-/** Source: gatewayReconnectDelay of nats-server. */
-const REDIAL_MILLIS: Millis = 1_000;
 
 const INTEREST = ["SYS", ...ACCOUNTS].map((account) => `RS+ ${account} >\r\n`).join("");
 
@@ -25,8 +23,6 @@ interface Sending extends Outbound {
 export interface ServerPlace {
   readonly name: string;
   readonly region: Region;
-  /** The hosts of its region's tunnels. */
-  readonly tunnels: readonly string[];
   readonly writeDeadlineMillis: Millis;
 }
 
@@ -35,7 +31,6 @@ export class PlayedServer {
   readonly history: Outbound[] = [];
   /** null while it dials. It drops what its clients publish meanwhile. */
   outbound: Sending | null = null;
-  readonly #identity: RawIdentity;
   readonly #random: Random;
   readonly #workload: Workload;
   readonly #inbound: End[] = [];
@@ -45,24 +40,19 @@ export class PlayedServer {
   constructor(
     private readonly world: World,
     private readonly ledger: Ledger,
+    private readonly gateway: PlayedGateway,
     readonly place: ServerPlace,
   ) {
-    const { name, region } = place;
-    const urls = [`${name}:${CLUSTER_PORT}`];
-    this.#identity = { gateway: region, serverId: `ID${name}`, serverName: name, urls, ...LOGIN };
     this.#random = world.fork();
-    this.#workload = new Workload(world.fork(), name);
-    world.network.listen(name, CLUSTER_PORT, (end) => this.#accepted(end));
+    this.#workload = new Workload(world.fork(), place.name);
+    gateway.start((end) => this.#accepted(end));
+    this.#dial();
   }
 
-  dial(): void {
-    const { world, place } = this;
-    const tunnel = pick(this.#random, place.tunnels);
-    const opened = (end: End): void => this.#opened(end, tunnel);
-    world.network.dial({ from: place.name, to: tunnel, port: TUNNEL_PORT, opened, failed: this.#redial });
+  #dial(): void {
+    const remote = this.place.region === "east" ? "west" : "east";
+    this.gateway.solicit(remote, (end, tunnel) => this.#opened(end, tunnel));
   }
-
-  readonly #redial = (): void => void this.world.clock.after(REDIAL_MILLIS, () => this.dial());
 
   /** Its publishers send about so many bytes. */
   publish(bytes: number): void {
@@ -87,7 +77,7 @@ export class PlayedServer {
     outbound.end.events = null;
     outbound.end[below(this.#random, 2) === 0 ? "end" : "shutdown"]();
     this.outbound = null;
-    this.#redial();
+    this.#dial();
   }
 
   /** For this time it reads no inbound connection, and greets no new one. */
@@ -113,7 +103,7 @@ export class PlayedServer {
     const peer = new Peer(world, end);
     peer.onLine = ({ verb }) => {
       if (verb === "INFO" && peer.lines.length === 1)
-        peer.send(connectLine(this.#identity) + infoLine(this.#identity));
+        peer.send(connectLine(this.gateway.identity) + infoLine(this.gateway.identity));
       // A nats-server sends nothing until it has heard of interest.
       if (peer.got("RS+").length <= ACCOUNTS.length || verb !== "RS+") return;
       world.trace.add(`${place.name} is connected through ${tunnel}`);
@@ -124,7 +114,7 @@ export class PlayedServer {
       if (this.outbound === sending)
         world.fail(`closed: ${tunnel} has ended the connection of ${place.name}`);
       this.outbound = null;
-      this.#redial();
+      this.#dial();
     };
     end.events = { data: end.events!.data, drain: () => flush(sending), gone };
   }
@@ -132,10 +122,11 @@ export class PlayedServer {
   #accepted(end: End): void {
     const peer = new Peer(this.world, end);
     this.#inbound.push(end);
-    this.world.clock.at(this.#pausedUntil, () => peer.send(infoLine(this.#identity)));
+    this.world.clock.at(this.#pausedUntil, () => peer.send(infoLine(this.gateway.identity)));
     peer.onLine = (line) => {
       peer.lines.length = 0;
       if (line.verb === "CONNECT") peer.send(`PING\r\n${INTEREST}`);
+      if (line.verb === "INFO") this.gateway.learn(line.rest);
       if (line.verb === "PING") peer.send("PONG\r\n");
       if (line.size >= 0) this.ledger.arrived(line);
     };

@@ -21,7 +21,8 @@ export interface Fault {
 
 export interface TunnelTrial {
   readonly seed: number;
-  readonly tunnels: Readonly<Record<Region, number>>;
+  /** The number of tunnels on dedicated hosts; null if a tunnel runs beside each nats-server. */
+  readonly dedicated: Readonly<Record<Region, number>> | null;
   readonly servers: Readonly<Record<Region, number>>;
   /** Of each connection across the WAN, in bytes per millisecond. */
   readonly rate: number;
@@ -45,7 +46,7 @@ export function tunnelTrialOf(seed: number): TunnelTrial {
   });
   return {
     seed,
-    tunnels: oneOrTwo(),
+    dedicated: below(random, 4) === 0 ? oneOrTwo() : null,
     servers: oneOrTwo(),
     rate: pick(random, [100, 200]),
     delayMillis: pick(random, [2, 10, 40]),

@@ -14,7 +14,6 @@ test.each(seeds(FIRST_SEEDS))("a full link changes nothing but the waiting in se
 /** The nats-servers of east reach their write deadline several times. */
 const OVERLOADED: TunnelTrial = {
   ...tunnelTrialOf(1),
-  tunnels: { east: 2, west: 2 },
   servers: { east: 2, west: 1 },
   rate: 200,
   load: { east: 6, west: 0.1 },
@@ -23,15 +22,21 @@ const OVERLOADED: TunnelTrial = {
   faults: [{ kind: "cut", at: 500, millis: 0 }],
 };
 
-test("the trials reach what they are for: queues, resumptions, and new dials at both tunnels", () => {
-  const { servers, ledger, trace } = new TunnelDeployment(OVERLOADED).run();
-  const isSameTunnel = servers.flatMap(({ history }) =>
-    history.slice(1).map(({ tunnel }, i) => tunnel === history[i]!.tunnel),
-  );
-  expect(new Set(isSameTunnel)).toEqual(new Set([true, false]));
-  expect(ledger.overtakenCount).toBeGreaterThan(100);
-  expect(trace.tail(1, ["resumed after"])).not.toBeEmpty();
-});
+test.each([
+  ["beside the servers", null, [true]],
+  ["on dedicated hosts", { east: 2, west: 2 }, [true, false]],
+])(
+  "trials with tunnels %s reach queues, resumptions, and new dials at each tunnel",
+  (_, dedicated, sameTunnel) => {
+    const { servers, ledger, trace } = new TunnelDeployment({ ...OVERLOADED, dedicated }).run();
+    const isSameTunnel = servers.flatMap(({ history }) =>
+      history.slice(1).map(({ tunnel }, i) => tunnel === history[i]!.tunnel),
+    );
+    expect(new Set(isSameTunnel)).toEqual(new Set(sameTunnel));
+    expect(ledger.overtakenCount).toBeGreaterThan(100);
+    expect(trace.tail(1, ["resumed after"])).not.toBeEmpty();
+  },
+);
 
 test("a seed always runs the same way", () => {
   const run = (): string => new TunnelDeployment(tunnelTrialOf(3)).run().trace.tail(Number.POSITIVE_INFINITY);

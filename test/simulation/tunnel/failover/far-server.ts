@@ -4,15 +4,16 @@
 import type { Millis } from "../../../../src/lib/clock.ts";
 import { below, type Random } from "../../../../src/lib/random.ts";
 import { connectLine, infoLine, type RawIdentity } from "../../../lab/raw/raw-gateway.ts";
-import { CLUSTER_PORT, LOGIN, message, Peer, TUNNEL_PORT } from "../../../tunnel/tunneled.ts";
+import { message, Peer } from "../../../tunnel/tunneled.ts";
 import type { Line } from "../../frames.ts";
 import type { End } from "../../network.ts";
 import type { World } from "../../world.ts";
+import type { PlayedGateway } from "../played-gateway.ts";
 
 /** What a socket holds on its way, and again in the receiver's system. */
 export const WINDOW_BYTES = 32_768;
 const PING_MILLIS: Millis = 5_000;
-const REDIAL_MILLIS: Millis = 1_000;
+const STATSZ_MILLIS: Millis = 10_000;
 const SNAPSHOT_MILLIS_MAX: Millis = 300;
 
 export class FarRegion {
@@ -56,21 +57,27 @@ export class FarServer {
   #backlog: (() => void)[] | null = null;
   readonly #random: Random;
 
-  /** `tunnel`: the host through which it sends its events; null for none. */
   constructor(
     private readonly world: World,
     private readonly region: FarRegion,
-    readonly name: string,
-    private readonly tunnel: string | null,
+    private readonly gateway: PlayedGateway,
   ) {
     this.#random = world.fork();
     region.servers.push(this);
   }
 
+  get name(): string {
+    return this.gateway.name;
+  }
+
+  /** Whether east has greeted its outbound connection, on which it sends its events. */
+  get isConnected(): boolean {
+    return (this.#outbound?.lines.length ?? 0) > 0;
+  }
+
   get #identity(): RawIdentity {
-    const { name, region } = this;
-    const ids = { serverId: `ID${name}x${this.#starts}`, serverName: name };
-    return { gateway: region.name, ...ids, urls: [`${name}:${CLUSTER_PORT}`], ...LOGIN, ...this.quirks };
+    const urls = this.region.servers.flatMap(({ isUp, gateway }) => (isUp ? gateway.identity.urls! : []));
+    return { ...this.gateway.identity, serverId: `ID${this.name}x${this.#starts}`, urls, ...this.quirks };
   }
 
   start(): void {
@@ -78,23 +85,31 @@ export class FarServer {
     this.isUp = true;
     this.#starts++;
     this.#loaded = new Set([...this.region.interest].map(accountOf));
-    this.world.network.listen(this.name, CLUSTER_PORT, (end) => this.#accepted(end));
+    this.gateway.start((end) => this.#accepted(end));
     this.#dial();
+    this.#publishStatistics();
   }
 
   /** Publishes an event about itself. */
-  announce(event: "LAMEDUCK" | "SHUTDOWN"): void {
+  announce(event: "LAMEDUCK" | "SHUTDOWN" | "STATSZ"): void {
     const line = message(`SYS $SYS.SERVER.${this.#identity.serverId}.${event}`, 2);
-    this.#run(() => this.#outbound?.lines.length && this.#outbound.send(line));
+    this.#run(() => this.isConnected && this.#outbound!.send(line));
+  }
+
+  /** A tunnel that sees no statistics visits its server much more often. */
+  #publishStatistics(): void {
+    this.announce("STATSZ");
+    this.#after(STATSZ_MILLIS, () => this.#publishStatistics());
   }
 
   kill(): void {
     this.isUp = false;
     this.#backlog = null;
-    this.world.network.stopListening(this.name, CLUSTER_PORT);
+    this.gateway.stop();
     for (const { peer } of this.inbound) peer.end.terminate();
     this.inbound.clear();
     this.#outbound?.end.terminate();
+    this.#outbound = null;
   }
 
   /** It runs no code. Its system still accepts connections, and bytes up to a window. */
@@ -136,21 +151,19 @@ export class FarServer {
   }
 
   #dial(): void {
-    const { world, tunnel } = this;
-    if (tunnel === null) return;
-    const starts = this.#starts;
-    const again = (): void => this.#after(REDIAL_MILLIS, () => this.#starts === starts && this.#dial());
-    const opened = (end: End): void => {
-      if (!this.isUp || this.#starts !== starts) return end.terminate();
-      const peer = new Peer(world, end);
+    this.gateway.solicit("east", (end) => {
+      const peer = new Peer(this.world, end);
       this.#outbound = peer;
       peer.onLine = ({ verb }) => {
         if (verb === "PING") this.#run(() => peer.send("PONG\r\n"));
         if (peer.lines.length === 1) peer.send(connectLine(this.#identity) + infoLine(this.#identity));
       };
-      end.events!.gone = again;
-    };
-    world.network.dial({ from: this.name, to: tunnel, port: TUNNEL_PORT, opened, failed: again });
+      end.events!.gone = () => {
+        if (this.#outbound !== peer) return;
+        this.#outbound = null;
+        this.#dial();
+      };
+    });
   }
 
   #accepted(end: End): void {
@@ -178,7 +191,7 @@ export class FarServer {
     if (peer.isClosed) return;
     if (verb === "PING") peer.send("PONG\r\n");
     else if (verb === "CONNECT") this.#checkLogin(inbound, JSON.parse(rest).pass);
-    else if (verb === "INFO" && modes === null) this.#register(inbound);
+    else if (verb === "INFO" && modes === null) this.#register(inbound, rest);
     if (line.size < 0) return;
     if (modes === null) return this.world.fail(`early: ${this.name} gets a message before the INFO`);
     this.region.onMessage(line, readBytes < lateBytes);
@@ -188,7 +201,8 @@ export class FarServer {
   }
 
   #checkLogin(inbound: Inbound, pass: string): void {
-    if (pass === this.#identity.pass) return this.#ping(inbound);
+    const wanted = this.#identity.pass;
+    if (wanted === undefined || pass === wanted) return this.#ping(inbound);
     inbound.peer.send("-ERR 'Authorization Violation'\r\n");
     inbound.peer.isClosed = true;
     this.#after(1, () => inbound.peer.end.end());
@@ -200,7 +214,8 @@ export class FarServer {
     this.#after(PING_MILLIS, () => this.#run(() => this.#ping(inbound)));
   }
 
-  #register(inbound: Inbound): void {
+  #register(inbound: Inbound, info: string): void {
+    this.gateway.learn(info);
     inbound.modes = new Map();
     for (const words of this.region.interest) if (isGroup(words)) inbound.peer.send(lineOf(words, true));
     for (const account of this.#loaded) this.#snapshot(inbound, account);

@@ -1,15 +1,13 @@
 // The outbound gateway connection of a nats-server, with the interest that it has stored. Source:
 // processGatewayRSub and its neighbours in server/gateway.go of nats-server, for a peer with gateway_iom.
 
-import type { Millis } from "../../../../src/lib/clock.ts";
-import { connectLine, infoLine } from "../../../lab/raw/raw-gateway.ts";
-import { CLUSTER_PORT, LOGIN, Peer } from "../../../tunnel/tunneled.ts";
+import { connectLine, infoLine, type RawIdentity } from "../../../lab/raw/raw-gateway.ts";
+import { Peer } from "../../../tunnel/tunneled.ts";
 import type { Line } from "../../frames.ts";
 import type { End } from "../../network.ts";
 import type { World } from "../../world.ts";
 import type { Outbound } from "../ledger.ts";
-
-export const EAST = { gateway: "east", urls: [`east:${CLUSTER_PORT}`], ...LOGIN };
+import type { PlayedGateway } from "../played-gateway.ts";
 
 /** `outsie`. `isComplete` stands for `ni == nil`. */
 interface Stored {
@@ -21,7 +19,6 @@ interface Stored {
 
 class Dialer extends Peer implements Outbound {
   readonly server = "east";
-  readonly tunnel = "gw.east";
   isGivenUp = false;
   underWayBytes = 0;
   unansweredPings = 0;
@@ -33,6 +30,8 @@ class Dialer extends Peer implements Outbound {
   constructor(
     private readonly world: World,
     end: End,
+    readonly tunnel: string,
+    private readonly identity: RawIdentity,
   ) {
     super(world, end);
     this.onLine = (line) => this.#read(line);
@@ -56,7 +55,7 @@ class Dialer extends Peer implements Outbound {
 
   #read({ verb, args, rest, size }: Line): void {
     const [account = "", , group] = args;
-    if (this.lines.length === 1) this.send(connectLine(EAST) + infoLine(EAST));
+    if (this.lines.length === 1) this.send(connectLine(this.identity) + infoLine(this.identity));
     else if (size >= 0 || rest.includes("isthmus_"))
       this.world.fail(`leaked: the dialer gets ${verb} ${rest}`);
     else if (verb === "PING") this.send("PONG\r\n");
@@ -108,8 +107,6 @@ class Dialer extends Peer implements Outbound {
   }
 }
 
-const REDIAL_MILLIS: Millis = 1_000;
-
 /** Keeps one connection to a region, through the tunnel. */
 export class Redialer {
   readonly history: Dialer[] = [];
@@ -117,7 +114,8 @@ export class Redialer {
 
   constructor(
     private readonly world: World,
-    private readonly port: number,
+    private readonly gateway: PlayedGateway,
+    private readonly region: string,
   ) {}
 
   get current(): Dialer {
@@ -125,18 +123,16 @@ export class Redialer {
   }
 
   dial(): void {
-    const { world, port } = this;
-    if (this.#isStopped) return;
-    const again = (): void => void world.clock.after(REDIAL_MILLIS, () => this.dial());
-    const opened = (end: End): void => {
-      const dialer = new Dialer(world, end);
+    const { world, gateway } = this;
+    gateway.solicit(this.region, (end, tunnel) => {
+      if (this.#isStopped) return end.terminate();
+      const dialer = new Dialer(world, end, tunnel, gateway.identity);
       this.history.push(dialer);
       end.events!.gone = () => {
         dialer.isClosed = true;
-        again();
+        if (!this.#isStopped) this.dial();
       };
-    };
-    world.network.dial({ from: "east", to: "gw.east", port, opened, failed: again });
+    });
   }
 
   stop(): void {

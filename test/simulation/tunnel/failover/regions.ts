@@ -1,23 +1,28 @@
 // One nats-server whose connection can fail over, and the faults of the region that it leads to.
+// A tunnel runs beside each nats-server, or in two of the layouts on dedicated hosts. north1 has no tunnel.
 //
-//   east ──▶ gw.east ═══ gw1.west, gw2.west, … ──▶ west1, west2, …
-//                    ═══ north1
+//   east ═══ west1, west2, …        east ──▶ gw.east ═══ gw1.west, gw2.west, … ──▶ west1, west2, …
+//        ═══ north1                                  ═══ north1
 
+import type { ClusterFile } from "../../../../src/config/nats-conf/cluster-file.ts";
 import type { Millis } from "../../../../src/lib/clock.ts";
 import type { TunnelConnection } from "../../../../src/tunnel/connection.ts";
 import type { DialedSession } from "../../../../src/tunnel/sockets/dialed-session.ts";
 import { infoLine } from "../../../lab/raw/raw-gateway.ts";
-import { CLUSTER_PORT, Peer, SimulatedTunnel, TUNNEL_PORT } from "../../../tunnel/tunneled.ts";
+import { Peer, SimulatedTunnel, TUNNEL_PORT } from "../../../tunnel/tunneled.ts";
 import type { Path } from "../../network.ts";
-import { GATEWAY_PORT } from "../../server.ts";
 import { World } from "../../world.ts";
+import { natsConf, PlayedGateway, urlOf } from "../played-gateway.ts";
+import { TunnelRun } from "../tunnel-run.ts";
 import { FarRegion, FarServer, WINDOW_BYTES } from "./far-server.ts";
-import { EAST, Redialer } from "./near-server.ts";
+import { Redialer } from "./near-server.ts";
 
 export interface Layout {
   readonly seed: number;
-  /** The tunnels of west. paired: each leads to one server, and knows no other tunnel. shared: each leads to
-   *  all servers. balanced: paired, behind one address. */
+  /** The tunnels of west. With "paired", one runs beside each nats-server, as the guide recommends. With
+   *  "none", only east has such a tunnel. The other layouts use dedicated hosts in both regions: "shared"
+   *  tunnels each lead to all servers, and "balanced" ones each lead to one server, behind a common
+   *  address. */
   readonly tunnels: "none" | "paired" | "shared" | "balanced";
   readonly servers: number;
   /** Of each connection across the WAN, in bytes per millisecond. */
@@ -43,8 +48,8 @@ export const STOP_MILLIS: Millis = 2_000;
 export class Regions extends World {
   readonly west = new FarRegion("west");
   readonly north = new FarRegion("north");
-  readonly toWest = new Redialer(this, TUNNEL_PORT);
-  readonly toNorth = new Redialer(this, TUNNEL_PORT + 1);
+  readonly toWest: Redialer;
+  readonly toNorth: Redialer;
   readonly near: SimulatedTunnel;
   readonly far: SimulatedTunnel[] = [];
   /** Each socket to west on which a dialer has logged in. */
@@ -54,31 +59,21 @@ export class Regions extends World {
   constructor(readonly layout: Layout) {
     super(layout.seed);
     const names = Array.from({ length: layout.servers }, (_, i) => `west${i + 1}`);
-    const hosts = layout.tunnels === "none" ? [] : names.map((_, i) => `gw${i + 1}.west`);
+    const isDedicated = layout.tunnels === "shared" || layout.tunnels === "balanced";
+    const [nearHost, hosts] = isDedicated
+      ? ["gw.east", names.map((_, i) => `gw${i + 1}.west`)]
+      : ["east", names];
     for (const one of hosts) for (const other of [...hosts, ...names]) this.#path(one, other);
-    this.#path("east", "gw.east");
-    this.#path("gw.east", "north1", layout.delayMillis);
-    const entries = hosts.length > 0 ? hosts : names;
-    this.wan = entries.map((host) => this.#path("gw.east", host, layout.delayMillis, layout.rate));
-    for (const [i, name] of names.entries()) new FarServer(this, this.west, name, hosts[i] ?? null).start();
-    new FarServer(this, this.north, "north1", null).start();
-    this.#acceptAtEast();
-    const urls = layout.tunnels === "balanced" ? [this.#balance(hosts)] : entries.map(urlOf);
-    for (const [i, host] of hosts.entries()) {
-      const isShared = layout.tunnels === "shared";
-      const tunnel = { urls: (isShared ? names : [names[i]!]).map(urlOf), system_account: "SYS" };
-      const east = { name: "east", urls: [urlOf("gw.east")], tunnel_port: TUNNEL_PORT };
-      const gateways = isShared ? [east, { name: "west", urls }] : [east];
-      this.far.push(new SimulatedTunnel(this, host, { gateway: { tunnel, gateways, ...layout.gateway } }));
-    }
-    const gateways = [
-      { name: "west", urls, tunnel_port: TUNNEL_PORT },
-      { name: "north", urls: [urlOf("north1")], tunnel_port: TUNNEL_PORT + 1 },
-    ];
-    this.near = new SimulatedTunnel(this, "gw.east", {
-      gateway: { gateways, ...layout.gateway },
-      top: { ...layout.top },
-    });
+    this.#path("east", nearHost);
+    this.#path(nearHost, "north1", layout.delayMillis);
+    this.wan = hosts.map((host) => this.#path(nearHost, host, layout.delayMillis, layout.rate));
+    this.#startServer(this.north, natsConf("north1", "north"));
+    const [near, file] = isDedicated ? this.#deployDedicated(names, hosts) : this.#deployBesideServers(names);
+    const east = new PlayedGateway(this, file);
+    this.near = near;
+    this.toWest = new Redialer(this, east, "west");
+    this.toNorth = new Redialer(this, east, "north");
+    this.#acceptAt(east);
     for (const tunnel of [...this.far, this.near]) tunnel.start();
     const { tunnel } = this.near;
     const identified = tunnel.identified.bind(tunnel);
@@ -93,9 +88,11 @@ export class Regions extends World {
   }
 
   connect(): this {
-    this.pass(500);
-    this.toWest.dial();
-    this.toNorth.dial();
+    for (const redialer of [this.toWest, this.toNorth]) {
+      redialer.dial();
+      this.passUntil(() => redialer.history.length > 0);
+    }
+    if (this.far.length > 0) this.passUntil(() => this.west.servers.every(({ isConnected }) => isConnected));
     this.pass(2_000);
     return this;
   }
@@ -162,18 +159,62 @@ export class Regions extends World {
     if (kind === "kill tunnel") return kill();
     tunnel.isUp = false;
     tunnel.process.after(0, () => {
-      tunnel.driver.stopListening();
+      tunnel.stopListening();
       tunnel.core.stop();
       tunnel.driver.turn();
       tunnel.process.after(STOP_MILLIS, kill);
     });
   }
 
-  #acceptAtEast(): void {
-    this.network.listen("east", CLUSTER_PORT, (end) => {
+  /** Sets up west. Returns the tunnel of east, and the file with which its nats-server starts. */
+  #deployBesideServers(names: readonly string[]): [SimulatedTunnel, ClusterFile] {
+    const { tunnels, gateway, top } = this.layout;
+    for (const name of names) {
+      if (tunnels === "none") {
+        this.#startServer(this.west, natsConf(name, "west"));
+        continue;
+      }
+      const tunnel = new TunnelRun(this, natsConf(name, "west", { east: [urlOf("east")] }), { gateway });
+      this.far.push(tunnel);
+      this.#startServer(this.west, tunnel.serverFile);
+    }
+    const remotes = { west: names.map((name) => urlOf(name)), north: [urlOf("north1")] };
+    const near = new TunnelRun(this, natsConf("east", "east", remotes), { ...top, gateway });
+    return [near, near.serverFile];
+  }
+
+  /** The same with tunnels on dedicated hosts. */
+  #deployDedicated(names: readonly string[], hosts: readonly string[]): [SimulatedTunnel, ClusterFile] {
+    const { layout } = this;
+    const isShared = layout.tunnels === "shared";
+    const tunnelOn = (host: string, servers: readonly string[], gateways: object[], top = {}) => {
+      const tunnel = { urls: servers.map((name) => urlOf(name)), system_account: "SYS" };
+      return new SimulatedTunnel(this, host, { gateway: { tunnel, gateways, ...layout.gateway }, top });
+    };
+    const west = { name: "west", urls: isShared ? hosts.map((host) => urlOf(host)) : [this.#balance(hosts)] };
+    const east = { name: "east", urls: [urlOf("gw.east")], tunnel_port: TUNNEL_PORT };
+    for (const [i, host] of hosts.entries()) {
+      this.far.push(isShared ? tunnelOn(host, names, [east, west]) : tunnelOn(host, [names[i]!], [east]));
+      this.#startServer(this.west, natsConf(names[i]!, "west", { east: [urlOf(host, TUNNEL_PORT)] }));
+    }
+    const gateways = [
+      { ...west, tunnel_port: TUNNEL_PORT },
+      { name: "north", urls: [urlOf("north1")], tunnel_port: TUNNEL_PORT + 1 },
+    ];
+    const remotes = { west: [urlOf("gw.east", TUNNEL_PORT)], north: [urlOf("gw.east", TUNNEL_PORT + 1)] };
+    return [tunnelOn("gw.east", ["east"], gateways, layout.top), natsConf("east", "east", remotes)];
+  }
+
+  #startServer(region: FarRegion, file: ClusterFile): void {
+    new FarServer(this, region, new PlayedGateway(this, file)).start();
+  }
+
+  #acceptAt(east: PlayedGateway): void {
+    east.start((end) => {
       const peer = new Peer(this, end);
-      peer.send(infoLine(EAST));
-      peer.onLine = ({ verb }) => {
+      peer.send(infoLine(east.identity));
+      peer.onLine = ({ verb, rest }) => {
+        if (verb === "INFO") east.learn(rest);
         if (verb === "CONNECT" || verb === "PING") peer.send(verb === "PING" ? "PONG\r\n" : "PING\r\n");
       };
     });
@@ -194,8 +235,4 @@ export class Regions extends World {
     const chunkBytes = [8_192, 65_536];
     return Object.assign(this.network.path(one, other), keys, { chunkBytes, isForBulk: true });
   }
-}
-
-function urlOf(host: string): string {
-  return `nats://${host}:${host.includes(".") ? GATEWAY_PORT : CLUSTER_PORT}`;
 }
