@@ -24,7 +24,6 @@ import { suspectOf } from "./failover/suspect.ts";
 import { addressesTowards } from "./lines/addresses.ts";
 import { greetingField } from "./lines/greeting.ts";
 import { lineOf } from "./lines/known-fields.ts";
-import type { Pings } from "./relay/pings.ts";
 import { Relay, type RelayContext } from "./relay/relay.ts";
 import { type AcceptedContext, AcceptedSession } from "./sockets/accepted-session.ts";
 import type { TunnelRefusal } from "./sockets/admission.ts";
@@ -97,20 +96,7 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
 
   get deadline(): Millis {
     if (this.#closedAt !== NEVER) return this.#closedAt + DRAIN_MILLIS[this.direction];
-    const ofParts = Math.min(this.failover?.deadline ?? NEVER, this.farEnd?.deadline ?? NEVER);
-    return Math.min(this.#dialsAt, this.#earlyPongAt, ofParts);
-  }
-
-  /** The PINGs of our own cluster. */
-  get #ownPings(): Pings {
-    return this.direction === "outbound" ? this.relay!.toAcceptor : this.relay!.toDialer;
-  }
-
-  /** A nats-server that dials us directly cannot resume, so there is nothing to wait for. */
-  get #earlyPongAt(): Millis {
-    const { accepted, direction } = this;
-    if (!this.ready || (direction === "inbound" && accepted.resumable === null)) return NEVER;
-    return this.#ownPings.earlyAt(this.wan!.disconnectedAt !== NEVER || accepted.isOverdue);
+    return Math.min(this.#dialsAt, this.failover?.deadline ?? NEVER, this.farEnd?.deadline ?? NEVER);
   }
 
   /** The open outbound connections of the same nats-server, with this one, the oldest first. */
@@ -137,7 +123,6 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     if (now < this.deadline) return;
     if (this.#closedAt !== NEVER) return this.abort("Slow Consumer (Write Deadline)");
     if (now >= this.#dialsAt) this.#dial(now);
-    if (now >= this.#earlyPongAt) this.#ownPings.answerEarly();
     this.failover?.tick(now);
     this.farEnd?.tick(now);
   }

@@ -58,6 +58,18 @@ describe.each([...BOTH])("with tunnels: %s", (tunnels) => {
     expect(dialer.interest).toEqual([...world.west.interest].sort());
   });
 
+  test("the local server's PINGs stay unanswered for as long as the region is unreachable", () => {
+    const world = new Failing({ tunnels }).connect();
+    world.cause("black hole", 8_000);
+    for (let second = 1; second <= 7; second++) {
+      world.dialer.ping();
+      world.publish(1_000, 10);
+      expect(world.dialer.unansweredPings).toBe(second);
+    }
+    world.pass(4_000);
+    expect(world.dialer.unansweredPings).toBe(0);
+  });
+
   test("a full link is not silence", () => {
     const world = new Failing({ tunnels, rate: 40 }).connect();
     world.publish(5_000);

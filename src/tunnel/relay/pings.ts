@@ -1,17 +1,10 @@
 // The PINGs that go to one socket of a connection, and who waits for each PONG: the nats-server behind the
-// other socket, or this tunnel.
+// other socket, or this tunnel. The tunnel never answers in a peer's place, so the ping settings of a
+// nats-server detect an outage just as they do with plain gateways.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { RoundTrips } from "../delays/round-trips.ts";
 import type { TunnelSession } from "../sockets/session.ts";
-
-/** A nats-server closes a connection whose PINGs stay unanswered, even if its link is about to be resumed. So
- *  the tunnel answers a PING of its own cluster after this part of the interval between the last two. */
-const EARLY_PART = 0.75;
-const EARLY_MILLIS_MIN: Millis = 100;
-
-/** It does so while the link is away, and for as long as it takes to notice that. */
-const NOTICED_MILLIS: Millis = 4_000;
 
 /** The tunnel sends no further heartbeat while this many are unanswered. */
 const OWN_PINGS_MAX = 64;
@@ -26,15 +19,8 @@ export class Pings {
   #received = 0;
   /** Our own unanswered PINGs, each with its value of `#sent`. */
   #own: { readonly number: number; readonly answered: () => void }[] = [];
-  /** How many PONGs the asker still expects, and since when. */
+  /** How many PONGs the asker still expects. */
   #expected = 0;
-  #expectedSince: Millis = NEVER;
-  /** How many PONGs it has got from us. The real ones are left out. */
-  #early = 0;
-  /** Since when it would have waited without those. */
-  #lateSince: Millis = NEVER;
-  #askedAt: Millis = Number.NEGATIVE_INFINITY;
-  #intervalMillis: Millis = NEVER;
 
   constructor(
     private readonly asker: TunnelSession,
@@ -43,11 +29,7 @@ export class Pings {
 
   /** Passes a PING of the asker. */
   passPing(now: Millis): void {
-    this.#intervalMillis = now - this.#askedAt;
-    this.#askedAt = now;
     this.#expected++;
-    this.#expectedSince = Math.min(this.#expectedSince, now);
-    this.#lateSince = Math.min(this.#lateSince, now);
     this.#send(now);
   }
 
@@ -73,37 +55,18 @@ export class Pings {
     if (this.#received < this.#sent) this.roundTrips.answered(++this.#received, now);
     this.owedSince = this.#received < this.#sent ? now : NEVER;
     if (this.#own[0]?.number === this.#received) return this.#own.shift()!.answered();
-    if (this.#early > 0) this.#early--;
-    else this.#answer();
-    this.#lateSince = this.#expected + this.#early > 0 ? this.#askedAt : NEVER;
-  }
-
-  #answer(): void {
     if (this.asker.takesLines) this.asker.egress.text("PONG\r\n");
     this.#expected = Math.max(0, this.#expected - 1);
-    this.#expectedSince = this.#expected > 0 ? this.#askedAt : NEVER;
   }
 
   /** The answerer has a new peer, which is sent the PINGs that the asker still waits for. */
   restart(now: Millis): void {
     const { keepalive } = this.answerer;
     keepalive.pongs = keepalive.pings;
-    this.#sent = this.#received = this.#early = 0;
+    this.#sent = this.#received = 0;
     this.#own = [];
     this.roundTrips = new RoundTrips();
     this.owedSince = NEVER;
-    this.#lateSince = this.#expectedSince;
     for (let i = 0; i < this.#expected; i++) this.#send(now);
-  }
-
-  /** Returns when the next early PONG is due. `isAway`: the link is known to be interrupted. */
-  earlyAt(isAway: boolean): Millis {
-    const at = this.#expectedSince + Math.max(EARLY_MILLIS_MIN, this.#intervalMillis * EARLY_PART);
-    return isAway || at - this.#lateSince < NOTICED_MILLIS ? at : NEVER;
-  }
-
-  answerEarly(): void {
-    this.#early++;
-    this.#answer();
   }
 }

@@ -5,7 +5,7 @@ import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
 import { cut, delay, during, freeze } from "../../lab/faults/faults.ts";
 import { whyAbsent } from "../../lab/member.ts";
 import { monitor, problemsAt } from "../../lab/monitoring/endpoints.ts";
-import { gatewayz, inbound } from "../../lab/monitoring/gatewayz.ts";
+import { gatewayz, inbound, outbound } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless, whyNoLinux } from "../../lab/skip.ts";
 import type { HostTunnel } from "../../lab/topology/host-tunnel.ts";
@@ -150,18 +150,6 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a nats-server keeps its connecti
     }
   });
 
-  test.concurrent("with ping_interval: 1s, through a black hole of 8 s", async () => {
-    const top = () => ({ ping_interval: "1s" });
-    await using cluster = await SuperCluster.up({ ...LAYOUT, servers: 1, isTapped: true, top });
-    const cables = cluster.taps().map((tap) => [tap] as const);
-    const fared = await faredIn(cluster, async () => {
-      // The tunnel learns the interval from the first PINGs.
-      await Bun.sleep(4_000);
-      await during(cut("unplug", cables), 8_000);
-    });
-    expect(fared).toMatchObject(LOSSLESS);
-  });
-
   test.concurrent("to a silent region, whose jobs go to a third one until it is back", async () => {
     const regions = ["east", "west", "north"];
     await using cluster = new SuperCluster({ ...LAYOUT, regions, servers: 1, isTapped: true });
@@ -197,6 +185,17 @@ async function knownAtEast(cluster: SuperCluster): Promise<string[]> {
 }
 
 describeUnless(whyNoTunnels() ?? whyNoLinux() ?? whyAbsent("2.8"), "a connection is closed", () => {
+  test("by its nats-server's own pings when the region is silent", async () => {
+    const top = () => ({ ping_interval: "1s", ping_max: 3 });
+    await using cluster = await SuperCluster.up({ ...LAYOUT, servers: 1, isTapped: true, top });
+    const east = cluster.servers("east")[0]!;
+    const cables = cluster.taps().map((tap) => [tap] as const);
+    const isClosed = async () => (await outbound(east, "west")) === undefined;
+    await during(cut("unplug", cables), until("the connection is closed", isClosed, WITHIN_MILLIS));
+    expect(east.log).toMatch(/Gateway connection closed: Stale Connection/);
+    expect(cluster.tunnels("east")[0]!.log).not.toContain("not resumed within");
+  });
+
   test("as by gateways with nats-server 2.8, whose interest is not complete", async () => {
     await using cluster = await SuperCluster.up({ ...LAYOUT, kind: "2.8" });
     await survives(cluster, [["kill", ({ server }) => server.kill(), { ...CONTINUED, wasClosed: true }]]);
