@@ -16,6 +16,7 @@ import {
   readOpening,
 } from "../wan/resumable/frame.ts";
 import { ThreadLoad } from "../wan/resumable/thread-load.ts";
+import { SILENCE_MILLIS } from "../wan/resumable/timeouts.ts";
 import type { Driver } from "./driver.ts";
 import { Link } from "./link/link.ts";
 import type { ResumableEvents } from "./resumable-events.ts";
@@ -36,11 +37,6 @@ const DISCONNECTED_BYTES_MAX = 128 * 1024 * 1024;
  *  number. This hard limit is still needed, because any number of connections may have received the offer
  *  before that. A leaf node that is refused dials again and gets a plain connection. */
 const LEAF_LINKS_MAX = 1_000;
-
-/** A process without a tick for this long was frozen, and a peer may have abandoned its link meanwhile. The
- *  input that waits in the socket would then arrive behind newer messages. So the socket is closed unread; a
- *  peer that still has the link resumes it, and sends that input again. */
-const FROZEN_MILLIS: Millis = 1_800;
 
 interface Entry {
   readonly transport: ResumableTransport;
@@ -65,7 +61,9 @@ export class ResumableLinks {
   }
 
   tick(now: Millis): void {
-    const wasFrozen = now - this.#tickedAt >= FROZEN_MILLIS;
+    // After such a pause a peer may have abandoned its link, and the input in the socket would arrive behind
+    // newer messages. So the socket is closed unread. A peer that still has the link sends that input again.
+    const wasFrozen = now - this.#tickedAt >= SILENCE_MILLIS;
     this.#tickedAt = now;
     let isAnyDisconnected = false;
     for (const { transport, mayBeAbandoned } of this.#entries.values()) {

@@ -14,6 +14,7 @@ import type { CloseReason, DialFailure } from "../sessions/common/close.ts";
 import type { Address, Connection } from "../sessions/common/session.ts";
 import { offersResumable } from "../sessions/gateway-common/options.ts";
 import type { RegionBudgets } from "../sessions/gateway-common/region-budgets.ts";
+import { DOUBT_MILLIS } from "../wan/resumable/timeouts.ts";
 import type { OwnLoad } from "./delays/own-load.ts";
 import { QueueWatch } from "./delays/queue-watch.ts";
 import type { Destination } from "./dialing/destination.ts";
@@ -252,17 +253,18 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     if (this.ready && first.side === "cluster" && this.tunnel.visits !== null)
       this.tunnel.cluster.probeSoon();
     // A server that has given a reason would give it again, so that connection does not move.
-    const isServerGone = first === dialed && (first.ended || closing === "Released");
+    const isServerGone = first === dialed && first.ended;
     if (isServerGone && this.farEnd !== null) return this.farEnd.serverClosed(now);
     this.#closedAt = now;
     this.closedBy = first;
     this.#stopDialing();
-    this.farEnd?.cancelProbe();
     if (relay === null) return this.#closeBeforeLogin(first);
     if (this.failover !== null) {
       const { destination } = this;
       destination.lastArrivalAt = relay.toAcceptor.roundTrips.answeredAt ?? destination.lastArrivalAt;
       destination.suspect = dialed!.disconnectedAt === NEVER ? null : suspectOf(this);
+      // The nats-server dials again at once, and should not wait for the same silent peer.
+      if (now - relay.toAcceptor.owedSince >= DOUBT_MILLIS) destination.avoid(dialed!.dial.url, now);
     }
     // Before the resumable link has begun, only an -ERR from the peer means that the login was refused.
     const isRefused = dialed!.isOpen ? lastError !== "" : peerError !== null;

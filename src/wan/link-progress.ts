@@ -31,6 +31,8 @@ export interface Bottleneck {
 export interface TcpSample {
   /** Nothing was acknowledged for a second, although the peer's window let bytes go. */
   readonly isStuck: boolean;
+  /** The present size of the socket's send buffer. */
+  readonly sendBufferBytes: number;
   readonly rttMillis: Millis;
   readonly shortestRttMillis: Millis;
   readonly bytesPerSecond: number;

@@ -94,33 +94,25 @@ describe("a far tunnel", () => {
   }
 
   test("that sends notices in any order causes no loss that is not counted, and no copy", () => {
-    const notice = fc.constantFrom<Notice>(
-      "leaving",
-      "stalled",
-      "recovered",
-      "stopped",
-      "delivered",
-      "release",
-    );
+    const notice = fc.constantFrom<Notice>("leaving", "stopped", "delivered", "release", "slow server");
     const holds = (notices: Notice[]): void => {
       const world = new Failing({ servers: 2 }).connect();
       world.publish(100, 10);
       notify(world, notices);
       world.publish(500, 10);
       world.pass(1_000);
-      expect(world.inOrder).toEqual(Array.from({ length: world.sentCount }, (_, i) => i));
+      expect(world.arrived).toEqual(Array.from({ length: world.sentCount }, (_, i) => i));
       expect([world.connection.failover!.state, world.dialer.isClosed]).toEqual(["Connected", false]);
     };
     fc.assert(fc.property(fc.array(notice, { maxLength: 6 }), holds), { numRuns: 20 });
   });
 
-  test("that sends notices without end causes few dials, and is closed", () => {
+  test("that sends notices without end causes few dials", () => {
     const world = new Failing().connect();
     using dial = spyOn(world.network, "dial");
-    notify(world, Array<Notice[]>(2_000).fill(["stalled", "recovered"]).flat());
+    notify(world, Array<Notice[]>(2_000).fill(["leaving", "stopped"]).flat());
     world.pass(500);
     expect(dial.mock.calls.length).toBeLessThan(100);
-    expect(reasonOf(world)).toContain("notices in 30 s");
   });
 });
 
@@ -130,7 +122,7 @@ describe("a dialer", () => {
     const { farEnd } = world;
     world.dialer.send(noticeLine("release"));
     world.publish(500);
-    expect([farEnd.farEnd!.isPassing, world.history("paused")]).toEqual([true, []]);
+    expect([farEnd.farEnd!.isReturning, world.history("paused")]).toEqual([false, []]);
   });
 
   test("that releases without a cause ends only its link, after its messages were delivered", () => {
@@ -141,7 +133,7 @@ describe("a dialer", () => {
     world.pass(500);
     world.publish(100);
     world.pass(100);
-    expect(world.inOrder).toEqual(Array.from({ length: world.sentCount }, (_, i) => i));
+    expect(world.arrived).toEqual(Array.from({ length: world.sentCount }, (_, i) => i));
     expect([world.history("moved").length, world.countedLost]).toEqual([1, 0]);
   });
 

@@ -168,7 +168,14 @@ describe("the round trip", () => {
 
   test("is the kernel's, if every PING has waited behind a backlog", () => {
     const world = new Batching(80);
-    const tcp = { isStuck: false, rttMillis: 80, shortestRttMillis: 2, bytesPerSecond: 0, retransmitted: 0 };
+    const tcp = {
+      isStuck: false,
+      sendBufferBytes: 0,
+      rttMillis: 80,
+      shortestRttMillis: 2,
+      bytesPerSecond: 0,
+      retransmitted: 0,
+    };
     world.dialed.progress.tcp = tcp;
     expect(Math.max(...world.delays(100))).toBeLessThan(TURN_MILLIS);
   });

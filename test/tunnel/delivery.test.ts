@@ -92,26 +92,28 @@ test.each([EVENT, ""])("a round trip of seconds is late", (lines) => {
 });
 
 test.each([
-  ["freeze", "far server"],
-  ["freeze tunnel", "far tunnel"],
-] as const)("after a %s, the failover is listed for a minute, with its whole pause", (kind, hop) => {
+  ["freeze", "far server: server not responding"],
+  ["busy", "far server: server not responding"],
+  ["freeze tunnel", "far tunnel: tunnel not responding"],
+] as const)("during a %s, the process that does not answer is named, and not the WAN", (kind, problem) => {
+  const world = calm();
+  world.cause(kind, 20_000);
+  world.watch(WANTED_MILLIS, EVENT);
+  expect([world.delivery.state, world.shown]).toEqual(["stopped", [problem]]);
+});
+
+test("a failover after a crash is listed for a minute, with its whole pause", () => {
   const world = calm();
   const left = world.session.serverName;
-  world.cause(kind, 200_000);
+  world.cause("kill tunnel", 200_000);
   world.watch(WANTED_MILLIS, EVENT);
-  expect(world.problems).toMatchObject([{ kind: "recent failover", hop, about: left }]);
+  expect(world.problems).toMatchObject([{ kind: "recent failover", hop: "far tunnel", about: left }]);
   expect(world.delivery.state).toBe("in time");
   const [, seconds] = /continues at "\w+" after ([\d.]+) s/.exec(world.trace.tail(1, ["continues at"]))!;
-  expect(Number(seconds)).toBeWithin(2, 5);
+  expect(Number(seconds)).toBeWithin(0.1, 1);
   expect(world.problems[0]!.reason).toContain(`paused for ${seconds} s`);
   world.pass(55_000);
   expect(world.shown).toEqual([]);
-});
-
-test("a far server that is busy is named, and not the WAN", () => {
-  const world = calm();
-  world.cause("busy", 20_000);
-  expect(world.watch(WANTED_MILLIS, EVENT)).toEqual(["far server: server overloaded"]);
 });
 
 test("a tunnel that was frozen blames itself, and none of its peers", () => {

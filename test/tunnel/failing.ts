@@ -4,19 +4,14 @@ import { type Layout, Regions } from "../simulation/tunnel/failover/regions.ts";
 import { message } from "./tunneled.ts";
 
 export class Failing extends Regions {
-  /** The numbers of the messages that west has got, without those that a server had when it thawed. */
-  readonly inOrder: number[] = [];
-  /** With those. */
+  /** The numbers of the messages that west has received. */
   readonly arrived: number[] = [];
   sentCount = 0;
 
   constructor(layout: Partial<Layout> = {}) {
     const gateway = { link: { compression: "off" } };
     super({ seed: 1, tunnels: "paired", servers: 3, rate: 2_000, delayMillis: 10, gateway, ...layout });
-    this.west.onMessage = ({ args }, isLate) => {
-      this.arrived.push(Number(args[1]));
-      if (!isLate) this.inOrder.push(Number(args[1]));
-    };
+    this.west.onMessage = ({ args }) => this.arrived.push(Number(args[1]));
     this.west.toggle("APP >");
   }
 

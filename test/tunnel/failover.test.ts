@@ -95,12 +95,39 @@ describe.each([...BOTH])("with tunnels: %s", (tunnels) => {
     expectAllArrived(world);
   });
 
+  test.each(["freeze", "freeze tunnel", "silent host"] as const)(
+    "a %s of 25 s only delays messages, although other servers answer",
+    (kind) => {
+      const world = new Failing({ tunnels }).connect();
+      world.cause(kind, 25_000);
+      world.publish(27_000, 1);
+      world.pass(1_000);
+      expectAllArrived(world);
+    },
+  );
+
+  test("a silent host is left only after a gateway's write deadline would have passed", () => {
+    const world = new Failing({ tunnels }).connect();
+    const { peer } = world;
+    const sample = { rttMillis: 20, shortestRttMillis: 20, bytesPerSecond: 0, retransmitted: 0 };
+    world.session.progress.tcp = { ...sample, isStuck: true, sendBufferBytes: 400_000 };
+    world.cause("silent host", 60_000);
+    // At 100 kB/s a gateway's send buffer is full after 4 s, and its write deadline is 10 s.
+    world.publish(14_000);
+    expect(world.peer).toBe(peer);
+    world.publish(5_000);
+    expect([world.peer === peer, world.dialer.isClosed]).toEqual([false, false]);
+    expect(world.arrived.at(-1)).toBeGreaterThan(1_800);
+  });
+
   test("what a peer had not confirmed counts as lost if the connection is closed", () => {
     const world = new Failing({ tunnels, servers: 1 }).connect();
     world.cause("busy", 60_000);
     world.publish(200);
     world.cause("black hole", 60_000);
-    world.pass(45_000);
+    world.pass(30_000);
+    world.dialer.send("-ERR 'Stale Connection'\r\n");
+    world.pass(1_000);
     expect([world.dialer.isClosed, world.arrived.length, world.countedLost]).toEqual([true, 0, 20]);
   });
 });
@@ -144,21 +171,24 @@ test("a connection moves if its tunnel answers, but has ended the link meanwhile
   expect([world.history("moved").length, world.dialer.isClosed]).toEqual([1, false]);
 });
 
-test.each([
-  ["does not finish its lame duck mode in time", "busy", "lame duck"],
-  ["is frozen while its host is silent", "freeze", "silent host"],
-  ["is busy while its host is silent", "busy", "silent host"],
-  ["is busy while the tunnel is frozen", "busy", "freeze tunnel"],
-] as const)("a far tunnel drops its backlog for a server that %s", (_, first, second) => {
+test("a server that pauses in lame duck mode is left only when it has read all its messages", () => {
   const world = new Failing().connect();
   const { peer } = world;
-  world.cause(first, 8_000);
-  world.publish(1_200, 2_000);
-  world.cause(second, second === "freeze tunnel" ? 8_000 : 20_000);
-  world.publish(9_000, 100);
+  world.cause("busy", 20_000);
+  world.publish(1_000, 1);
+  world.cause("lame duck", 60_000);
+  world.publish(21_000, 1);
+  world.pass(1_000);
   expect(world.peer).not.toBe(peer);
-  expect(world.inOrder).toEqual(world.inOrder.toSorted((a, b) => a - b));
-  expect(world.sentCount - world.arrived.length).toBeLessThanOrEqual(world.countedLost + 2);
+  expect(world.arrived).toEqual(Array.from({ length: world.sentCount }, (_, i) => i));
+});
+
+test("a pause of the remote tunnel does not close a link that cannot be resumed", () => {
+  const world = new Failing({ gateway: { link: { resume: false } } }).connect();
+  world.cause("silent host", 20_000);
+  world.publish(22_000, 1);
+  world.pass(1_000);
+  expectAllArrived(world);
 });
 
 describe("the connection is closed, and its history says why", () => {

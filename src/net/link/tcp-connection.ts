@@ -66,6 +66,7 @@ export class TcpConnection {
       rates[count] += WEIGHT * (info[count] - before[count] - rates[count]);
     return {
       isStuck: isOwed && info.acknowledgedBytes === before.acknowledgedBytes,
+      sendBufferBytes: info.bufferBytes,
       rttMillis: info.smoothedRttMillis,
       shortestRttMillis: info.rttMillis,
       bytesPerSecond: rates.acknowledgedBytes,

@@ -126,13 +126,14 @@ function localDelay(connection: TunnelConnection, now: Millis): DeliveryFault | 
 /** A heartbeat that waits while bytes are still acknowledged is late, not lost. */
 function farSilence(connection: TunnelConnection, now: Millis, tunnel: Tunnel): DeliveryFault | null {
   const { region, relay, destination } = connection;
-  const { heldSince, troubledSince, dialFailure, resumedAt, slowAt } = connection.failover!;
+  const { heldSince, troubledSince, dialFailure, resumedAt, slowAt, isServerAtFault } = connection.failover!;
   const { owedSince } = relay!.toAcceptor;
   const since = heldSince === NEVER ? owedSince : Math.min(owedSince, troubledSince);
   const isStuck = connection.dialed!.progress.tcp?.isStuck === true;
-  if (now - since < SILENT_MILLIS || !(heldSince !== NEVER || resumedAt > owedSince || isStuck)) return null;
+  const isStopped = heldSince !== NEVER || resumedAt > owedSince || isStuck || isServerAtFault;
+  if (now - since < SILENT_MILLIS || !isStopped) return null;
   const suspect = suspectOf(connection);
-  if (!isStuck && !connection.failover!.isServerAtFault) {
+  if (!isStuck && !isServerAtFault) {
     const effect = `its server has not answered for ${secondsText(now - since)}`;
     if (now - slowAt.tunnel < SILENT_MILLIS) return farOverload(connection, "tunnel", effect);
     const overload = overloadedInSilence(connection, since, now);

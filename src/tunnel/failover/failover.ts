@@ -6,26 +6,26 @@ import { type Millis, NEVER } from "../../lib/clock.ts";
 import { flag, number } from "../../protocol/documents.ts";
 import type { CloseReason, DialFailure } from "../../sessions/common/close.ts";
 import { DOUBT_MILLIS } from "../../wan/resumable/timeouts.ts";
+import { SILENT_MILLIS } from "../delays/round-trips.ts";
 import type { Destination, LastFailover } from "../dialing/destination.ts";
 import { type Notice, noticeLine } from "../lines/greeting.ts";
 import type { Relay } from "../relay/relay.ts";
 import type { DialedSession } from "../sockets/dialed-session.ts";
 import type { SocketDial, SocketFailover } from "../sockets/owners.ts";
+import { PlainGateway } from "./plain-gateway.ts";
 import { Search } from "./search.ts";
 import { SentMessages } from "./sent-messages.ts";
 import { FAILOVER, type FailoverEvent, type FailoverState } from "./states.ts";
 
 /** Messages wait in all other states. */
 const PASSING: ReadonlySet<FailoverState> = new Set(["Connected", "Leaving"]);
-const FAILING: ReadonlySet<FailoverState> = new Set(["Stalled", "Doubted", "Broken"]);
+const FAILING: ReadonlySet<FailoverState> = new Set(["Doubted", "Broken"]);
 const NOT_SEARCHING: ReadonlySet<FailoverState> = new Set(["Connected", "Joining", "Settling"]);
 
 /** The time for each step of a move. Meanwhile requests time out, where gateways answer "no responders". */
 const STEP_MILLIS: Millis = 5_000;
 /** From a move until the first message. */
 const SETTLING_MILLIS: Millis = 50;
-/** A nats-server closes a silent gateway connection after at least this time, by default. */
-const STALE_MILLIS: Millis = 30_000;
 
 /** The interval of heartbeats while messages pass, and otherwise. */
 const HEARTBEAT_MILLIS = { busy: 1_000, idle: 5_000 } as const;
@@ -33,8 +33,6 @@ const HEARTBEAT_MILLIS = { busy: 1_000, idle: 5_000 } as const;
 /** More moves than this in FLAP_MILLIS close the connection. */
 const MOVES_MAX = 10;
 const FLAP_MILLIS: Millis = 30_000;
-/** So do more notices than this, since each may begin a search. A server needs seconds for each stall. */
-const NOTICES_MAX = 64;
 
 /** The ends of a socket that say nothing against another server. */
 const SURVIVED: ReadonlySet<CloseReason> = new Set([
@@ -48,7 +46,6 @@ const CANNOT_CONTINUE = "the connection cannot continue elsewhere";
 
 const CAUSES: Readonly<Partial<Record<FailoverEvent, string>>> = {
   leaving: "its server is in lame duck mode",
-  stalled: "its server does not answer",
   stopped: "its server or tunnel has stopped",
   Silent: "Stale Connection",
 };
@@ -70,8 +67,9 @@ export class TunnelFailover implements SocketFailover {
   /** When the far tunnel last said that it, or its server, is slow. */
   readonly slowAt = { tunnel: Number.NEGATIVE_INFINITY, server: Number.NEGATIVE_INFINITY };
   readonly sent: SentMessages;
-  /** What the far tunnel has last said of its server; null if all is well. */
-  #notice: "stalled" | "stopped" | null = null;
+  readonly #plainGateway: PlainGateway;
+  /** What the remote tunnel has said of its server. */
+  #hasPeerStopped = false;
   #isPeerLeaving = false;
   /** Why the connection has left the state Connected. */
   #cause = "";
@@ -83,7 +81,6 @@ export class TunnelFailover implements SocketFailover {
   #enteredAt: Millis = 0;
   #goneAt: Millis = NEVER;
   readonly #movedAt: Millis[] = [];
-  readonly #noticedAt: Millis[] = [];
   #heartbeatAt: Millis;
   #heartbeatMessages = 0;
   /** The first INFO, by which the nats-server has chosen how it speaks. */
@@ -95,12 +92,15 @@ export class TunnelFailover implements SocketFailover {
     private readonly relay: Relay,
   ) {
     this.sent = new SentMessages(session);
+    this.#plainGateway = new PlainGateway(session);
     this.#told = session.greeting;
     this.#heartbeatAt = session.core.now();
   }
 
   /** `cause` is shown in the log, and in the -ERR if the connection is closed. */
   on(event: FailoverEvent, now: Millis, cause = CAUSES[event] ?? ""): void {
+    const isReset = event === "Cut" && cause !== CAUSES.Silent;
+    if (isReset || event === "Ended" || event === "stopped") this.#plainGateway.disconnected(now);
     const next = FAILOVER[this.state][event];
     if (next === undefined || this.session.closing !== null) return;
     const obstacle = ["Leaving", "Draining", "Gone"].includes(next) ? this.#obstacle(now) : null;
@@ -140,8 +140,9 @@ export class TunnelFailover implements SocketFailover {
     else if (state === "Settling") this.tick(now);
     else if (state === "Connected") {
       this.#goneAt = NEVER;
-      const notice = this.#notice ?? (this.#isPeerLeaving ? "leaving" : null);
-      if (notice !== null) this.on(notice, now);
+      this.#plainGateway.connected();
+      if (this.#hasPeerStopped) this.on("stopped", now);
+      else if (this.#isPeerLeaving) this.on("leaving", now);
     }
   }
 
@@ -192,7 +193,17 @@ export class TunnelFailover implements SocketFailover {
     const isSameServer = candidate.serverId === session.serverId;
     if (state === "Leaving")
       return !isSameServer && !candidate.peerTunnel?.isLeaving && this.#fits(candidate);
-    return !(isSameServer && (state === "Stalled" || (state === "Draining" && session.hasPeerOf(candidate))));
+    return !(isSameServer && state === "Draining" && session.hasPeerOf(candidate));
+  }
+
+  /** Whether a peer that does not answer may be given up, because a plain gateway would have left it. */
+  mayLeavePeer(now: Millis): boolean {
+    return now >= this.#plainGateway.closesAt;
+  }
+
+  /** Whether another server of the region has answered while the peer is silent. */
+  get hasOtherAnswered(): boolean {
+    return this.#search?.hasOtherAnswered === true;
   }
 
   /** Whether the peer itself is dialed, to resume the link or to see that it is alive. */
@@ -211,12 +222,12 @@ export class TunnelFailover implements SocketFailover {
 
   /** Whether a message from the peer is one that it returns. */
   get takesReturned(): boolean {
-    return this.#notice === "stopped" || this.state === "Draining" || this.state === "Gone";
+    return this.#hasPeerStopped || this.state === "Draining" || this.state === "Gone";
   }
 
-  /** Whether the far tunnel has said that its server is stalled or has stopped. */
+  /** Whether the remote tunnel has said that its server has stopped, or keeps saying that it is slow. */
   get isServerAtFault(): boolean {
-    return this.#notice !== null;
+    return this.#hasPeerStopped || this.session.core.now() - this.slowAt.server < SILENT_MILLIS;
   }
 
   /** Whether the socket has failed for another reason than silence. */
@@ -234,12 +245,10 @@ export class TunnelFailover implements SocketFailover {
       this.slowAt[notice === "slow server" ? "server" : "tunnel"] = now;
       return;
     }
-    if (this.#noticedAt.push(now) > NOTICES_MAX && now - this.#noticedAt.shift()! < FLAP_MILLIS)
-      return this.session.transportFault(`more than ${NOTICES_MAX} notices in ${FLAP_MILLIS / 1_000} s`);
     if (notice === "delivered") this.sent.isDelivered = true;
-    if (notice === "delivered" || notice === "release" || this.#notice === "stopped") return;
+    if (notice === "delivered" || notice === "release" || this.#hasPeerStopped) return;
     if (notice === "leaving") this.#isPeerLeaving = true;
-    else this.#notice = notice === "recovered" ? null : notice;
+    else this.#hasPeerStopped = true;
     this.on(notice, now);
   }
 
@@ -261,8 +270,7 @@ export class TunnelFailover implements SocketFailover {
   /** The session has left the socket of `earlier` for that of another peer, and logs in there. */
   moved(earlier: SocketDial, now: Millis): void {
     this.connection.destination.moved(earlier, this.session, now);
-    this.#notice = null;
-    this.#isPeerLeaving = false;
+    this.#hasPeerStopped = this.#isPeerLeaving = false;
     this.slowAt.server = this.slowAt.tunnel = Number.NEGATIVE_INFINITY;
     if (this.#movedAt.push(now) > MOVES_MAX) this.#movedAt.shift();
     this.relay.interest.restart();
@@ -301,12 +309,10 @@ export class TunnelFailover implements SocketFailover {
 
   get #lateAt(): Millis {
     const { state } = this;
-    if (PASSING.has(state)) return NEVER;
+    if (state === "Broken") return this.#enteredAt + this.session.resumableOptions.resumeMillisMax;
     if (state === "Gone") return this.#goneAt + STEP_MILLIS;
-    if (state === "Settling") return this.#enteredAt + SETTLING_MILLIS;
-    if (state === "Draining" || state === "Joining") return this.#enteredAt + STEP_MILLIS;
-    const { resumeMillisMax } = this.session.resumableOptions;
-    return this.#enteredAt + Math.max(resumeMillisMax, state === "Broken" ? 0 : STALE_MILLIS);
+    if (state === "Joining") return this.#enteredAt + STEP_MILLIS;
+    return state === "Settling" ? this.#enteredAt + SETTLING_MILLIS : NEVER;
   }
 
   /** A resumable link reports silence by itself, from its acknowledgements. */
@@ -323,6 +329,7 @@ export class TunnelFailover implements SocketFailover {
   }
 
   tick(now: Millis): void {
+    if (this.seeksPeer) this.#plainGateway.silent(now);
     if (now >= this.#lateAt) this.on("Late", now);
     else if (now >= this.#silentAt) this.on("Silent", now);
     else if (now >= this.#nextHeartbeatAt) {

@@ -1,6 +1,7 @@
 // Dials a region for a connection whose peer is failing: that peer, which alone can resume the link, and the
 // other ones, at which the connection could continue. A peer counts as unreachable only if it fails while
 // another one answers. Otherwise the network may be at fault, and a move would lose what a resumption saves.
+// Even then it is not given up sooner than a plain gateway would give it up; see plain-gateway.ts.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { DialFailure } from "../../sessions/common/close.ts";
@@ -37,6 +38,7 @@ const RESUMPTION_MILLIS: Millis = 15_000;
 interface Searcher {
   readonly state: FailoverState;
   readonly seeksPeer: boolean;
+  mayLeavePeer(now: Millis): boolean;
   accepts(candidate: DialedSession): boolean;
   on(event: "Unreachable" | "Found", now: Millis, cause?: string): void;
 }
@@ -46,6 +48,8 @@ export class Search {
   deadline: Millis = NEVER;
   /** The first failure of a dial that needs an operator, or else the last one; null if none has failed. */
   failure: DialFailure | null = null;
+  /** Whether another peer has answered, which shows that the network works. */
+  hasOtherAnswered = false;
   readonly #ownDials = new Set<Dial>();
   /** The pending dials to other URLs, by `urlKey`. */
   readonly #otherDials = new Map<string, Dial>();
@@ -100,9 +104,14 @@ export class Search {
     const isSlow = state === "Leaving" && now - this.startedAt >= URGENT_MILLIS;
     this.deadline = now + ROUND_MILLIS[isSlow ? "slow" : "urgent"];
     if (seeksPeer && this.#ownDials.size < OWN_DIALS_MAX) this.#dialOwn(now);
+    if (this.hasOtherAnswered && this.#mustWait(now)) return;
     if (this.#untried.length === 0) this.#untried = this.#otherUrls(now);
     for (const url of this.#untried.splice(0, OTHERS_PER_ROUND))
       if (!this.#otherDials.has(urlKey(url))) this.#dialOther(url, now);
+  }
+
+  #mustWait(now: Millis): boolean {
+    return this.failover.seeksPeer && !this.failover.mayLeavePeer(now);
   }
 
   /** Once the peer is given up, its URL may lead to its next process, or to another server. */
@@ -138,7 +147,7 @@ export class Search {
     const why = `another process, "${next.peerName}", answers at ${urlKey(next.dial.url)}`;
     // Behind a load balancer the peer may be well, unless it has restarted.
     if (next.peerName === session.peerName) failover.on("Unreachable", now, why);
-    else if (failover.state === "Broken") this.#missed(now);
+    else if (failover.state === "Broken" && !this.#mustWait(now)) this.#missed(now);
   }
 
   /** A load balancer has not led to the peer. */
@@ -166,8 +175,9 @@ export class Search {
     const { session, failover } = this;
     const greeted = (next: DialedSession, now: Millis): void => {
       this.#otherDials.delete(urlKey(url));
-      if (session.hasPeerOf(next) && failover.seeksPeer) this.#peerAnswered(next, now);
-      else if (failover.accepts(next)) this.#found(next, now - dialedAt, now);
+      if (session.hasPeerOf(next) && failover.seeksPeer) return this.#peerAnswered(next, now);
+      this.hasOtherAnswered = true;
+      if (failover.accepts(next) && !this.#mustWait(now)) this.#found(next, now - dialedAt, now);
       else next.reset("Client Closed");
     };
     const failed = (failure: DialFailure): void => {

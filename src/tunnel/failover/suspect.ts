@@ -22,14 +22,16 @@ export function suspectOf(connection: Evidence): Suspect {
   const { progress, greeting, peerTunnel } = dialed!;
   if (failover!.isServerAtFault) return "far server";
   if (failover!.resumedAt > relay!.toAcceptor.owedSince && progress.tcp?.isStuck) return "mtu";
-  // If only this process were frozen, the connection would have moved to another one.
+  const silentProcess = peerTunnel === null ? "far server" : "far tunnel";
+  // If another server answers, the network works. A host that acknowledges nothing is down as a whole.
+  if (failover!.hasOtherAnswered) return progress.tcp?.isStuck ? "far server" : silentProcess;
   const hasOthers = realUrlsIn(greeting!).length > 1;
   // A frozen process resets no socket, and the host of a dead one refuses the next dial.
   const isRefused = failover!.dialFailure?.kind === "refused";
   const isUnreachable = failover!.wasReset && !isRefused;
   if (progress.tcp?.isStuck !== false || isUnreachable || hasOthers || isBehindProxy(connection))
     return "network";
-  return peerTunnel === null ? "far server" : "far tunnel";
+  return silentProcess;
 }
 
 /** Whether TCP's statistics describe only a part of the way. */

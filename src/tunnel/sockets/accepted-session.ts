@@ -47,8 +47,6 @@ export class AcceptedSession extends TunnelSession {
   arriving: UnfinishedMessage | null = null;
   /** The peer of the resumable link has owed an acknowledgement for seconds. */
   isOverdue = false;
-  /** The link has lost its last socket because the peer was silent, or this process frozen. */
-  wasStale = false;
   readonly handshake: AcceptedHandshake = new AcceptedHandshake(this, STEPS, "AwaitingGreeting", NEVER);
 
   constructor(
@@ -119,11 +117,6 @@ export class AcceptedSession extends TunnelSession {
     // An A- or A+ from a dialer crashes a nats-server. Source: gateway.md §0.6.
     if (op !== Op.Ping && op !== Op.Pong && op !== Op.Ok) return this.closeForFault("verb-unknown");
     if (!this.connection.farEnd?.isReturning) this.connection.relay!.passLine(op, this, now);
-  }
-
-  override linkPaused(why: string, now: Millis): void {
-    super.linkPaused(why, now);
-    this.wasStale = why === "Stale Connection";
   }
 
   override linkOverdue(isOverdue: boolean): void {

@@ -95,8 +95,9 @@ export class DialedSession extends TunnelSession implements Successor {
     return new DialedHandshake(this, STEPS, step, deadline);
   }
 
+  /** While messages are returned, the release must be read, however much waits for the server. */
   get unsortedBytesMax(): number {
-    return this.connection?.farEnd?.isPassing === false ? Number.POSITIVE_INFINITY : UNSORTED_BYTES_MAX;
+    return this.connection?.farEnd?.isReturning ? Number.POSITIVE_INFINITY : UNSORTED_BYTES_MAX;
   }
 
   override get takesLines(): boolean {

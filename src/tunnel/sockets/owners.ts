@@ -46,7 +46,7 @@ export interface DialedOwner extends SocketPair {
     passAnswer(op: Op, now: Millis): void;
     passInfo(fields: Fields, to: TunnelSession, now: Millis): void;
   } | null;
-  readonly farEnd: { readonly isPassing: boolean; readonly isReturning: boolean } | null;
+  readonly farEnd: { readonly isReturning: boolean } | null;
   readonly failover: SocketFailover | null;
   opened(now: Millis): void;
   confirmed(now: Millis): void;

@@ -141,13 +141,10 @@ describeUnless(whyNoTunnels(), "the estate", () => {
     for (let i = 0; i < 100; i++) sender.publish("lost", "x");
     const lost = ({ totals }: Estatez): number => totals.lost_messages!;
     const isMissing = (estate: Estatez): boolean => statesOf(estate).includes(`${far} missing`);
-    const during = await untilEstate(
-      hosts.east2.tunnel,
-      "losses",
-      (now) => lost(now) >= 100 && isMissing(now),
-    );
-    expect(during.problems).toContainEqual(expect.objectContaining({ kind: "server silent", about: far }));
+    const { problems } = await untilEstate(hosts.east2.tunnel, "a missing server", isMissing);
+    expect(problems).toContainEqual(expect.objectContaining({ kind: "server silent", about: far }));
     await frozen.kill();
+    const during = await untilEstate(hosts.east2.tunnel, "losses", (now) => lost(now) >= 100);
     await frozen.start();
 
     // The tunnel that has counted them goes, and then comes back without its state file.

@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
 import { cut, delay, during, freeze } from "../../lab/faults/faults.ts";
-import { whyAbsent } from "../../lab/member.ts";
+import { type Member, whyAbsent } from "../../lab/member.ts";
 import { monitor, problemsAt } from "../../lab/monitoring/endpoints.ts";
 import { gatewayz, inbound, outbound } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
@@ -48,21 +48,21 @@ async function survives(cluster: SuperCluster, faults: readonly Fault[]): Promis
   for (const [name, fail, expected] of faults) {
     const far = await farHost(cluster);
     const hadTunnel = far.isEnabled;
-    const fared = await faredIn(cluster, () => fail(far)).finally(async () => {
-      // A nats-server that thawed would deliver what was in its socket, behind newer messages.
-      await Promise.all([far.server.kill(), far.tunnel.kill()]);
-    });
-    expect({ name, ...fared }).toMatchObject({ name, ...expected });
+    expect({ name, ...(await faredIn(cluster, () => fail(far))) }).toMatchObject({ name, ...expected });
+    await Promise.all([far.server.kill(), far.tunnel.kill()]);
     await (hadTunnel ? far.enable() : far.server.start());
     await cluster.linked(WITHIN_MILLIS);
   }
 }
 
+/** Stops the process for longer than a tunnel needs to notice that and to find another server. */
+const pause = (member: Member) => during(freeze(member), 6_000);
+
 const SERVER_FAULTS: readonly Fault[] = [
   // A nats-server that stops may drop what it has read.
   ["stop", ({ server }) => server.stop(), CONTINUED],
   ["kill", ({ server }) => server.kill(), CONTINUED],
-  ["freeze", ({ server }) => freeze(server), CONTINUED],
+  ["pause", ({ server }) => pause(server), LOSSLESS],
 ];
 
 describeUnless(whyNoTunnels() ?? whyNoLinux(), "between two tunnels, a connection continues", () => {
@@ -73,15 +73,16 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "between two tunnels, a connectio
   });
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 
-  test("when the far server stops, is killed or freezes", async () => {
+  test("when the far server stops, is killed or pauses", async () => {
     await survives(cluster, SERVER_FAULTS);
   });
 
-  test("when the far tunnel stops, is killed or freezes", async () => {
+  test("when the far tunnel stops, is killed or pauses", async () => {
     await survives(cluster, [
       ["stop", ({ tunnel }) => tunnel.stop(), LOSSLESS],
       ["kill", ({ tunnel }) => tunnel.kill(), CONTINUED],
-      ["freeze", ({ tunnel }) => freeze(tunnel), CONTINUED],
+      ["pause", ({ tunnel }) => pause(tunnel), LOSSLESS],
+      ["pause with its server", ({ tunnel, server }) => Promise.all([tunnel, server].map(pause)), LOSSLESS],
     ]);
   });
 
@@ -123,7 +124,7 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "between two tunnels, a connectio
 });
 
 describeUnless(whyNoTunnels() ?? whyNoLinux(), "a nats-server keeps its connection", () => {
-  test("when a far server without a tunnel stops, is killed or freezes", async () => {
+  test("when a far server without a tunnel stops, is killed or pauses", async () => {
     await using cluster = await SuperCluster.up({ ...LAYOUT, tunnels: 0 });
     await cluster.hosts("east")[0]!.enable();
     await cluster.linked(WITHIN_MILLIS);

@@ -10,6 +10,7 @@ import { describeUnless } from "../../lab/skip.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import type { Sites } from "../../lab/topology/wan-world.ts";
 import { Flow } from "../../lab/traffic/flow.ts";
+import { collect, reaches } from "../../lab/traffic/messages.ts";
 import { Wan, whyNoWan } from "../../lab/wan/wan.ts";
 import { connectionIds } from "./checks.ts";
 
@@ -36,7 +37,10 @@ describeUnless(missing, "tunnels on a packet network", () => {
   });
 
   test("continue a connection at another tunnel when the far one's host falls silent", async () => {
-    const flow = await Flow.established(await cluster.client("east"), await cluster.client("west"));
+    const [east, west] = [await cluster.client("east"), await cluster.client("west")];
+    const flow = await Flow.established(east, west);
+    await collect(west, "bulk");
+    await reaches(east, west);
     const ids = await connectionIds(cluster.servers("east"));
     const [used] = await inbound(cluster.servers("west")[0]!, "east");
     const victim = cluster
@@ -44,6 +48,8 @@ describeUnless(missing, "tunnels on a packet network", () => {
       .find(({ process }) => portsOf(sites.west, process.pid).includes(used!.port))!;
     const repair = silence(sites.west, victim);
     stack.defer(() => void repair());
+    // This is more than a send buffer holds, so a gateway would close the connection at its write deadline.
+    for (let i = 0; i < 50; i++) east.publish("bulk", new Uint8Array(100_000));
     await cluster.tunnels("east")[0]!.process.logged(/continues at .* does not answer, but/, 60_000);
     await flow.flows(10, 30_000);
     expect(await flow.stop()).toMatchObject({ duplicated: 0, reordered: 0 });

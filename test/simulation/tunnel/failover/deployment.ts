@@ -17,6 +17,10 @@ const TRAFFIC_MILLIS: Millis = 9_000;
 const WAIT_MILLIS: Millis = 6_000;
 /** The default of `link.resume.max_time`. */
 const RESUME_MILLIS: Millis = 30_000;
+/** The default of `write_deadline`. */
+const WRITE_DEADLINE_MILLIS: Millis = 10_000;
+const SOCKET_FAULTS: readonly FaultKind[] = ["reset", "partition", "stop tunnel", "kill tunnel"];
+const PAUSES: readonly FaultKind[] = ["freeze", "busy", "freeze tunnel", "silent host", "black hole"];
 /** More than the slowest link needs for the backlog. */
 const DRAIN_MILLIS: Millis = 40_000;
 
@@ -40,9 +44,18 @@ export class FailoverDeployment extends Regions {
   constructor(readonly trial: FailoverTrial) {
     super(trial);
     this.#faultsLeft = trial.faults.length;
-    this.west.onMessage = (line, isLate) => this.ledger.arrived(line, isLate);
+    const mayLeavePausedServer = this.#wouldGatewayClose;
+    this.west.onMessage = (line, isLate) => this.ledger.arrived(line, isLate && mayLeavePausedServer);
     for (const region of [this.west, this.north])
       region.toggle(...INTEREST.filter(() => below(this.#random, 2) === 0));
+  }
+
+  /** Whether a plain gateway would lose its connection too, because a socket fails or a write blocks for too
+   *  long. Only then may a paused server deliver the contents of its socket behind newer messages. */
+  get #wouldGatewayClose(): boolean {
+    const { faults } = this.trial;
+    const totalMillis = faults.reduce((sum, [, millis]) => sum + millis, 0);
+    return totalMillis >= WRITE_DEADLINE_MILLIS || faults.some(([kind]) => SOCKET_FAULTS.includes(kind));
   }
 
   /** `violation` begins with its kind and a colon. */
@@ -117,7 +130,8 @@ export class FailoverDeployment extends Regions {
     const isOutage = isShort && (tunnels === "none" ? areAll("black hole") : areAll(...WAN_FAULTS));
     const hasSpare = faults.length === 1 && servers > 1 && isShort;
     const isAnnounced = tunnels === "paired" && areAll("lame duck") && faults[0]![1] > 2_000;
-    const isHarmless = isOutage || areAll("busy") || (hasSpare && (isAnnounced || areAll("stop tunnel")));
+    const isPause = areAll(...PAUSES) && !this.#wouldGatewayClose;
+    const isHarmless = isOutage || isPause || (hasSpare && (isAnnounced || areAll("stop tunnel")));
     if (isHarmless && lost + counted > 0) this.fail(`lost: ${lost} messages, and ${counted} counted`);
     const maySurvive = isHarmless || (hasSpare && !areAll("partition"));
     if (maySurvive && this.connections.size > 1) this.fail("closed: the nats-server had to dial again");

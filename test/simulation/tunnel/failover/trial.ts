@@ -34,11 +34,9 @@ export const STORIES: readonly Story[] = [
   three(["black hole", 20_000]),
   { ...three(["black hole", 6_000], ["black hole", 7_000, 900]), rate: 2_000, load: 0.1, delayMillis: 10 },
   three(["partition", LONG]),
-  plain(["black hole", LONG]),
   plain(["black hole", 4_000], ["kill", 3_000, "Doubted"]),
   one(["kill", 8_000]),
   one(["freeze", 5_000]),
-  { ...one(["freeze", LONG]), load: 0 },
   // The far tunnel ends the link at its write deadline.
   one(["freeze", 14_000]),
   one(["lame duck", 16_000], ["busy", 14_000, "Leaving"]),
@@ -48,9 +46,9 @@ export const STORIES: readonly Story[] = [
   ...(["black hole", "reset", "freeze"] as const).map((kind) =>
     one(["lame duck", 9_000], [kind, 4_500, "Leaving"]),
   ),
-  ...(["black hole", "reset", "kill"] as const).map((kind) =>
-    one(["freeze", 9_000], [kind, 4_000, "Stalled"]),
-  ),
+  ...(["black hole", "reset", "kill"] as const).map((kind) => three(["freeze", 9_000], [kind, 4_000, 3_000])),
+  // More messages wait than the sockets of a gateway would hold.
+  { ...plain(["silent host", LONG]), rate: 2_000, load: 1 },
   ...(["reset", "silent host", "freeze"] as const).map((kind) =>
     three(["lame duck", 9_000], [kind, 8_000, "Draining"]),
   ),
