@@ -46,7 +46,7 @@ test.each(["", " workers"])(
 
 describe.each(["paired", "none"] as const)("with tunnels: %s", (tunnels) => {
   test("a server that flaps is left after ten moves", () => {
-    const world = new Failing({ tunnels, servers: 1 }).connect();
+    const world = new Failing({ tunnels }).connect();
     for (let i = 0; i < 11; i++) {
       expect(world.dialer.isClosed).toBe(false);
       world.cause("kill", 100);

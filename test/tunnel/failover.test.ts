@@ -1,6 +1,6 @@
 // What a connection does when its far server or the way there fails.
 
-import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { Failing } from "./failing.ts";
 
 setDefaultTimeout(60_000);
@@ -33,13 +33,16 @@ describe.each([...BOTH])("with tunnels: %s", (tunnels) => {
   });
 
   test("after a move only the difference passes, also of an account that the new server has not loaded", () => {
-    const world = new Failing({ tunnels, servers: 1 });
+    const world = new Failing({ tunnels, servers: 2 });
     world.west.toggle("APP stays", "APP stays q", "APP goes", "APP goes q", "IDLE a");
     const { dialer } = world.connect();
     const told = () => dialer.lines.filter(({ verb, rest }) => /^(RS|A)[+-]/.test(verb) || /_cmd/.test(rest));
     const before = told().length;
-    world.cause("kill", 500);
+    const next = world.others[0]!;
+    next.kill();
+    world.cause("kill", 60_000);
     world.west.toggle("APP goes", "APP goes q", "APP comes", "IDLE a");
+    next.start();
     world.pass(2_000);
     dialer.send("RMSG IDLE a 0\r\n\r\n");
     world.pass(100);
@@ -69,6 +72,17 @@ describe.each([...BOTH])("with tunnels: %s", (tunnels) => {
     world.pass(4_000);
     expect(world.dialer.unansweredPings).toBe(0);
   });
+
+  test.each([1, 3, 9])(
+    "a region whose %d servers all refuse is closed within four round trips",
+    (servers) => {
+      const world = new Failing({ tunnels, servers, delayMillis: 40 }).connect();
+      world.pass(1_000);
+      for (const server of world.west.servers) server.kill();
+      world.pass(4 * 90);
+      expect(world.dialer.isClosed).toBe(true);
+    },
+  );
 
   test("a full link is not silence", () => {
     const world = new Failing({ tunnels, rate: 40 }).connect();
@@ -130,6 +144,26 @@ describe.each([...BOTH])("with tunnels: %s", (tunnels) => {
     world.pass(1_000);
     expect([world.dialer.isClosed, world.arrived.length, world.countedLost]).toEqual([true, 0, 20]);
   });
+});
+
+test("a connection is closed at once when the hosts of a region have crashed with their tunnels", () => {
+  const world = new Failing({ delayMillis: 40 }).connect();
+  for (const tunnel of world.far) tunnel.stop(false);
+  for (const server of world.west.servers) server.kill();
+  world.pass(2 * 90);
+  expect(world.dialer.isClosed).toBe(true);
+});
+
+test("refused dials do not close a connection that is only silent", () => {
+  const world = new Failing().connect();
+  world.cause("black hole", 20_000);
+  const unreachable = spyOn(world.network, "dial").mockImplementation(({ failed }) => {
+    world.clock.after(10, () => failed("ECONNREFUSED"));
+  });
+  world.publish(20_000, 1);
+  unreachable.mockRestore();
+  world.pass(3_000);
+  expectAllArrived(world);
 });
 
 test("a black hole of 3 s behind a load balancer loses nothing", () => {

@@ -22,7 +22,7 @@ const PASSING: ReadonlySet<FailoverState> = new Set(["Connected", "Leaving"]);
 const FAILING: ReadonlySet<FailoverState> = new Set(["Doubted", "Broken"]);
 const NOT_SEARCHING: ReadonlySet<FailoverState> = new Set(["Connected", "Joining", "Settling"]);
 
-/** The time for each step of a move. Meanwhile requests time out, where gateways answer "no responders". */
+/** The time limit for finding another server, and again for logging in there. */
 const STEP_MILLIS: Millis = 5_000;
 /** From a move until the first message. */
 const SETTLING_MILLIS: Millis = 50;
@@ -171,7 +171,10 @@ export class TunnelFailover implements SocketFailover {
   #moveToCandidate(now: Millis): void {
     this.#goneAt = Math.min(this.#goneAt, now);
     const candidate = this.#search!.takeCandidate(now);
-    if (candidate === null) return this.#search!.retry(now);
+    if (candidate === null) {
+      this.#search!.retry(now);
+      return this.dialFailed(now);
+    }
     if (this.#fits(candidate)) return candidate.giveSocketTo(this.session);
     candidate.reset("Client Closed");
     this.#close(`the connection cannot continue at "${candidate.serverName}", which is older`);
@@ -275,6 +278,15 @@ export class TunnelFailover implements SocketFailover {
     if (this.#movedAt.push(now) > MOVES_MAX) this.#movedAt.shift();
     this.relay.interest.restart();
     this.on("Moved", now);
+  }
+
+  /** Closes the connection at once if its peer is lost and the whole region is down, so that callers get "no
+   *  responders" as they do with gateways. A silent peer is not lost, even if dials are refused: an ICMP
+   *  error from a router looks the same as a refusal. */
+  dialFailed(now: Millis): void {
+    const outcome = this.#search?.outcome ?? "open";
+    const isDown = this.state === "Gone" ? outcome !== "open" : this.wasReset && outcome === "refused";
+    if (isDown) this.on("Down", now);
   }
 
   /** An attempt to resume has failed. `refusal`: the peer's error, if no later attempt can succeed. */

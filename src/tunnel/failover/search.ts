@@ -21,8 +21,9 @@ const URGENT_MILLIS: Millis = 5_000;
 const OTHERS_PER_ROUND = 2;
 const OWN_DIALS_MAX = 4;
 
-/** Behind a load balancer, the peer of a broken link is given up when this many dials have missed it.
- *  All but the first are made at once. */
+/** One URL may be that of a load balancer. So a peer is given up only when this many dials have missed it, and
+ *  a region with a single URL counts as down only when this many have failed. All but the first are made at
+ *  once. */
 const BALANCED_DIALS = 8;
 
 /** A silent peer gets this much longer to answer than another one has needed. */
@@ -41,6 +42,7 @@ interface Searcher {
   mayLeavePeer(now: Millis): boolean;
   accepts(candidate: DialedSession): boolean;
   on(event: "Unreachable" | "Found", now: Millis, cause?: string): void;
+  dialFailed(now: Millis): void;
 }
 
 export class Search {
@@ -51,8 +53,9 @@ export class Search {
   /** Whether another peer has answered, which shows that the network works. */
   hasOtherAnswered = false;
   readonly #ownDials = new Set<Dial>();
-  /** The pending dials to other URLs, by `urlKey`. */
-  readonly #otherDials = new Map<string, Dial>();
+  readonly #otherDials = new Set<Dial>();
+  /** By `urlKey`: how many dials in a row have failed other than by a timeout, and how the last one failed. */
+  readonly #failedDials = new Map<string, { readonly count: number; readonly isRefused: boolean }>();
   /** The URLs that the next rounds dial. */
   #untried: ServerUrl[] = [];
   #candidate: { readonly session: DialedSession; readonly at: Millis } | null = null;
@@ -81,12 +84,13 @@ export class Search {
   }
 
   stop(): void {
-    for (const dial of [...this.#ownDials, ...this.#otherDials.values()]) dial.cancel();
+    for (const dial of [...this.#ownDials, ...this.#otherDials]) dial.cancel();
     this.#ownDials.clear();
     this.#otherDials.clear();
     this.#candidate?.session.reset("Client Closed");
     this.#candidate = this.#answers = null;
     this.#misses = 0;
+    this.#failedDials.clear();
     this.deadline = NEVER;
   }
 
@@ -99,6 +103,16 @@ export class Search {
     return candidate.session;
   }
 
+  /** How the latest dials to the region have ended. refused: every URL has refused. failed: every URL has
+   *  failed in some way other than a timeout. open: a URL has answered, or may still answer. */
+  get outcome(): "refused" | "failed" | "open" {
+    const { urls } = this.destination;
+    const countMin = urls.length === 1 ? BALANCED_DIALS : 1;
+    const failures = urls.map((url) => this.#failedDials.get(urlKey(url)));
+    if (failures.some((each) => each === undefined || each.count < countMin)) return "open";
+    return failures.every((each) => each?.isRefused) ? "refused" : "failed";
+  }
+
   #beginRound(now: Millis): void {
     const { seeksPeer, state } = this.failover;
     const isSlow = state === "Leaving" && now - this.startedAt >= URGENT_MILLIS;
@@ -106,8 +120,13 @@ export class Search {
     if (seeksPeer && this.#ownDials.size < OWN_DIALS_MAX) this.#dialOwn(now);
     if (this.hasOtherAnswered && this.#mustWait(now)) return;
     if (this.#untried.length === 0) this.#untried = this.#otherUrls(now);
-    for (const url of this.#untried.splice(0, OTHERS_PER_ROUND))
-      if (!this.#otherDials.has(urlKey(url))) this.#dialOther(url, now);
+    this.#dialUntried(OTHERS_PER_ROUND, now);
+  }
+
+  #dialUntried(count: number, now: Millis): void {
+    const pending = new Set(Array.from(this.#otherDials, ({ url }) => urlKey(url)));
+    for (const url of this.#untried.splice(0, count))
+      if (!pending.has(urlKey(url))) this.#dialOther(url, now);
   }
 
   #mustWait(now: Millis): boolean {
@@ -125,13 +144,14 @@ export class Search {
     const { dial: first, resumeLine } = this.session;
     const greeted = (next: DialedSession, now: Millis): void => {
       this.#ownDials.delete(dial);
+      this.#failedDials.delete(urlKey(first.url));
       this.#peerUrlAnswered(next, now);
     };
     const failed = (failure: DialFailure, now: Millis): void => {
       this.#ownDials.delete(dial);
-      this.#note(failure);
-      // A refusal proves something only after another peer has shown that the network works.
+      this.#dialFailed(first.url, failure, now);
       if (failure.kind === "timeout") return;
+      // A refusal proves something only after another peer has shown that the network works.
       const isProof = dialedAt >= (this.#answers?.firstAt ?? NEVER);
       if (isProof && this.#candidate !== null) this.#peerIsUnreachable(now);
       else if (this.#misses > 0) this.#missed(now);
@@ -174,22 +194,32 @@ export class Search {
   #dialOther(url: ServerUrl, dialedAt: Millis): void {
     const { session, failover } = this;
     const greeted = (next: DialedSession, now: Millis): void => {
-      this.#otherDials.delete(urlKey(url));
+      this.#otherDials.delete(dial);
+      this.#failedDials.delete(urlKey(url));
       if (session.hasPeerOf(next) && failover.seeksPeer) return this.#peerAnswered(next, now);
       this.hasOtherAnswered = true;
       if (failover.accepts(next) && !this.#mustWait(now)) this.#found(next, now - dialedAt, now);
       else next.reset("Client Closed");
     };
-    const failed = (failure: DialFailure): void => {
-      this.#otherDials.delete(urlKey(url));
-      this.#note(failure);
+    const failed = (failure: DialFailure, now: Millis): void => {
+      this.#otherDials.delete(dial);
+      this.#dialFailed(url, failure, now);
     };
-    this.#otherDials.set(urlKey(url), new Dial(this.destination, url, { greeted, failed }));
+    const dial = new Dial(this.destination, url, { greeted, failed });
+    this.#otherDials.add(dial);
   }
 
-  #note(failure: DialFailure): void {
+  #dialFailed(url: ServerUrl, failure: DialFailure, now: Millis): void {
     const kept = this.failure?.reason;
     if (kept !== "Wrong Gateway" && kept !== "TLS Handshake Failure") this.failure = failure;
+    if (failure.kind === "timeout") return void this.#failedDials.delete(urlKey(url));
+    const count = (this.#failedDials.get(urlKey(url))?.count ?? 0) + 1;
+    this.#failedDials.set(urlKey(url), { count, isRefused: failure.kind === "refused" });
+    // The nats-server must learn soon if the whole region is down, so this does not wait for the next round.
+    if (count === 1 && this.destination.urls.length === 1)
+      for (let i = 1; i < BALANCED_DIALS; i++) this.#dialOther(url, now);
+    else if (count === 1) this.#dialUntried(OTHERS_PER_ROUND, now);
+    this.failover.dialFailed(now);
   }
 
   #found(session: DialedSession, dialMillis: Millis, now: Millis): void {

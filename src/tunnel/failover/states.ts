@@ -27,11 +27,13 @@ export type FailoverState =
  * Cut: the socket of a resumable link has failed. Ended: the link is over, or a plain socket is closed.
  * Unreachable: the peer does not answer although another one does, and a plain gateway would have left it.
  * Found: another peer has sent its INFO. Moved: the session has that peer's socket.
- * Confirmed: the login is accepted. Late: the state's time is up.
+ * Confirmed: the login is accepted. Down: no server of the region accepts a connection.
+ * Late: the state's time is up.
  */
 export type FailoverEvent =
   | ("leaving" | "stopped")
-  | ("Silent" | "Heard" | "Cut" | "Ended" | "Unreachable" | "Found" | "Moved" | "Confirmed" | "Late");
+  | ("Silent" | "Heard" | "Cut" | "Ended" | "Unreachable")
+  | ("Found" | "Moved" | "Confirmed" | "Down" | "Late");
 
 const WORKING = { Silent: "Doubted", Cut: "Broken", Ended: "Gone", stopped: "Draining" } as const;
 
@@ -48,9 +50,9 @@ export const FAILOVER: Readonly<
   Connected: { ...WORKING, leaving: "Leaving" },
   Leaving: { ...WORKING, Found: "Draining" },
   Doubted: { Heard: "Connected", Cut: "Broken", Unreachable: "Gone", Ended: "Gone" },
-  Broken: { Heard: "Connected", Unreachable: "Gone", Ended: "Gone", Late: "Closed" },
+  Broken: { Heard: "Connected", Unreachable: "Gone", Ended: "Gone", Down: "Closed", Late: "Closed" },
   Draining: { Ended: "Gone", Cut: "Gone" },
-  Gone: { Found: "Gone", Moved: "Joining", Late: "Closed" },
+  Gone: { Found: "Gone", Moved: "Joining", Down: "Closed", Late: "Closed" },
   Joining: { Confirmed: "Settling", Ended: "Gone", Cut: "Gone", Silent: "Gone", Late: "Closed" },
   Settling: { Late: "Connected", Ended: "Gone", Cut: "Gone" },
 };

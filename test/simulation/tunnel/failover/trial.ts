@@ -36,6 +36,8 @@ export const STORIES: readonly Story[] = [
   three(["partition", LONG]),
   plain(["black hole", 4_000], ["kill", 3_000, "Doubted"]),
   one(["kill", 8_000]),
+  one(["kill tunnel", 8_000]),
+  three(["lame duck", 9_000], ["partition", 9_000, "Draining"]),
   one(["freeze", 5_000]),
   // The far tunnel ends the link at its write deadline.
   one(["freeze", 14_000]),
