@@ -2,6 +2,7 @@
 
 import { describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { Failing } from "./failing.ts";
+import { message } from "./tunneled.ts";
 
 setDefaultTimeout(60_000);
 
@@ -258,5 +259,76 @@ describe("the connection is closed, and its history says why", () => {
     for (const { peer } of world.peer.inbound) peer.send("-ERR 'Maximum Payload Violation'\r\n");
     expect(reasonOf(world)).toContain("Maximum Payload Violation");
     expect(world.dialer.got("-ERR")).toEqual(["'Maximum Payload Violation'"]);
+  });
+});
+
+describe("the interest that consumers deliver to", () => {
+  const ACK = "$JS.ACK.ORDERS.C.1.1.1.1.0";
+  const OF_CONSUMERS = ["SHOP _INBOX.a.*", "SHOP push workers", "SHOP push.>"];
+
+  function withConsumers(world = new Failing()) {
+    world.west.toggle(...OF_CONSUMERS, "SHOP _INBOX.b.*", "SHOP events", "PAY push.>");
+    const { dialer } = world.connect();
+    const all = dialer.interest;
+    const deliver = (subject: string) => dialer.send(message(`SHOP ${subject} ${ACK}`, 10));
+    deliver("_INBOX.a.1");
+    dialer.send(message(`SHOP push + ${ACK} workers`, 10) + message("SHOP events _INBOX.c", 10));
+    world.pass(100);
+    return { world, deliver, withdrawn: () => all.filter((each) => !dialer.interest.includes(each)) };
+  }
+
+  test("is withdrawn while the connection is reset, and no other", () => {
+    const { world, deliver, withdrawn } = withConsumers();
+    world.cause("partition", 20_000);
+    world.pass(1_200);
+    expect(withdrawn()).toEqual(OF_CONSUMERS.slice(0, 2));
+    deliver("push.new");
+    world.pass(10);
+    expect(withdrawn()).toEqual(OF_CONSUMERS);
+    world.pass(22_000);
+    expect([withdrawn(), world.arrived.length, world.dialer.isClosed]).toEqual([[], 4, false]);
+  });
+
+  test("comes back after a failover, unless it has ended meanwhile", () => {
+    const { world, withdrawn } = withConsumers();
+    world.cause("partition", 3_000);
+    world.pass(1_500);
+    world.cause("kill tunnel", 60_000);
+    world.west.toggle("SHOP _INBOX.a.*");
+    world.pass(6_000);
+    expect([world.history("moved").length, withdrawn()]).toEqual([1, ["SHOP _INBOX.a.*"]]);
+  });
+
+  test.each([
+    ["reset", 0],
+    ["kill", 60_000],
+    ["black hole", 20_000],
+  ] as const)(
+    "stays during a %s, which a gateway would not notice or the tunnel repairs at once",
+    (kind, ms) => {
+      const { world } = withConsumers();
+      world.cause(kind, ms);
+      world.pass(25_000);
+      expect(world.dialer.got("RS-")).toEqual([]);
+    },
+  );
+
+  test("is withdrawn in a silent outage once a gateway's write deadline would have passed", () => {
+    const { world, withdrawn } = withConsumers();
+    world.cause("black hole", 25_000);
+    world.publish(2_000, 60_000);
+    world.pass(9_000);
+    expect(withdrawn()).toEqual([]);
+    world.pass(4_000);
+    expect(withdrawn()).toEqual(OF_CONSUMERS.slice(0, 2));
+  });
+
+  test("ends with the connection if the remote server is too old to list its interest", () => {
+    const old = new Failing();
+    for (const server of old.west.servers) server.quirks = { iom: false };
+    const { world } = withConsumers(old);
+    world.cause("partition", 20_000);
+    world.pass(1_200);
+    expect(world.history("closed").join()).toContain("consumers cannot be paused");
   });
 });

@@ -5,6 +5,7 @@
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { flag, number } from "../../protocol/documents.ts";
 import type { CloseReason, DialFailure } from "../../sessions/common/close.ts";
+import { UNREACHABLE_MILLIS } from "../../wan/resumable/options.ts";
 import { DOUBT_MILLIS } from "../../wan/resumable/timeouts.ts";
 import { SILENT_MILLIS } from "../delays/round-trips.ts";
 import type { Destination, LastFailover } from "../dialing/destination.ts";
@@ -71,6 +72,7 @@ export class TunnelFailover implements SocketFailover {
   /** What the remote tunnel has said of its server. */
   #hasPeerStopped = false;
   #isPeerLeaving = false;
+  #isUnreachable = false;
   /** Why the connection has left the state Connected. */
   #cause = "";
   /** The peer that it is leaving, if that has failed without announcing a stop. */
@@ -141,6 +143,8 @@ export class TunnelFailover implements SocketFailover {
     else if (state === "Connected") {
       this.#goneAt = NEVER;
       this.#plainGateway.connected();
+      this.#isUnreachable = false;
+      this.relay.interest.setReachable();
       if (this.#hasPeerStopped) this.on("stopped", now);
       else if (this.#isPeerLeaving) this.on("leaving", now);
     }
@@ -287,6 +291,19 @@ export class TunnelFailover implements SocketFailover {
     const outcome = this.#search?.outcome ?? "open";
     const isDown = this.state === "Gone" ? outcome !== "open" : this.wasReset && outcome === "refused";
     if (isDown) this.on("Down", now);
+    else if (outcome !== "open" && this.mayLeavePeer(now)) this.#stopConsumers();
+  }
+
+  /** A plain gateway would have closed the connection, which stops the JetStream consumers that deliver to the
+   *  region. We stop them as soon as it is clear that the outage is more than a reconnect. */
+  #stopConsumers(): void {
+    this.#isUnreachable = true;
+    if (!this.relay.interest.setUnreachable()) this.giveUp();
+  }
+
+  /** Closes the connection because there is no other way to stop the consumers. */
+  giveUp(): void {
+    if (this.session.closing === null) this.#close(`consumers cannot be paused: ${this.relay.interest.gap}`);
   }
 
   /** An attempt to resume has failed. `refusal`: the peer's error, if no later attempt can succeed. */
@@ -316,7 +333,12 @@ export class TunnelFailover implements SocketFailover {
   // ---- time ----
 
   get deadline(): Millis {
-    return Math.min(this.#lateAt, this.#silentAt, this.#nextHeartbeatAt, this.#search?.deadline ?? NEVER);
+    const ownDeadline = Math.min(this.#lateAt, this.#silentAt, this.#nextHeartbeatAt, this.#unreachableAt);
+    return Math.min(ownDeadline, this.#search?.deadline ?? NEVER);
+  }
+
+  get #unreachableAt(): Millis {
+    return this.#isUnreachable ? NEVER : this.#plainGateway.closesAt + UNREACHABLE_MILLIS;
   }
 
   get #lateAt(): Millis {
@@ -342,6 +364,7 @@ export class TunnelFailover implements SocketFailover {
 
   tick(now: Millis): void {
     if (this.seeksPeer) this.#plainGateway.silent(now);
+    if (now >= this.#unreachableAt) this.#stopConsumers();
     if (now >= this.#lateAt) this.on("Late", now);
     else if (now >= this.#silentAt) this.on("Silent", now);
     else if (now >= this.#nextHeartbeatAt) {

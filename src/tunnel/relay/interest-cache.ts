@@ -2,12 +2,15 @@
 // connection. Work on many rows runs in slices, so that messages pass in between.
 
 import { InterestStore } from "../../interest/store.ts";
+import type { Millis } from "../../lib/clock.ts";
 import { NameTable } from "../../lib/intern.ts";
 import { QUEUE_COUNT_MAX } from "../../lib/limits.ts";
 import type { TunnelHost } from "../common/host.ts";
 
-/** The number of subjects in one slice, which takes a few milliseconds. */
+/** The limits of one slice. Most steps take a microsecond, but matching a subject against an account with very
+ *  many wildcard subscriptions can take milliseconds. */
 const SLICE_STEPS = 4_096;
+const SLICE_MILLIS: Millis = 5;
 
 /** What the cache needs of a connection. */
 export interface InterestOwner {
@@ -64,7 +67,9 @@ export class TunnelInterestCache {
   }
 
   #runSlice(task: Iterator<void>): void {
-    for (let i = 0; i < SLICE_STEPS; i++) if (task.next().done) return void this.#tasks.delete(task);
+    const endsAt = this.host.now() + SLICE_MILLIS;
+    for (let i = 0; i < SLICE_STEPS && this.host.now() < endsAt; i++)
+      if (task.next().done) return void this.#tasks.delete(task);
     this.host.world.wakeIn?.(1);
   }
 }

@@ -46,6 +46,7 @@ interface RelayedConnection {
   readonly region: string;
   readonly destination: Destination;
   readonly isDirect: boolean;
+  readonly failover: { giveUp(): void } | null;
 }
 
 export class Relay {
@@ -131,6 +132,7 @@ export class Relay {
     account.wireBytes += copyMessage(frame, dialed.egress);
     dialed.counters[Count.OutMessages]!++;
     dialed.counters[Count.OutBytes]! += size;
+    if (dialed.side === "wan" && !this.interest.passed(account, frame)) this.connection.failover?.giveUp();
   }
 
   /** @hot */

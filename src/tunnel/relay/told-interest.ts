@@ -5,13 +5,15 @@
 // - Denied interest is withheld, until a reload allows it. Otherwise a queue group in a denied region would
 //   be chosen for messages that the tunnel drops. Plain interest that has passed stays, whatever the rules.
 // - While a region is away, its queue groups are withdrawn if another region has them too.
+// - While it is unreachable, the interest that JetStream consumers deliver to is withdrawn. Otherwise they
+//   would use up their delivery attempts, and the messages would be skipped if the link is not resumed.
 // - After a move, the new server announces all its interest again. Only the difference passes.
 //
-// Only the last needs the plain interest that has passed, so inbound connections do not remember that.
+// Only the last two need the plain interest that has passed, so inbound connections do not remember that.
 
 import { Charge } from "../../border/budgets/allowance.ts";
 import { MEMORY_KEY, type RegionBudget } from "../../border/budgets/region-budget.ts";
-import type { InterestRow } from "../../interest/store.ts";
+import { type InterestRow, MatchList } from "../../interest/store.ts";
 import { TEXT_BYTES } from "../../interest/wasm/interest-layout.ts";
 import { latin1TextOf } from "../../lib/bytes.ts";
 import type { NameTable } from "../../lib/intern.ts";
@@ -19,6 +21,7 @@ import type { Frame } from "../../protocol/frame.ts";
 import { isValidSubject } from "../../protocol/subject/subject.ts";
 import type { TunnelSession } from "../sockets/session.ts";
 import type { TunnelAccount } from "./accounts.ts";
+import { DeliverySubjects } from "./delivery-subjects.ts";
 import type { InterestOwner, TunnelInterestCache } from "./interest-cache.ts";
 
 /** An upper bound of the memory for one row, without its subject and queue group. */
@@ -28,9 +31,10 @@ const ROW_BYTES = 100;
 const [PLAIN, GROUP] = [0, 1];
 const [ALL, GROUPS] = [0b11, 0b10];
 
-/** The flags in a row's weight. PASSED: it is charged as plain interest that has passed. Its tag is the
- *  number of moves before it was last announced. */
-const [TOLD, PASSED] = [1, 2];
+/** The flags in a row's weight. PASSED: it is charged as plain interest that has passed. SUSPENDED: a
+ *  consumer delivers to it, and the region is unreachable. A row's tag is the number of moves before it was
+ *  last announced. */
+const [TOLD, PASSED, SUSPENDED] = [1, 2, 4];
 
 /** How many subjects one step of a walk may skip. */
 const SKIPPED_MAX = 4;
@@ -50,6 +54,9 @@ export class ToldInterest implements InterestOwner {
   readonly forgotten = new Set<TunnelAccount>();
   readonly region: string;
   #isAway = false;
+  #isUnreachable = false;
+  #isSuspending = false;
+  readonly #deliveries: DeliverySubjects;
   #moves = 0;
   /** After a move: whether the new server has begun all its snapshots, and which are not complete. */
   #hasBegunAll = true;
@@ -74,6 +81,7 @@ export class ToldInterest implements InterestOwner {
     this.#charges = [new Charge(budget.withheld), new Charge(budget.cached)];
     const owner = dialer.id;
     this.#line = { account: 0, buf: NOTHING, from: 0, to: 0, queue: 0, holder: 0, owner, tag: 0, weight: 0 };
+    this.#deliveries = new DeliverySubjects(place.names.seed);
     cache.owners.set(owner, this);
   }
 
@@ -157,6 +165,25 @@ export class ToldInterest implements InterestOwner {
     this.#review(GROUPS);
   }
 
+  /** Withdraws the interest that consumers deliver to, until setReachable(). Returns false if the rows are
+   *  not complete enough for that, so that only closing the connection can stop the consumers. */
+  setUnreachable(): boolean {
+    this.#isUnreachable = true;
+    return this.#deliveries.isEmpty || this.#suspendDeliveries();
+  }
+
+  setReachable(): void {
+    if (!this.#isUnreachable) return;
+    this.#isUnreachable = false;
+    this.#review(ALL);
+  }
+
+  /** @hot Call it for each message that is passed on. Returns false in the same case as setUnreachable(). */
+  passed(account: TunnelAccount, frame: Frame): boolean {
+    this.#deliveries.note(account, frame);
+    return !this.#isUnreachable || this.setUnreachable();
+  }
+
   rulesChanged(): void {
     this.#review(ALL);
   }
@@ -197,6 +224,7 @@ export class ToldInterest implements InterestOwner {
     const { store } = cache;
     const isTold = this.isTold(row);
     if (store.rowTag(row) !== this.#moves && (this.#isCurrent || !isTold)) return false;
+    if (this.#isUnreachable && (store.rowWeight(row) & SUSPENDED) !== 0) return false;
     const isGroup = store.groupClass(store.rowGroup(row)) === GROUP;
     if (!isGroup && isTold) return true;
     if (isGroup && this.#isAway && cache.isServedElsewhere(row, this.region)) return false;
@@ -268,6 +296,28 @@ export class ToldInterest implements InterestOwner {
 
   // ---- corrections ----
 
+  #suspendDeliveries(): boolean {
+    if (this.gap !== null) return false;
+    if (!this.#isSuspending) this.cache.run(this.#suspendEach());
+    return true;
+  }
+
+  *#suspendEach(): Generator<void, void> {
+    const { store } = this.cache;
+    const groups = new MatchList();
+    this.#isSuspending = true;
+    for (const { account, subject } of this.#deliveries.take()) {
+      if (!this.#isUnreachable || this.#isClosed) break;
+      store.match(account.account, subject, 0, subject.length, groups);
+      for (const row of [...groups.ids.subarray(0, groups.length)].flatMap((group) => this.#rowsIn(group))) {
+        store.setRowWeight(row, store.rowWeight(row) | SUSPENDED);
+        this.#correct(account, row);
+      }
+      yield;
+    }
+    this.#isSuspending = false;
+  }
+
   /** Tells the dialer what it should know of the rows in these classes, and does not. */
   #review(classMask: number): void {
     this.#dueMask |= classMask;
@@ -292,14 +342,23 @@ export class ToldInterest implements InterestOwner {
     const { store } = this.cache;
     const rows: number[] = [];
     for (let group = node && store.nodeFirstGroup(node); group !== 0; group = store.nextGroup(group))
-      for (let row = store.groupFirstRow(group); row !== 0; row = store.nextRow(row))
-        if (store.rowOwner(row) === this.#line.owner) rows.push(row);
+      rows.push(...this.#rowsIn(group));
+    return rows;
+  }
+
+  #rowsIn(group: number): number[] {
+    const { store } = this.cache;
+    const rows: number[] = [];
+    for (let row = store.groupFirstRow(group); row !== 0; row = store.nextRow(row))
+      if (store.rowOwner(row) === this.#line.owner) rows.push(row);
     return rows;
   }
 
   #correct(account: TunnelAccount, row: number): void {
     if (this.#isClosed) return this.#remove(row);
-    const isStale = this.#isCurrent && this.cache.store.rowTag(row) !== this.#moves;
+    const { store } = this.cache;
+    if (!this.#isUnreachable) store.setRowWeight(row, store.rowWeight(row) & ~SUSPENDED);
+    const isStale = this.#isCurrent && store.rowTag(row) !== this.#moves;
     const isWanted = this.#isWanted(account, row);
     if (isWanted !== this.isTold(row)) {
       this.#tell(account, row, isWanted);
