@@ -25,6 +25,7 @@ import { suspectOf } from "./failover/suspect.ts";
 import { addressesTowards } from "./lines/addresses.ts";
 import { greetingField } from "./lines/greeting.ts";
 import { lineOf } from "./lines/known-fields.ts";
+import { ConnectionHealth } from "./relay/interest-cache.ts";
 import { Relay, type RelayContext } from "./relay/relay.ts";
 import { type AcceptedContext, AcceptedSession } from "./sockets/accepted-session.ts";
 import type { TunnelRefusal } from "./sockets/admission.ts";
@@ -119,13 +120,25 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
   }
 
   tick(now: Millis): void {
-    if (this.ready && this.direction === "outbound") this.queueWatch.tick(this.dialed!.egress.queue!, now);
+    if (this.ready && this.direction === "outbound") this.#watchDelay(now);
     this.farEnd?.explainDelay(now);
     if (now < this.deadline) return;
     if (this.#closedAt !== NEVER) return this.abort("Slow Consumer (Write Deadline)");
     if (now >= this.#dialsAt) this.#dial(now);
     this.failover?.tick(now);
     this.farEnd?.tick(now);
+  }
+
+  /** A nats-server sends queue messages to the region with the shortest round trip, and on a plain gateway its
+   *  PINGs wait behind the backlog. Here they overtake the backlog, so the tunnel steers those messages away
+   *  from a congested region itself. */
+  #watchDelay(now: Millis): void {
+    const [queue, { interest, toAcceptor }] = [this.dialed!.egress.queue!, this.relay!];
+    this.queueWatch.tick(queue, toAcceptor.roundTrips, now);
+    if (!queue.isHeld)
+      interest.setHealth(
+        this.queueWatch.isCongested(now) ? ConnectionHealth.Congested : ConnectionHealth.Good,
+      );
   }
 
   // ---- the handshake ----

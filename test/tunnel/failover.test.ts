@@ -28,9 +28,27 @@ describe.each([...BOTH])("with tunnels: %s", (tunnels) => {
     world.north.toggle("APP jobs workers", "APP later workers");
     world.pass(500);
     expect(missing()).toEqual(["APP later workers"]);
-    world.pass(10_000);
+    world.pass(20_000);
     expect(dialer.interest).toEqual(all);
     expectAllArrived(world);
+  });
+
+  test.each([
+    ["its link is congested", (world: Failing) => world.publish(1_000, 8_000)],
+    ["its server is paused", (world: Failing) => world.cause("freeze", 4_000)],
+  ])("a region loses the queue groups that another one has while %s", (_, delay) => {
+    const world = new Failing({ tunnels, rate: 200 });
+    world.west.toggle("APP jobs workers", "APP jobs own");
+    world.north.toggle("APP jobs workers");
+    const { dialer } = world.connect();
+    const all = dialer.interest;
+    world.publish(2_000, 10);
+    expect(dialer.interest).toEqual(all);
+    delay(world);
+    world.publish(2_000, 10);
+    expect(dialer.interest).toEqual(all.filter((each) => each !== "APP jobs workers"));
+    world.publish(15_000, 10);
+    expect(dialer.interest).toEqual(all);
   });
 
   test("after a move only the difference passes, also of an account that the new server has not loaded", () => {
@@ -153,6 +171,16 @@ test("a connection is closed at once when the hosts of a region have crashed wit
   for (const server of world.west.servers) server.kill();
   world.pass(2 * 90);
   expect(world.dialer.isClosed).toBe(true);
+});
+
+test("queue messages go to a congested region rather than to one that is away", () => {
+  const world = new Failing({ rate: 200 });
+  for (const region of [world.west, world.north]) region.toggle("APP jobs workers");
+  world.connect();
+  world.north.servers[0]!.freeze(60_000);
+  world.publish(8_000, 8_000);
+  expect(world.dialer.interest).toContain("APP jobs workers");
+  expect(world.toNorth.current.interest).not.toContain("APP jobs workers");
 });
 
 test("refused dials do not close a connection that is only silent", () => {

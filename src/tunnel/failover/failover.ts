@@ -10,6 +10,7 @@ import { DOUBT_MILLIS } from "../../wan/resumable/timeouts.ts";
 import { SILENT_MILLIS } from "../delays/round-trips.ts";
 import type { Destination, LastFailover } from "../dialing/destination.ts";
 import { type Notice, noticeLine } from "../lines/greeting.ts";
+import { ConnectionHealth } from "../relay/interest-cache.ts";
 import type { Relay } from "../relay/relay.ts";
 import type { DialedSession } from "../sockets/dialed-session.ts";
 import type { SocketDial, SocketFailover } from "../sockets/owners.ts";
@@ -168,7 +169,7 @@ export class TunnelFailover implements SocketFailover {
     const noticedMillis = this.state === "Doubted" ? DOUBT_MILLIS : 0;
     this.troubledSince = isHeld ? Math.min(now - noticedMillis, this.relay.toAcceptor.owedSince) : NEVER;
     session.egress.holdMessages(isHeld);
-    this.relay.interest.setAway(isHeld);
+    if (isHeld) this.relay.interest.setHealth(ConnectionHealth.Down);
     if (isHeld) destination.interrupted(session, this.#cause, this.state === "Draining", now);
   }
 

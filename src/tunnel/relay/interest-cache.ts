@@ -12,11 +12,15 @@ import type { TunnelHost } from "../common/host.ts";
 const SLICE_STEPS = 4_096;
 const SLICE_MILLIS: Millis = 5;
 
+/** How well a connection passes messages now. A higher number is better. */
+export const ConnectionHealth = { Down: 0, Congested: 1, Good: 2 } as const;
+export type ConnectionHealth = (typeof ConnectionHealth)[keyof typeof ConnectionHealth];
+
 /** What the cache needs of a connection. */
 export interface InterestOwner {
   readonly region: string;
-  /** Whether our nats-server can send jobs there now. */
-  readonly takesJobs: boolean;
+  /** Down unless our nats-server can send messages there. */
+  readonly health: ConnectionHealth;
   isTold(row: number): boolean;
   /** Called when the queue groups of other connections have changed. */
   groupsChanged(): void;
@@ -26,7 +30,7 @@ export class TunnelInterestCache {
   readonly queues: NameTable;
   /** The open connections, by the owner id of their rows. */
   readonly owners = new Map<number, InterestOwner>();
-  /** Set when a connection has gained or lost a queue group, or has changed `takesJobs`. */
+  /** Set when a connection has gained or lost a queue group, or has changed its health. */
   haveGroupsChanged = false;
   #store: InterestStore | null = null;
   readonly #tasks = new Set<Iterator<void>>();
@@ -44,12 +48,14 @@ export class TunnelInterestCache {
     return this.#store?.rows() ?? 0;
   }
 
-  /** Whether another region than this one takes the jobs of the row's queue group and subject. */
-  isServedElsewhere(row: number, region: string): boolean {
+  /** Whether a region with a healthier link than this one has the row's queue group and subject. */
+  isServedBetter(row: number, region: string, health: ConnectionHealth): boolean {
+    if (health === ConnectionHealth.Good) return false;
     const { store } = this;
     for (let other = store.groupFirstRow(store.rowGroup(row)); other !== 0; other = store.nextRow(other)) {
       const owner = this.owners.get(store.rowOwner(other));
-      if (owner?.takesJobs && owner.region !== region && owner.isTold(other)) return true;
+      if (owner !== undefined && owner.health > health && owner.region !== region && owner.isTold(other))
+        return true;
     }
     return false;
   }

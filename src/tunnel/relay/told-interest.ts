@@ -4,7 +4,7 @@
 //
 // - Denied interest is withheld, until a reload allows it. Otherwise a queue group in a denied region would
 //   be chosen for messages that the tunnel drops. Plain interest that has passed stays, whatever the rules.
-// - While a region is away, its queue groups are withdrawn if another region has them too.
+// - While a region is away or congested, its queue groups are withdrawn if a healthier region has them too.
 // - While it is unreachable, the interest that JetStream consumers deliver to is withdrawn. Otherwise they
 //   would use up their delivery attempts, and the messages would be skipped if the link is not resumed.
 // - After a move, the new server announces all its interest again. Only the difference passes.
@@ -22,7 +22,7 @@ import { isValidSubject } from "../../protocol/subject/subject.ts";
 import type { TunnelSession } from "../sockets/session.ts";
 import type { TunnelAccount } from "./accounts.ts";
 import { DeliverySubjects } from "./delivery-subjects.ts";
-import type { InterestOwner, TunnelInterestCache } from "./interest-cache.ts";
+import { ConnectionHealth, type InterestOwner, type TunnelInterestCache } from "./interest-cache.ts";
 
 /** An upper bound of the memory for one row, without its subject and queue group. */
 const ROW_BYTES = 100;
@@ -53,7 +53,7 @@ export class ToldInterest implements InterestOwner {
   /** The accounts with a denied line or a queue group that could not be remembered. */
   readonly forgotten = new Set<TunnelAccount>();
   readonly region: string;
-  #isAway = false;
+  #health: ConnectionHealth = ConnectionHealth.Good;
   #isUnreachable = false;
   #isSuspending = false;
   readonly #deliveries: DeliverySubjects;
@@ -159,8 +159,11 @@ export class ToldInterest implements InterestOwner {
     return this.#hasBegunAll && this.#incomplete.size === 0;
   }
 
-  setAway(isAway: boolean): void {
-    this.#isAway = isAway;
+  /** A queue group is withdrawn while another region has it too, and that region's link is in better
+   *  health. */
+  setHealth(health: ConnectionHealth): void {
+    if (health === this.#health) return;
+    this.#health = health;
     this.cache.haveGroupsChanged = true;
     this.#review(GROUPS);
   }
@@ -189,12 +192,12 @@ export class ToldInterest implements InterestOwner {
   }
 
   groupsChanged(): void {
-    if (this.#isAway) this.#review(GROUPS);
+    if (this.#health !== ConnectionHealth.Good) this.#review(GROUPS);
   }
 
-  get takesJobs(): boolean {
+  get health(): ConnectionHealth {
     const { side, closing } = this.place.dialer;
-    return side === "cluster" && closing === null && !this.#isAway;
+    return side === "cluster" && closing === null ? this.#health : ConnectionHealth.Down;
   }
 
   /** Frees the rows. Call it when the connection has ended. */
@@ -214,7 +217,7 @@ export class ToldInterest implements InterestOwner {
     const { cache } = this;
     const { store } = cache;
     store.setRowWeight(row, (store.rowWeight(row) & ~TOLD) | (isTold ? TOLD : 0));
-    if (!this.#isAway) cache.haveGroupsChanged = true;
+    if (this.#health !== ConnectionHealth.Down) cache.haveGroupsChanged = true;
     return isTold;
   }
 
@@ -227,7 +230,7 @@ export class ToldInterest implements InterestOwner {
     if (this.#isUnreachable && (store.rowWeight(row) & SUSPENDED) !== 0) return false;
     const isGroup = store.groupClass(store.rowGroup(row)) === GROUP;
     if (!isGroup && isTold) return true;
-    if (isGroup && this.#isAway && cache.isServedElsewhere(row, this.region)) return false;
+    if (isGroup && cache.isServedBetter(row, this.region, this.#health)) return false;
     const subject = rules.isOpen ? null : this.#subjectOf(row);
     return subject === null || rules.allowsInterest(subject, 0, subject.length);
   }
@@ -363,7 +366,7 @@ export class ToldInterest implements InterestOwner {
     if (isWanted !== this.isTold(row)) {
       this.#tell(account, row, isWanted);
       this.#setTold(row, isWanted);
-      if (!isWanted && !isStale && !this.#isAway) account.deniedInterest++;
+      if (!isWanted && !isStale && this.#health === ConnectionHealth.Good) account.deniedInterest++;
     }
     if (isStale) this.#remove(row);
   }

@@ -21,6 +21,8 @@ const RESUME_MILLIS: Millis = 30_000;
 const WRITE_DEADLINE_MILLIS: Millis = 10_000;
 const SOCKET_FAULTS: readonly FaultKind[] = ["reset", "partition", "stop tunnel", "kill tunnel"];
 const PAUSES: readonly FaultKind[] = ["freeze", "busy", "freeze tunnel", "silent host", "black hole"];
+/** How long the queue groups of a congested region may stay withdrawn after the congestion has ended. */
+const CONGESTED_MILLIS: Millis = 5_000;
 /** More than the slowest link needs for the backlog. */
 const DRAIN_MILLIS: Millis = 40_000;
 
@@ -76,6 +78,7 @@ export class FailoverDeployment extends Regions {
     this.#drain();
     if (this.#lostCount > before) this.fail("unhealed: messages are lost after the last fault");
     this.#checkLosses();
+    this.pass(CONGESTED_MILLIS);
     this.#checkDialers();
     this.#checkLeaks();
     return this;
