@@ -12,7 +12,7 @@ import { resumableField } from "../protocol/resumable-field.ts";
 import { DRAIN_MILLIS } from "../sending/constants.ts";
 import type { CloseReason, DialFailure } from "../sessions/common/close.ts";
 import type { Address, Connection } from "../sessions/common/session.ts";
-import { offersResumable } from "../sessions/gateway-common/options.ts";
+import { offersResumable, urlKey } from "../sessions/gateway-common/options.ts";
 import type { RegionBudgets } from "../sessions/gateway-common/region-budgets.ts";
 import { DOUBT_MILLIS } from "../wan/resumable/timeouts.ts";
 import type { OwnLoad } from "./delays/own-load.ts";
@@ -41,6 +41,7 @@ export const DIAL_DELAY_MILLIS: Millis = 20;
 interface ConnectionContext extends AcceptedContext, RelayContext {
   readonly connections: ReadonlySet<TunnelConnection>;
   readonly cluster: Destination;
+  readonly home: Destination;
   readonly budgets: Pick<RegionBudgets, "of">;
   readonly departures: Departures;
   readonly load: OwnLoad;
@@ -231,9 +232,16 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     if (this.#dialerInfo === null) return this.accepted.resume(now);
     const [relay, dialed] = [this.relay!, this.dialed!];
     relay.passInfo(dialed.greeting!, this.accepted, now);
-    relay.passInfo(this.#dialerInfo, dialed, now);
+    relay.passInfo(this.#withCurrentUrls(this.#dialerInfo), dialed, now);
     relay.toAcceptor.restart(now);
     relay.toAcceptor.ask(() => relay.interest.begunAll(), now);
+  }
+
+  /** A nats-server sends one INFO on an outbound connection, so its list of the cluster's URLs goes stale. The
+   *  tunnel learns the current list from that server's inbound connections. */
+  #withCurrentUrls(info: Fields): Fields {
+    const { announced } = this.tunnel.home;
+    return announced.length === 0 ? info : new Map(info).set("gateway_urls", announced.map(urlKey));
   }
 
   /** The accepting side has accepted the login. */

@@ -1,6 +1,7 @@
 // What a connection does when its far server or the way there fails.
 
 import { describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { PlayedGateway, urlOf } from "../simulation/tunnel/played-gateway.ts";
 import { Failing } from "./failing.ts";
 import { message } from "./tunneled.ts";
 
@@ -181,6 +182,42 @@ test("queue messages go to a congested region rather than to one that is away", 
   world.publish(8_000, 8_000);
   expect(world.dialer.interest).toContain("APP jobs workers");
   expect(world.toNorth.current.interest).not.toContain("APP jobs workers");
+});
+
+test.each([1, 2, 3])(
+  "a failover skips URLs from gossip if the region has its own password (seed %d)",
+  (seed) => {
+    const westUrls = ["west1", "west2"].map((host) => urlOf(`gateway:of-west@${host}`));
+    const world = new Failing({ tunnels: "none", seed, westUrls });
+    for (const server of world.west.servers) server.quirks = { pass: "of-west" };
+    world.connect();
+    world.wan[2]!.delayMillis = 1;
+    world.cause("kill", 60_000);
+    world.pass(1_000);
+    expect([world.history("moved").length, world.dialer.isClosed]).toEqual([1, false]);
+  },
+);
+
+test("after a failover, the next server does not learn URLs that have left the cluster", () => {
+  const world = new Failing();
+  const urls = world.east.identity.urls as string[];
+  urls.push("east2:7222");
+  world.connect();
+  urls.pop();
+  // The tunnel reads its server's current INFO when a remote server connects again.
+  const restarted = world.others[0]!;
+  restarted.kill();
+  restarted.start();
+  world.pass(3_000);
+  using learn = spyOn(PlayedGateway.prototype, "learn");
+  world.cause("kill", 60_000);
+  world.pass(1_000);
+  const infos = learn.mock.calls
+    .map(([info]) => JSON.parse(info))
+    .filter(({ gateway }) => gateway === "east");
+  expect(
+    infos.flatMap(({ gateway_urls }) => gateway_urls.filter((url: string) => url.startsWith("east"))),
+  ).toEqual(urls);
 });
 
 test("refused dials do not close a connection that is only silent", () => {

@@ -3,6 +3,8 @@
 // another one answers. Otherwise the network may be at fault, and a move would lose what a resumption saves.
 // Even then it is not given up sooner than a plain gateway would give it up; see plain-gateway.ts.
 
+import { isDeepStrictEqual } from "node:util";
+import { loginFor } from "../../accounts/passwords.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { DialFailure } from "../../sessions/common/close.ts";
 import type { ServerUrl } from "../../sessions/dialing/server-url.ts";
@@ -106,7 +108,7 @@ export class Search {
   /** How the latest dials to the region have ended. refused: every URL has refused. failed: every URL has
    *  failed in some way other than a timeout. open: a URL has answered, or may still answer. */
   get outcome(): "refused" | "failed" | "open" {
-    const { urls } = this.destination;
+    const urls = this.#usable(this.destination.urls);
     const countMin = urls.length === 1 ? BALANCED_DIALS : 1;
     const failures = urls.map((url) => this.#failedDials.get(urlKey(url)));
     if (failures.some((each) => each === undefined || each.count < countMin)) return "open";
@@ -136,8 +138,18 @@ export class Search {
   /** Once the peer is given up, its URL may lead to its next process, or to another server. */
   #otherUrls(now: Millis): ServerUrl[] {
     const { url } = this.session.dial;
-    const others = this.destination.inOrder(now).filter((each) => urlKey(each) !== urlKey(url));
+    const others = this.#usable(this.destination.inOrder(now)).filter((each) => urlKey(each) !== urlKey(url));
     return this.failover.seeksPeer ? others : [...others, url];
+  }
+
+  /** A URL that was learned by gossip has no login, so it is dialed with our own. That would be refused if the
+   *  region has a different one, as the URL of the present peer shows. */
+  #usable(urls: readonly ServerUrl[]): readonly ServerUrl[] {
+    const { dial, tunnel } = this.session;
+    const accepted = loginFor(dial.url, tunnel.options);
+    return urls.filter(
+      (url) => url.user !== null || isDeepStrictEqual(loginFor(url, tunnel.options), accepted),
+    );
   }
 
   #dialOwn(dialedAt: Millis): void {
@@ -216,7 +228,7 @@ export class Search {
     const count = (this.#failedDials.get(urlKey(url))?.count ?? 0) + 1;
     this.#failedDials.set(urlKey(url), { count, isRefused: failure.kind === "refused" });
     // The nats-server must learn soon if the whole region is down, so this does not wait for the next round.
-    if (count === 1 && this.destination.urls.length === 1)
+    if (count === 1 && this.#usable(this.destination.urls).length === 1)
       for (let i = 1; i < BALANCED_DIALS; i++) this.#dialOther(url, now);
     else if (count === 1) this.#dialUntried(OTHERS_PER_ROUND, now);
     this.failover.dialFailed(now);

@@ -30,6 +30,8 @@ export interface Layout {
   readonly delayMillis: Millis;
   /** Added to the gateway block of each tunnel. */
   readonly gateway: object;
+  /** The URLs of west in east's nats.conf; by default those of all its servers. */
+  readonly westUrls?: string[];
   /** Added to the top level of the near tunnel. */
   readonly top?: Readonly<Record<string, unknown>>;
 }
@@ -48,6 +50,7 @@ export const STOP_MILLIS: Millis = 2_000;
 export class Regions extends World {
   readonly west = new FarRegion("west");
   readonly north = new FarRegion("north");
+  readonly east: PlayedGateway;
   readonly toWest: Redialer;
   readonly toNorth: Redialer;
   readonly near: SimulatedTunnel;
@@ -70,6 +73,7 @@ export class Regions extends World {
     this.#startServer(this.north, natsConf("north1", "north"));
     const [near, file] = isDedicated ? this.#deployDedicated(names, hosts) : this.#deployBesideServers(names);
     const east = new PlayedGateway(this, file);
+    this.east = east;
     this.near = near;
     this.toWest = new Redialer(this, east, "west");
     this.toNorth = new Redialer(this, east, "north");
@@ -168,7 +172,7 @@ export class Regions extends World {
 
   /** Sets up west. Returns the tunnel of east, and the file with which its nats-server starts. */
   #deployBesideServers(names: readonly string[]): [SimulatedTunnel, ClusterFile] {
-    const { tunnels, gateway, top } = this.layout;
+    const { tunnels, gateway, top, westUrls = names.map((name) => urlOf(name)) } = this.layout;
     for (const name of names) {
       if (tunnels === "none") {
         this.#startServer(this.west, natsConf(name, "west"));
@@ -178,7 +182,7 @@ export class Regions extends World {
       this.far.push(tunnel);
       this.#startServer(this.west, tunnel.serverFile);
     }
-    const remotes = { west: names.map((name) => urlOf(name)), north: [urlOf("north1")] };
+    const remotes = { west: westUrls, north: [urlOf("north1")] };
     const near = new TunnelRun(this, natsConf("east", "east", remotes), { ...top, gateway });
     return [near, near.serverFile];
   }
