@@ -130,9 +130,9 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     this.farEnd?.tick(now);
   }
 
-  /** A nats-server sends queue messages to the region with the shortest round trip, and on a plain gateway its
-   *  PINGs wait behind the backlog. Here they overtake the backlog, so the tunnel steers those messages away
-   *  from a congested region itself. */
+  /** A nats-server sends queue messages to the region with the shortest round trip, and on a plain gateway
+   *  its PINGs wait behind the backlog. Here they overtake the backlog, so the tunnel steers those messages
+   *  away from a congested region itself. */
   #watchDelay(now: Millis): void {
     const [queue, { interest, toAcceptor }] = [this.dialed!.egress.queue!, this.relay!];
     this.queueWatch.tick(queue, toAcceptor.roundTrips, now);
@@ -237,8 +237,8 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     relay.toAcceptor.ask(() => relay.interest.begunAll(), now);
   }
 
-  /** A nats-server sends one INFO on an outbound connection, so its list of the cluster's URLs goes stale. The
-   *  tunnel learns the current list from that server's inbound connections. */
+  /** A nats-server sends one INFO on an outbound connection, so its list of the cluster's URLs goes stale.
+   *  The tunnel learns the current list from that server's inbound connections. */
   #withCurrentUrls(info: Fields): Fields {
     const { announced } = this.tunnel.home;
     return announced.length === 0 ? info : new Map(info).set("gateway_urls", announced.map(urlKey));

@@ -15,8 +15,8 @@ const KEPT_MILLIS: Millis = 5_000;
 /** The socket of the nats-server is paused and resumed while the link holds about its bound. */
 const FULL_SHARE = 0.9;
 
-/** A region is congested if messages wait this much longer than the network requires, and stays so for a while,
- *  or queue messages would move back and forth. A nats-server reconsiders its choice every 15 s. */
+/** A region is congested if messages wait this much longer than the network requires, and stays so for a
+ *  while, or queue messages would move back and forth. A nats-server reconsiders its choice every 15 s. */
 const CONGESTED_DELAY_MILLIS: Millis = 500;
 const CONGESTED_FOR_MILLIS: Millis = 5_000;
 

@@ -295,8 +295,8 @@ export class TunnelFailover implements SocketFailover {
     else if (outcome !== "open" && this.mayLeavePeer(now)) this.#stopConsumers();
   }
 
-  /** A plain gateway would have closed the connection, which stops the JetStream consumers that deliver to the
-   *  region. We stop them as soon as it is clear that the outage is more than a reconnect. */
+  /** A plain gateway would have closed the connection, which stops the JetStream consumers that deliver to
+   *  the region. We stop them as soon as it is clear that the outage is more than a reconnect. */
   #stopConsumers(): void {
     this.#isUnreachable = true;
     if (!this.relay.interest.setUnreachable()) this.giveUp();

@@ -1,6 +1,6 @@
-// The accepting tunnel's part in a failover. It tells the dialing tunnel when its nats-server is slow, leaving
-// or stopped, and returns the messages that it can no longer pass on. The dialing tunnel decides what to do;
-// see failover.ts.
+// The accepting tunnel's part in a failover. It tells the dialing tunnel when its nats-server is slow,
+// leaving or stopped, and returns the messages that it can no longer pass on. The dialing tunnel decides what
+// to do; see failover.ts.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
@@ -93,8 +93,8 @@ export class FarEnd {
     this.accepted.close("Released");
   }
 
-  /** A dialing tunnel does not resume a link that it is draining, but fails over at once. Whatever still waits
-   *  for our server would then arrive behind newer messages. */
+  /** A dialing tunnel does not resume a link that it is draining, but fails over at once. Whatever still
+   *  waits for our server would then arrive behind newer messages. */
   get #isAbandoned(): boolean {
     return this.isReturning && this.accepted.disconnectedAt !== NEVER;
   }

@@ -9,8 +9,8 @@ import type { DialedSession } from "../sockets/dialed-session.ts";
 const SOCKET_BYTES_MAX = (4 + 6) * 1024 * 1024;
 
 /** A nats-server closes a gateway connection when its socket fails, when a write blocks for longer than
- *  `write_deadline`, or when its PINGs stay unanswered. It still does the last itself behind a tunnel, so only
- *  the first two are modeled here. Source: handleWriteTimeout in client.go of nats-server. */
+ *  `write_deadline`, or when its PINGs stay unanswered. It still does the last itself behind a tunnel, so
+ *  only the first two are modeled here. Source: handleWriteTimeout in client.go of nats-server. */
 export class PlainGateway {
   /** When it closes the connection, or has closed it; NEVER if nothing points to that yet. */
   closesAt: Millis = NEVER;

@@ -23,9 +23,9 @@ const URGENT_MILLIS: Millis = 5_000;
 const OTHERS_PER_ROUND = 2;
 const OWN_DIALS_MAX = 4;
 
-/** One URL may be that of a load balancer. So a peer is given up only when this many dials have missed it, and
- *  a region with a single URL counts as down only when this many have failed. All but the first are made at
- *  once. */
+/** One URL may be that of a load balancer. So a peer is given up only when this many dials have missed it,
+ *  and a region with a single URL counts as down only when this many have failed. All but the first are made
+ *  at once. */
 const BALANCED_DIALS = 8;
 
 /** A silent peer gets this much longer to answer than another one has needed. */
@@ -56,7 +56,8 @@ export class Search {
   hasOtherAnswered = false;
   readonly #ownDials = new Set<Dial>();
   readonly #otherDials = new Set<Dial>();
-  /** By `urlKey`: how many dials in a row have failed other than by a timeout, and how the last one failed. */
+  /** By `urlKey`: how many dials in a row have failed other than by a timeout, and how the last one
+   *  failed. */
   readonly #failedDials = new Map<string, { readonly count: number; readonly isRefused: boolean }>();
   /** The URLs that the next rounds dial. */
   #untried: ServerUrl[] = [];
@@ -142,8 +143,8 @@ export class Search {
     return this.failover.seeksPeer ? others : [...others, url];
   }
 
-  /** A URL that was learned by gossip has no login, so it is dialed with our own. That would be refused if the
-   *  region has a different one, as the URL of the present peer shows. */
+  /** A URL that was learned by gossip has no login, so it is dialed with our own. That would be refused if
+   *  the region has a different one, as the URL of the present peer shows. */
   #usable(urls: readonly ServerUrl[]): readonly ServerUrl[] {
     const { dial, tunnel } = this.session;
     const accepted = loginFor(dial.url, tunnel.options);

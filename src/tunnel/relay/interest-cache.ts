@@ -7,8 +7,8 @@ import { NameTable } from "../../lib/intern.ts";
 import { QUEUE_COUNT_MAX } from "../../lib/limits.ts";
 import type { TunnelHost } from "../common/host.ts";
 
-/** The limits of one slice. Most steps take a microsecond, but matching a subject against an account with very
- *  many wildcard subscriptions can take milliseconds. */
+/** The limits of one slice. Most steps take a microsecond, but matching a subject against an account with
+ *  very many wildcard subscriptions can take milliseconds. */
 const SLICE_STEPS = 4_096;
 const SLICE_MILLIS: Millis = 5;
 
