@@ -38,6 +38,8 @@ export type Unreached = (cause: SystemError | string, kind?: DialFailure["kind"]
 const KINDS = new Map<string | undefined, DialFailure["kind"]>([
   ["ECONNREFUSED", "refused"],
   ["ETIMEDOUT", "timeout"],
+  // From a lookup.
+  ["ETIMEOUT", "timeout"],
 ]);
 
 function kindOf(cause: SystemError | string): DialFailure["kind"] {

@@ -4,13 +4,14 @@
 import type { Socket, TCPSocketConnectOptions, TCPSocketListener, TCPSocketListenOptions } from "bun";
 import { SocketOptions } from "../linux/socket-options.ts";
 import type { Link } from "./link.ts";
+import { sharedLookup } from "./lookup.ts";
 import type { TcpOptions } from "./tcp-connection.ts";
 
 export interface Sockets {
   listen(options: TCPSocketListenOptions<Link>): TCPSocketListener<Link>;
   connect(options: TCPSocketConnectOptions<Link>): Promise<Socket<Link>>;
-  /** Returns all addresses of a host name, bypassing the cache of Bun.connect, which keeps them for 30 s.
-   *  null: these sockets connect by name, without a lookup. */
+  /** Returns all addresses of a host name, as lookup.ts describes. Bun.connect must not get a name: it blocks
+   *  a thread for the lookup, and keeps the answer for 30 s. null: these sockets connect by name. */
   readonly lookup: ((host: string) => Promise<readonly string[]>) | null;
   /** Returns access to the TCP socket options; null if this system does not offer them. */
   openOptions(): TcpOptions | null;
@@ -21,8 +22,7 @@ export interface Sockets {
 export const SYSTEM_SOCKETS: Sockets = {
   listen: (options) => Bun.listen(options),
   connect: (options) => Bun.connect(options),
-  // Bun's own resolver omits loopback addresses.
-  lookup: async (host) => (await Bun.dns.lookup(host, { backend: "system" })).map(({ address }) => address),
+  lookup: sharedLookup(),
   openOptions: SocketOptions.open,
   afterReads: (act) => void setImmediate(act),
 };
