@@ -46,7 +46,7 @@ export class SentMessages {
     this.#returnedBytes += frame.end - frame.lineFrom;
     const isTooMany = this.#returned.length >= sentMessages - this.#confirmed;
     const isTooMuch = this.#returnedBytes > egress.sentBytes - this.#confirmedBytes;
-    if (isTooMany || isTooMuch || !frame.tailCanonical) return false;
+    if (isTooMany || isTooMuch) return false;
     if (this.#hasRoom) this.#returned.push(copyOfMessage(frame));
     return true;
   }

@@ -24,28 +24,35 @@ const VERBS: Readonly<Partial<Record<Op, Uint8Array>>> = {
 
 /** @hot Writes the message in the frame, and returns the number of bytes written. */
 export function copyMessage(frame: Frame, egress: Egress): number {
-  const { buf, lineFrom, end } = frame;
-  const verb = frame.headerBytes < 0 ? RMSG : HMSG;
-  const from = egress.reserve(verb.length + SEPARATOR_BYTES + end - lineFrom);
-  const target = egress.buf;
-  let at = copyBytes(verb, 0, verb.length, target, from);
-  if (frame.tailCanonical) at = copyBytes(buf, lineFrom - 1, end, target, at);
-  else {
-    const { tokens, tokenCount } = frame;
-    for (let i = 0; i < tokenCount; i++) {
-      target[at++] = SP;
-      at = copyBytes(buf, tokens[2 * i]!, tokens[2 * i + 1]!, target, at);
-    }
-    at = copyBytes(buf, frame.payloadFrom, end, target, endLine(target, at));
-  }
-  egress.to = at;
+  const from = egress.reserve(messageBytesMax(frame));
+  const to = writeMessage(frame, egress.buf, from);
+  egress.to = to;
   egress.mark();
-  return at - from;
+  return to - from;
 }
 
-/** Returns the message in the frame, in a buffer of its own. Its `tailCanonical` must be true. */
-export function copyOfMessage({ buf, lineFrom, end, headerBytes }: Frame): Uint8Array {
-  return Buffer.concat([headerBytes < 0 ? RMSG : HMSG, buf.subarray(lineFrom - 1, end)]);
+/** Returns the message in the frame, in a buffer of its own. */
+export function copyOfMessage(frame: Frame): Uint8Array {
+  const copy = Buffer.allocUnsafe(messageBytesMax(frame));
+  return copy.subarray(0, writeMessage(frame, copy, 0));
+}
+
+/** @hot */
+function messageBytesMax({ lineFrom, end }: Frame): number {
+  return RMSG.length + SEPARATOR_BYTES + end - lineFrom;
+}
+
+/** @hot Writes the message in the frame at `from` of `target`, and returns its end. */
+function writeMessage(frame: Frame, target: Uint8Array, from: number): number {
+  const { buf, lineFrom, end, tokens, tokenCount } = frame;
+  const verb = frame.headerBytes < 0 ? RMSG : HMSG;
+  let at = copyBytes(verb, 0, verb.length, target, from);
+  if (frame.tailCanonical) return copyBytes(buf, lineFrom - 1, end, target, at);
+  for (let i = 0; i < tokenCount; i++) {
+    target[at++] = SP;
+    at = copyBytes(buf, tokens[2 * i]!, tokens[2 * i + 1]!, target, at);
+  }
+  return copyBytes(buf, frame.payloadFrom, end, target, endLine(target, at));
 }
 
 /** Removes the output that is not in the queue, and returns its messages of which no byte was sent. */
