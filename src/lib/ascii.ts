@@ -14,3 +14,8 @@ export const UNDERSCORE = 0x5f;
 export const PIPE = 0x7c;
 /** Set in a lower-case letter, and clear in an upper-case one. */
 export const CASE_BIT = 0x20;
+
+/** @hot Reports whether the byte separates the words of a line. Other control characters do not. */
+export function isBlank(byte: number | undefined): boolean {
+  return byte === SP || byte === TAB;
+}

@@ -4,7 +4,7 @@
 // start.
 
 import type { Arena } from "../lib/arena.ts";
-import { CR, LF, SP, TAB } from "../lib/ascii.ts";
+import { CR, isBlank, LF, SP } from "../lib/ascii.ts";
 import { freeBytes } from "../lib/bytes.ts";
 import { SERVER_LINE_BYTES } from "../lib/limits.ts";
 import type { FaultName } from "./fault.ts";
@@ -371,8 +371,4 @@ export abstract class Scanner {
     freeBytes(this.#rest);
     this.#rest = EMPTY;
   }
-}
-
-function isBlank(byte: number | undefined): boolean {
-  return byte === SP || byte === TAB;
 }

@@ -52,6 +52,14 @@ describe.each([...BOTH])("with tunnels: %s", (tunnels) => {
     expect(dialer.interest).toEqual(all);
   });
 
+  test.each(["a\fb", "a \f", "a..b"])("interest in %j does not prevent a failover", (names) => {
+    const world = new Failing({ tunnels });
+    world.west.toggle(`APP ${names}`);
+    world.connect().cause("kill", 60_000);
+    world.pass(2_000);
+    expect([world.dialer.isClosed, world.history("moved").length]).toEqual([false, 1]);
+  });
+
   test("after a move only the difference passes, also of an account that the new server has not loaded", () => {
     const world = new Failing({ tunnels, servers: 2 });
     world.west.toggle("APP stays", "APP stays q", "APP goes", "APP goes q", "IDLE a");
@@ -289,6 +297,14 @@ test("a pause of the remote tunnel does not close a link that cannot be resumed"
   world.publish(22_000, 1);
   world.pass(1_000);
   expectAllArrived(world);
+});
+
+test("a stopping tunnel returns messages with control characters in their names", () => {
+  const world = new Failing().connect();
+  world.dialer.send(message("APP 0 a\fb"));
+  world.cause("stop tunnel", 60_000);
+  world.pass(3_000);
+  expect([world.arrived, world.dialer.isClosed]).toEqual([[0], false]);
 });
 
 describe("the connection is closed, and its history says why", () => {

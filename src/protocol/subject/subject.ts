@@ -8,11 +8,11 @@ const FORM_FEED = 0x0c;
 const NON_ASCII = 0x80;
 
 /**
- * Reports whether buf[from, to) is a valid subject for a subscription: not too long, no empty token, no white
- * space, and `>` only as the last token. Literal subjects are a special case. Source: client-and-auth.md
- * §1.1.
+ * Reports whether a nats-server stores a subscription to buf[from, to), which is one word of a SUB, RS+ or
+ * LS+ line: it has no empty token, and `>` only as the last token. Any byte may occur, even a form feed. The
+ * limit on the length is ours. Source: Sublist.Insert of nats-server.
  */
-export function isValidSubject(buf: Uint8Array, from: number, to: number): boolean {
+export function isSubscribable(buf: Uint8Array, from: number, to: number): boolean {
   if (to - from > PATTERN_BYTES_MAX) return false;
   let start = from;
   for (let i = from; i <= to; i++) {
@@ -21,9 +21,16 @@ export function isValidSubject(buf: Uint8Array, from: number, to: number): boole
       if (i === start) return false;
       if (i < to && i - start === 1 && buf[start] === GREATER) return false;
       start = i + 1;
-    } else if (byte <= SP && isSpace(byte)) return false;
+    }
   }
   return true;
+}
+
+/** Reports whether buf[from, to) is a valid subject or pattern in a configuration, a request or a header,
+ *  where white space is refused too. Source: IsValidSubject of nats-server. */
+export function isValidSubject(buf: Uint8Array, from: number, to: number): boolean {
+  for (let i = from; i < to; i++) if (buf[i]! <= SP && isSpace(buf[i]!)) return false;
+  return isSubscribable(buf, from, to);
 }
 
 function isSpace(byte: number): boolean {

@@ -240,7 +240,7 @@ export class Deliverer {
     let to = 0;
     for (let from = 0; from < names.length; ) {
       let end = from;
-      while (end < names.length && names[end]! > SP) end++;
+      while (end < names.length && names[end] !== SP) end++;
       if (isListed(frame, names, from, end, long) || isSwitchoverGroup(names, from, end)) {
         if (to > 0) listed[to++] = SP;
         to = copyBytes(names, from, end, listed, to);

@@ -1,6 +1,6 @@
 // The queue groups that a message line names: servers decide which groups a message is for, and list them.
 
-import { SP } from "../../lib/ascii.ts";
+import { isBlank } from "../../lib/ascii.ts";
 import { latin1TextOf } from "../../lib/bytes.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import type { QueueTarget } from "./targets.ts";
@@ -16,7 +16,7 @@ export type QueueList = Pick<Frame, "buf" | "queuesFrom" | "queuesTo">;
 export function longListOf({ buf, queuesFrom, queuesTo }: QueueList): ReadonlySet<string> | null {
   if (queuesTo - queuesFrom <= SHORT_LIST_BYTES) return null;
   // Allocates only for a long list, which would take longer to search for each name.
-  return new Set(latin1TextOf(buf, queuesFrom, queuesTo).split(/[\x00-\x20]+/));
+  return new Set(latin1TextOf(buf, queuesFrom, queuesTo).split(/[ \t]+/));
 }
 
 /** @hot Reports whether names[nameFrom, nameTo) is in the frame's queue list. */
@@ -35,8 +35,8 @@ export function isListed(
       at++;
       i++;
     }
-    if (at === nameTo && (i === queuesTo || buf[i]! <= SP)) return true;
-    while (i < queuesTo && buf[i]! > SP) i++;
+    if (at === nameTo && (i === queuesTo || isBlank(buf[i]))) return true;
+    while (i < queuesTo && !isBlank(buf[i])) i++;
   }
   return false;
 }

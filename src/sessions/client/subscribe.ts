@@ -3,7 +3,7 @@
 import { textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { parseDecimal } from "../../lib/decimal.ts";
-import { isValidSubject, tokenCount } from "../../protocol/subject/subject.ts";
+import { isSubscribable, tokenCount } from "../../protocol/subject/subject.ts";
 import type { ClientSession } from "./session.ts";
 import { inQueue } from "./subscriptions.ts";
 
@@ -17,8 +17,8 @@ export function subscribe(session: ClientSession, now: Millis): void {
   const hasQueue = count === 3;
   const sidAt = hasQueue ? 4 : 2;
   const group = hasQueue ? buf.slice(tokens[2]!, tokens[3]!) : null;
-  const queueValid = group === null || isValidSubject(group, 0, group.length);
-  if (!isValidSubject(buf, from, to) || !queueValid) return session.egress.text("-ERR 'Invalid Subject'\r\n");
+  const queueValid = group === null || isSubscribable(group, 0, group.length);
+  if (!isSubscribable(buf, from, to) || !queueValid) return session.egress.text("-ERR 'Invalid Subject'\r\n");
   const { maxSubjectTokens } = session.options;
   const { subscriptions } = session;
   const sidFrom = tokens[sidAt]!;

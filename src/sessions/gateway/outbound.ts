@@ -9,7 +9,7 @@ import { commandAccount, type GatewayInfo } from "../../protocol/documents.ts";
 import { PONG_LINE } from "../../protocol/gateway-writer.ts";
 import { Op } from "../../protocol/op.ts";
 import type { Report } from "../../protocol/report.ts";
-import { isValidSubject } from "../../protocol/subject/subject.ts";
+import { isSubscribable } from "../../protocol/subject/subject.ts";
 import { GATEWAY } from "../../protocol/verbs.ts";
 import { UNREACHABLE_MILLIS } from "../../wan/resumable/options.ts";
 import { type CloseReason, reasonOfError } from "../common/close.ts";
@@ -275,7 +275,7 @@ export class GatewayOutbound extends ProtocolSession {
 
   #line(added: boolean): void {
     const { frame } = this.core;
-    const isValid = isValidSubject(frame.buf, frame.subjectFrom, frame.subjectTo);
+    const isValid = isSubscribable(frame.buf, frame.subjectFrom, frame.subjectTo);
     if (isValid) this.#interest.line(added);
     else this.dropInvalid(false);
   }

@@ -8,7 +8,7 @@ import {
   isPrefixedSpace,
   isSystemSubject,
 } from "../../protocol/subject/reserved.ts";
-import { isLiteral, isValidSubject } from "../../protocol/subject/subject.ts";
+import { isLiteral, isSubscribable } from "../../protocol/subject/subject.ts";
 import type { LeafSession } from "./session.ts";
 
 const NOTHING = new Uint8Array(0);
@@ -23,7 +23,7 @@ export type LeafInterestLine = Pick<
 export function addInterest(session: LeafSession): void {
   const { frame } = session.core;
   const { buf, subjectFrom: from, subjectTo: to } = frame;
-  if (!isValidSubject(buf, from, to)) return session.egress.text("-ERR 'Invalid Subscription'\r\n");
+  if (!isSubscribable(buf, from, to)) return session.egress.text("-ERR 'Invalid Subscription'\r\n");
   if (isLoopSubject(buf, from, to) && rangeEquals(buf, from, to, session.host.loopSubject(session.account)))
     return session.closeForLoop();
   if (!session.takesInterest(frame, true)) storeInterest(session, frame);

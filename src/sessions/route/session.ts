@@ -20,7 +20,7 @@ import {
 } from "../../protocol/route-documents.ts";
 import { routeRegionsLine } from "../../protocol/route-writer.ts";
 import { behindPrefixes } from "../../protocol/subject/reserved.ts";
-import { isValidSubject } from "../../protocol/subject/subject.ts";
+import { isSubscribable } from "../../protocol/subject/subject.ts";
 import { ROUTE } from "../../protocol/verbs.ts";
 import { type CloseReason, reasonOfError } from "../common/close.ts";
 import type { SessionCore } from "../common/core.ts";
@@ -253,7 +253,7 @@ export class RouteSession extends CompressibleSession {
     }
     const { buf, subjectFrom, subjectTo } = this.core.frame;
     if (op === Op.Unsubscribe) return this.interest.remove();
-    if (!isValidSubject(buf, subjectFrom, subjectTo)) return this.dropInvalid(false);
+    if (!isSubscribable(buf, subjectFrom, subjectTo)) return this.dropInvalid(false);
     if (!this.out.allowsInterest(buf, subjectFrom, subjectTo)) return;
     const tooMany = this.interest.add();
     if (tooMany !== null) this.#warnOfLimit(tooMany);

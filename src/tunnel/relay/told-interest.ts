@@ -14,11 +14,10 @@
 import { Charge } from "../../border/budgets/allowance.ts";
 import { MEMORY_KEY, type RegionBudget } from "../../border/budgets/region-budget.ts";
 import { type InterestRow, MatchList } from "../../interest/store.ts";
-import { TEXT_BYTES } from "../../interest/wasm/interest-layout.ts";
 import { latin1TextOf } from "../../lib/bytes.ts";
 import type { NameTable } from "../../lib/intern.ts";
 import type { Frame } from "../../protocol/frame.ts";
-import { isValidSubject } from "../../protocol/subject/subject.ts";
+import { isSubscribable } from "../../protocol/subject/subject.ts";
 import type { TunnelSession } from "../sockets/session.ts";
 import type { TunnelAccount } from "./accounts.ts";
 import { DeliverySubjects } from "./delivery-subjects.ts";
@@ -91,6 +90,8 @@ export class ToldInterest implements InterestOwner {
   added(account: TunnelAccount, frame: Frame): boolean {
     const isGroup = frame.queuesTo > frame.queuesFrom;
     const isAllowed = account.rules.allowsInterest(frame.buf, frame.subjectFrom, frame.subjectTo);
+    // The dialer ignores such a line, so there is nothing to correct later.
+    if (!isSubscribable(frame.buf, frame.subjectFrom, frame.subjectTo)) return isAllowed;
     const known = this.#find(account, frame);
     if (known !== 0) return this.#announcedAgain(account, known);
     const isCorrectable = isGroup || !isAllowed;
@@ -263,13 +264,12 @@ export class ToldInterest implements InterestOwner {
     return this.cache.store.find(this.#lineOf(account, frame, queue));
   }
 
-  /** Returns 0 if there is no room for the line in the frame, or the store cannot hold it. */
+  /** Returns 0 if there is no room for the line in the frame. */
   #add(account: TunnelAccount, frame: Frame, flags: number): number {
     const { store, queues } = this.cache;
     const { buf, subjectFrom, subjectTo, queuesFrom, queuesTo } = frame;
     const [subjectBytes, queueBytes] = [subjectTo - subjectFrom, queuesTo - queuesFrom];
-    const isValid = subjectBytes <= TEXT_BYTES && isValidSubject(buf, subjectFrom, subjectTo);
-    if (account.account === 0 || !isValid || !store.hasRoom(account.account)) return 0;
+    if (account.account === 0 || !store.hasRoom(account.account)) return 0;
     const queue = queueBytes === 0 ? 0 : queues.internBytes(buf, queuesFrom, queuesTo, this.place.budget.id);
     if (queue === 0 && queueBytes > 0) return 0;
     if (!this.#chargeOf(flags).take(ROW_BYTES + subjectBytes + queueBytes)) return 0;

@@ -85,7 +85,7 @@ describe("SUB and UNSUB", () => {
     expect([server.core.store.rows(), server.core.store.nodes]).toEqual([0, 0]);
   });
 
-  test.each(["foo..bar", ".foo", "foo.", ".", ">.foo", "foo.>.bar", "a..", "foo\fbar"])(
+  test.each(["foo..bar", ".foo", "foo.", ".", ">.foo", "foo.>.bar", "a.."])(
     "%p is an invalid subject: -ERR, and the client stays connected",
     (subject) => {
       const client = new TestServer().client();

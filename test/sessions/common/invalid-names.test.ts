@@ -38,7 +38,7 @@ for (const kind of ["hub", "spoke", "inbound", "route"] as const) {
   });
 }
 
-test.each(["a\rb", "a q\rr 1", "a\fb", "a..b", ".a", "a.>.b q 1"])(
+test.each(["a\rb", "a q\rr 1", "a..b", ".a", "a.>.b q 1"])(
   "interest in %j is dropped, and the connection stays",
   (names) => {
     const server = new TestServer({ route: {} });
@@ -51,6 +51,21 @@ test.each(["a\rb", "a q\rr 1", "a\fb", "a..b", ".a", "a.>.b q 1"])(
       expect([peer.received(), peer.ended]).toEqual([["PONG"], null]);
     }
     expect(server.core.store.rows()).toBe(rows);
+  },
+);
+
+test.each(["\f", "\v", "\0", "\x01"])(
+  "%j is a part of a subject or queue group, as in nats-server",
+  (byte) => {
+    const server = new TestServer();
+    const [subject, group] = [`a${byte}b`, `q${byte}r`];
+    const [client, region] = [server.client(), server.outbound("B")];
+    region.send(start("B", "$G"), complete("B", "$G"), `RS+ $G ${subject}`);
+    region.received();
+    client.send(`PUB ${subject} 2\r\nhi`, `SUB ${subject} ${group} 1`, `SUB ${subject} q 2`);
+    expect(region.receivedRaw()).toBe(`RMSG $G ${subject} 2\r\nhi\r\n`);
+    server.inbound("B").send(`RMSG $G ${subject} | ${group} 2\r\nhi`);
+    expect(client.receivedRaw()).toBe(`MSG ${subject} 1 2\r\nhi\r\n`);
   },
 );
 

@@ -5,7 +5,7 @@ import { seededBytes, seededInteger } from "../../../lab/seed.ts";
 
 /** Words that mean something in a line or a subject, UTF-8, bytes that are not, and other blanks. A carriage
  *  return is missing: a tunnel leaves such a line out, because nats-servers read it in two ways. */
-const WORDS = [
+export const WORDS = [
   ...[
     "a",
     "orders",
@@ -31,6 +31,7 @@ const WORDS = [
     "\x00",
     "\x01",
     "\x0b",
+    "\x0c",
     "\x7f",
     "\x85",
     "\xa0",
@@ -40,7 +41,7 @@ const WORDS = [
 ];
 
 /** Nothing checks these in a publication. */
-const INVALID_SUBJECTS = ["a..b", ".a", "a.", "*", ">", "a.*.b", "a.>.b"];
+export const INVALID_SUBJECTS = ["a..b", ".a", "a.", "*", ">", "a.*.b", "a.>.b"];
 
 const HEADERS = [
   "NATS/1.0\r\n\r\n",
