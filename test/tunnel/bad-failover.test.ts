@@ -2,6 +2,7 @@
 
 import { describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import fc from "fast-check";
+import { problemsOf } from "../../src/status/problems/problems.ts";
 import { type Notice, noticeLine } from "../../src/tunnel/lines/greeting.ts";
 import { Failing } from "./failing.ts";
 import { message } from "./tunneled.ts";
@@ -43,6 +44,30 @@ test.each(["", " workers"])(
     expect(reasonOf(world)).toContain("its interest does not fit into gateway.budget.memory");
   },
 );
+
+test("a connection is reported as unable to fail over until the interest that did not fit is gone", () => {
+  const world = new Failing({
+    tunnels: "none",
+    rate: 100_000,
+    delayMillis: 1,
+    gateway: SMALL_BUDGET,
+  }).connect();
+  const { peer } = [...world.peer.inbound][0]!;
+  const names = Array.from({ length: 1_000 }, (_, i) => `APP ${"x".repeat(12_000)}${i}${i % 2 ? " q" : ""}`);
+  const reasonsAfter = (lines: readonly string[]): string[] => {
+    for (const line of lines) peer.send(`${line}\r\n`);
+    world.pass(1_000);
+    return problemsOf(world.near.core).flatMap(({ kind, reason }) => (kind === "no failover" ? reason : []));
+  };
+  const reported = [expect.stringContaining("its interest does not fit into gateway.budget.memory")];
+  expect(reasonsAfter(names.map((name, i) => `RS+ ${name}${i % 2 ? " 1" : ""}`))).toEqual(reported);
+  const [last, ...others] = names.map((name) => `RS- ${name}`).reverse();
+  expect(reasonsAfter([...others, "RS+ APP meanwhile"])).toEqual(reported);
+  expect(reasonsAfter([last!])).toEqual([]);
+  world.cause("kill", 60_000);
+  world.pass(2_000);
+  expect([world.dialer.isClosed, world.dialer.interest]).toEqual([false, [...world.west.interest].sort()]);
+});
 
 describe.each(["paired", "none"] as const)("with tunnels: %s", (tunnels) => {
   test("a server that flaps is left after ten moves", () => {

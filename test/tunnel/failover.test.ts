@@ -1,6 +1,7 @@
 // What a connection does when its far server or the way there fails.
 
 import { describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { problemsOf } from "../../src/status/problems/problems.ts";
 import { PlayedGateway, urlOf } from "../simulation/tunnel/played-gateway.ts";
 import { Failing } from "./failing.ts";
 import { message } from "./tunneled.ts";
@@ -317,7 +318,10 @@ describe("the connection is closed, and its history says why", () => {
   test.each([...BOTH])("if its server is older than 2.9, with tunnels: %s", (tunnels) => {
     const world = new Failing({ tunnels });
     for (const server of world.west.servers) server.quirks = { iom: false };
-    world.connect().cause("kill", 60_000);
+    expect(problemsOf(world.connect().near.core)).toMatchObject([
+      { kind: "old remote server", notice: true },
+    ]);
+    world.cause("kill", 60_000);
     expect(reasonOf(world)).toContain("its server is older than 2.9");
   });
 

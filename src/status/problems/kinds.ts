@@ -29,6 +29,9 @@ export const REMEDIES = {
   "tunnel was frozen":
     "check if its host was paused, swapped or out of processor time; this entry ends after a minute",
   "recent failover": "check that server, its tunnel and their host; this entry ends after a minute",
+  "no failover":
+    "raise gateway.budget.memory if the reason names it, and restart this tunnel; fewer remote subscriptions may end it too",
+  "old remote server": "upgrade the nats-servers of that region to 2.9 or later",
   "route stalled":
     "check that the nats-server there responds, and the network and firewalls inside the cluster",
   "route too slow":

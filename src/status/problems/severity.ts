@@ -29,6 +29,7 @@ const NOTICE_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
   "account unmatched",
   "service not shared",
   "account fills link",
+  "old remote server",
   "system import local",
   "equal JetStream names",
   "latency not tracked",

@@ -3,6 +3,7 @@
 import type { Millis } from "../../lib/clock.ts";
 import { timeText } from "../../lib/go-time.ts";
 import { namesText } from "../../monitoring-api/format.ts";
+import { flag } from "../../protocol/documents.ts";
 import type { TunnelCore } from "../../server/tunnel-core.ts";
 import { outageAt, recentRefusal, socketsTo } from "../../tunnel/dialing/outages.ts";
 import { judgementsOf } from "../delivery/delivery.ts";
@@ -21,6 +22,7 @@ export const TUNNEL_CHECKS = [
   deniedJobs,
   otherRules,
   otherAccounts,
+  withoutFailover,
 ];
 
 /** A connection of this age must have seen the name of the system account, either in an interest line or in
@@ -102,6 +104,22 @@ function* otherAccounts({ tunnel: { home } }: TunnelCore): Iterable<Found> {
   const others = namesText(home.withOtherAccounts);
   const reason = `nats.conf lists other accounts than at ${others}, so some messages from other regions are dropped`;
   yield { kind: "accounts differ", hop: "local server", about: home.name, reason };
+}
+
+/** Finds outbound connections that would be closed if their remote server failed, unless the configuration
+ *  asks for that. */
+function withoutFailover({ tunnel }: TunnelCore): Iterable<Found> {
+  const found = new Map<string, Found>();
+  for (const about of tunnel.regions.keys()) {
+    for (const { relay, dialed } of tunnel.connectionsOf(about, "outbound")) {
+      const { gap } = relay!.interest;
+      if (gap === null || dialed!.resumableOptions.resumeMillisMax === 0) continue;
+      const kind = flag(dialed!.greeting!, "gateway_iom") ? "no failover" : "old remote server";
+      const reason = `a connection to ${about} cannot fail over to another server, because ${gap}`;
+      found.set(`${kind} ${about}`, { kind, about, reason });
+    }
+  }
+  return found.values();
 }
 
 /**

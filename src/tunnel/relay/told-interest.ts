@@ -22,6 +22,7 @@ import type { TunnelSession } from "../sockets/session.ts";
 import type { TunnelAccount } from "./accounts.ts";
 import { DeliverySubjects } from "./delivery-subjects.ts";
 import { ConnectionHealth, type InterestOwner, type TunnelInterestCache } from "./interest-cache.ts";
+import { UntrackedInterest } from "./untracked-interest.ts";
 
 /** An upper bound of the memory for one row, without its subject and queue group. */
 const ROW_BYTES = 100;
@@ -68,12 +69,13 @@ export class ToldInterest implements InterestOwner {
   #isClosed = false;
   /** The line in the frame. Reused, because a snapshot may have a million lines. */
   readonly #line: InterestRow;
+  readonly #untracked: UntrackedInterest;
 
-  /** `gap`: why the rows are not all that the dialer was told, so that it cannot move; null if they are. */
+  /** `lastingGap`: a `gap` that ends only with the connection, or null. */
   constructor(
     private readonly cache: TunnelInterestCache,
     private readonly place: InterestPlace,
-    public gap: string | null,
+    private lastingGap: string | null,
   ) {
     const { region, budget, dialer } = place;
     this.region = region;
@@ -81,7 +83,14 @@ export class ToldInterest implements InterestOwner {
     const owner = dialer.id;
     this.#line = { account: 0, buf: NOTHING, from: 0, to: 0, queue: 0, holder: 0, owner, tag: 0, weight: 0 };
     this.#deliveries = new DeliverySubjects(place.names.seed);
+    this.#untracked = new UntrackedInterest(place.names.seed);
     cache.owners.set(owner, this);
+  }
+
+  /** Why the rows are not all that the dialer was told, so that it cannot fail over; null if they are. */
+  get gap(): string | null {
+    if (this.lastingGap !== null) return this.lastingGap;
+    return this.#untracked.isEmpty ? null : `its interest does not fit into ${MEMORY_KEY}`;
   }
 
   // ---- lines of the acceptor; each method returns whether its line passes ----
@@ -96,11 +105,11 @@ export class ToldInterest implements InterestOwner {
     if (known !== 0) return this.#announcedAgain(account, known);
     const isCorrectable = isGroup || !isAllowed;
     // Outside a snapshot's modes, a nats-server does not store plain interest.
-    if (!isCorrectable && (this.gap !== null || !account.hasSnapshot)) return true;
+    if (!isCorrectable && (this.lastingGap !== null || !account.hasSnapshot)) return true;
     const row = this.#add(account, frame, isCorrectable ? 0 : PASSED | TOLD);
     if (row === 0) {
       if (isCorrectable) this.forgotten.add(account);
-      this.gap ??= `its interest does not fit into ${MEMORY_KEY}`;
+      this.#untracked.add(frame);
       return isAllowed;
     }
     if (!isAllowed) account.deniedInterest++;
@@ -116,7 +125,10 @@ export class ToldInterest implements InterestOwner {
   /** An RS- is in the frame. */
   removed(account: TunnelAccount, frame: Frame): boolean {
     const row = this.#find(account, frame);
-    if (row === 0) return true;
+    if (row === 0) {
+      this.#untracked.remove(frame);
+      return true;
+    }
     const isTold = this.isTold(row);
     this.#remove(row);
     return isTold;
@@ -124,7 +136,7 @@ export class ToldInterest implements InterestOwner {
 
   /** The start or the end of a snapshot. A second start would stop the account's messages until its end. */
   snapshot(account: TunnelAccount, event: "Start" | "Complete"): boolean {
-    if (account.account === 0) this.gap ??= `its accounts do not fit into ${MEMORY_KEY}`;
+    if (account.account === 0) this.lastingGap ??= `its accounts do not fit into ${MEMORY_KEY}`;
     if (this.#moves === 0 || account.account === 0) return true;
     if (event === "Start") {
       if (!this.#isCurrent) this.#incomplete.add(account);
@@ -137,7 +149,7 @@ export class ToldInterest implements InterestOwner {
   /** An A+ or A-. After a move it says only that the new server has not loaded the account. */
   accountChanged(account: TunnelAccount): boolean {
     if (account.hasSnapshot && this.#moves > 0) return false;
-    if (account.hasSnapshot) this.gap ??= "an account has left the interest-only mode";
+    if (account.hasSnapshot) this.lastingGap ??= "an account has left the interest-only mode";
     return true;
   }
 
