@@ -6,7 +6,7 @@ import { Flow } from "./flow.ts";
 import type { Lane } from "./lane.ts";
 import type { Loss } from "./losses.ts";
 import { FlowKind, type Publisher } from "./publisher.ts";
-import type { Share, WaitingAccount } from "./scheduler.ts";
+import type { Shares, WaitingAccount } from "./scheduler.ts";
 
 export class Backlog {
   bytes = 0;
@@ -33,8 +33,12 @@ export class Backlog {
   constructor(
     readonly account: WaitingAccount,
     readonly lane: Lane,
-    readonly share: Share,
+    readonly shares: Shares,
   ) {}
+
+  get weightedBytes(): number {
+    return this.bytes / this.shares.live.weight;
+  }
 
   /** The flows in which messages wait. */
   get flows(): Flow[] {
@@ -87,8 +91,9 @@ export class Backlog {
     return this.#subjects.size < SUBJECTS_MAX;
   }
 
-  /** Forgets an empty flow that has left the round robin. */
+  /** Forgets an empty flow once it has left the round robins of both classes. */
   forget(flow: Flow): void {
+    if (this.shares.live.flows.has(flow) || this.shares.catchUp.flows.has(flow)) return;
     if (this.#flows.get(flow.key) === flow) this.#flows.delete(flow.key);
     if (this.bytes === 0 && this.account.begunBytes === 0) this.#subjects.clear();
   }
@@ -101,7 +106,7 @@ export class Backlog {
     const { clients } = this;
     clients.followNextOf(caller.clients, number);
     this.#claims.set(caller, number);
-    const bytesMax = CLAIMED_BYTES_MAX + caller.clients.bytes - this.share.debtBytes;
+    const bytesMax = CLAIMED_BYTES_MAX + caller.clients.bytes - this.shares.live.debtBytes;
     if (!clients.exceeds(bytesMax, caller.clients)) caller.clients.follow(clients, number);
   }
 

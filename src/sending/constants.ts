@@ -64,6 +64,12 @@ export const UNSORTED_MILLIS = 20;
 export const UNSORTED_MESSAGE_BYTES = 64 * 1024;
 /** Bytes that a flow, or an account of weight 1, may send in one round. */
 export const QUANTUM_BYTES = 4 * 1024;
+/** While both wait, live traffic sends this many bytes for each byte of catch-up traffic. So live traffic can
+ *  use seven eighths of the link, and catch-up traffic is guaranteed one eighth. */
+export const LIVE_WEIGHT = 7;
+/** A consumer is catching up if its stream has more messages for it, and it delivers one that was stored
+ *  longer ago than this. */
+export const CATCH_UP_MILLIS: Millis = 1_000;
 /** The queue gives out as many bytes at once as the link sends in this time, within these bounds. An urgent
  *  message waits behind them. With less, a fast link would make a system call for every few messages. */
 export const DEQUEUE_MILLIS: Millis = 5;

@@ -306,7 +306,7 @@ export class FlowQueue {
     if (to < message.length) return to - from;
     this.begun.end(begun);
     if (isLeftOver) this.#leftOver.shift();
-    else this.#sorted.scheduler.removed(flow);
+    else this.#sorted.scheduler.update(flow);
     // Its memory was held until now.
     this.bytes += to;
     this.#finished(to);
@@ -324,7 +324,7 @@ export class FlowQueue {
   /** Updates the counts after a whole message was sent or dropped from the flow. */
   #removed(flow: Flow, bytes: number): void {
     this.#sorted.count(flow.backlog, -bytes);
-    this.#sorted.scheduler.removed(flow);
+    this.#sorted.scheduler.update(flow);
     this.#finished(bytes);
     const { account } = flow.backlog;
     if (this.heldBytes <= account.refusesAbove) account.refusesAbove = Number.POSITIVE_INFINITY;
@@ -360,10 +360,10 @@ export class FlowQueue {
     for (const lane of this.#lanes) {
       const { pendingMax, drops } = lane.options;
       while (pendingMax > 0 && lane.bytes > pendingMax) {
-        const [backlog, second] = largestOf(lane.backlogs, ({ bytes, share }) => bytes / share.weight);
+        const [backlog, second] = largestOf(lane.backlogs, (each) => each.weightedBytes);
         const [flow] = largestOf(backlog.flows, ({ bytes }) => bytes);
         do this.drop(flow, drops, "max_pending");
-        while (lane.bytes > pendingMax && flow.count > 0 && backlog.bytes / backlog.share.weight >= second);
+        while (lane.bytes > pendingMax && flow.count > 0 && backlog.weightedBytes >= second);
       }
     }
   }

@@ -2,6 +2,7 @@
 
 import type { Millis } from "../lib/clock.ts";
 import type { Backlog } from "./backlog.ts";
+import type { Share } from "./scheduler.ts";
 import { WaitingMessages } from "./waiting-messages.ts";
 
 /** A large message that crosses in parts. It has left its flow's messages, so nothing can drop it. */
@@ -17,6 +18,10 @@ export interface BegunMessage {
 export class Flow extends WaitingMessages {
   /** The flow's oldest message, if a part of it was sent. */
   begun: BegunMessage | null = null;
+  /** The share in which the flow waits; null while it is empty. Only the scheduler sets it. */
+  share: Share | null = null;
+  /** The number of the last message that is catch-up traffic. */
+  lastCatchUp = 0;
   /** The flows that this flow follows. Its messages from the number `first` on must not pass those of the
    *  leader up to the number `last`. */
   #leaders: Map<Flow, { readonly first: number; readonly last: number }> | null = null;
@@ -30,6 +35,11 @@ export class Flow extends WaitingMessages {
 
   get isEmpty(): boolean {
     return this.count === 0 && this.begun === null;
+  }
+
+  /** The flow is live again as soon as its last catch-up message has left. */
+  get isCatchingUp(): boolean {
+    return this.oldestNumber <= this.lastCatchUp;
   }
 
   /** The sequence number of the oldest message; Infinity without one. */

@@ -11,4 +11,6 @@ export interface FlowHost {
   readonly meter: TrafficMeter | null;
   isSystem(account: number): boolean;
   now(): Millis;
+  /** Converts a time of now() to milliseconds since 1970. */
+  dateOf(at: Millis): Millis;
 }

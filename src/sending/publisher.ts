@@ -14,9 +14,11 @@
 
 import { SP } from "../lib/ascii.ts";
 import { bytesOf, rangeEquals, startsWith, textOf } from "../lib/bytes.ts";
+import type { Millis } from "../lib/clock.ts";
 import { hashBytes } from "../lib/hash.ts";
 import { callerOf } from "../protocol/caller.ts";
 import {
+  backlogStoredAt,
   behindPrefixes,
   consumerEnd,
   isRaftSubject,
@@ -24,6 +26,7 @@ import {
   isStreamReply,
   serverReplyAt,
 } from "../protocol/subject/reserved.ts";
+import { CATCH_UP_MILLIS } from "./constants.ts";
 import type { FlowHost } from "./host.ts";
 import type { WrittenLine } from "./written-line.ts";
 
@@ -52,6 +55,8 @@ const IDLE_STATUSES = [
 ].map(bytesOf);
 
 const META_LOG = bytesOf("$NRG.AE._meta_");
+/** A Raft follower gets older entries of the log at this inbox. Source: raft.go of nats-server. */
+const RAFT_CATCH_UP = bytesOf("$NRG.CR.");
 
 /** Responses of up to 2^this bytes share a flow. Each doubling of the size has another one. */
 const SMALL_RESPONSE_BITS = 11;
@@ -82,6 +87,9 @@ export class Publisher {
   /** The subject, without its routing prefixes. */
   subjectFrom = 0;
   subjectTo = 0;
+  /** The rest of a delivery's reply, after the name of its consumer. */
+  #numbersFrom = 0;
+  #numbersTo = 0;
 
   constructor(private readonly host: FlowHost) {}
 
@@ -100,6 +108,8 @@ export class Publisher {
     if (namesAccount && line.headersTo > line.headersFrom)
       this.#readCaller(buf, line, isServiceReply(buf, replyFrom, replyTo));
     const consumerTo = consumerEnd(buf, replyFrom, replyTo);
+    this.#numbersFrom = consumerTo;
+    this.#numbersTo = replyTo;
     // The lines of a route have other forms, which WrittenLine does not read. They stay in one order.
     if (!namesAccount && id === 0) this.kind = FlowKind.Clients;
     else this.kind = consumerTo > replyFrom ? FlowKind.Consumer : this.#kindOf(buf, line);
@@ -107,6 +117,16 @@ export class Publisher {
     this.flowKey = this.subjectKey = hashBytes(0, buf, this.subjectFrom, this.subjectTo);
     if (this.kind === FlowKind.Consumer) this.flowKey = hashBytes(0, buf, replyFrom, consumerTo);
     else if (this.kind === FlowKind.Responses) this.flowKey = responseKeyOf(buf, line, this.subjectFrom);
+  }
+
+  /** @hot Whether the message, which has entered the queue at `since`, is catch-up traffic. The sender of
+   *  such traffic slows down when it waits, and the rest of its messages stays in a stream. */
+  isCatchUp(buf: Uint8Array, since: Millis): boolean {
+    const { kind } = this;
+    if (kind === FlowKind.Raft) return startsWith(buf, this.subjectFrom, this.subjectTo, RAFT_CATCH_UP);
+    if (kind !== FlowKind.Consumer) return kind === FlowKind.CatchUp;
+    const storedAt = backlogStoredAt(buf, this.#numbersFrom, this.#numbersTo);
+    return this.host.dateOf(since) - storedAt > CATCH_UP_MILLIS;
   }
 
   /** @hot For a message that is no delivery. */

@@ -1,5 +1,5 @@
-// Deficit round robin in which members without a backlog go first. The queue uses it on both of its levels:
-// between accounts, and between the flows of an account. Source: RFC 8290 §4.2.
+// Deficit round robin in which members without a backlog go first. The queue uses it on all of its levels:
+// between classes, between accounts, and between the flows of an account. Source: RFC 8290 §4.2.
 
 import { QUANTUM_BYTES } from "./constants.ts";
 
@@ -21,6 +21,10 @@ export class RoundRobin<T> {
     private readonly isEmpty: (member: T) => boolean,
     private readonly onLeft: (member: T) => void = () => {},
   ) {}
+
+  has(member: T): boolean {
+    return this.#places.has(member);
+  }
 
   /** Call it when an empty member gets a message. A member that has not left yet keeps its place. */
   join(member: T, weight = 1): void {

@@ -1,8 +1,10 @@
-// The fair queue in two levels: accounts share the link by weight, and the flows of an account divide its
-// share equally. Lanes of a higher priority have a round robin of their own, which is served first. The
-// system account takes part in all of them, so no priority can starve it.
+// The fair queue in three levels. Live traffic goes before catch-up traffic, which gets the rest of the link
+// and a guaranteed minimum. Within each of these two classes, accounts share the link by weight, and the
+// flows of an account divide its share equally. Lanes of a higher priority have all three levels of their
+// own, and are served first. The system account takes part in every priority, so none can starve it.
 
 import type { Backlog } from "./backlog.ts";
+import { LIVE_WEIGHT } from "./constants.ts";
 import type { Flow } from "./flow.ts";
 import type { Lane } from "./lane.ts";
 import type { LinkOptions } from "./options.ts";
@@ -24,40 +26,76 @@ export interface WaitingAccount {
   refusesAbove: number;
 }
 
-/** The accounts with messages of one priority. */
-class Priority {
-  readonly accounts = new RoundRobin<Share>(({ messages }) => messages === 0);
-  /** Waiting messages of all accounts but the system account. */
-  messages = 0;
+/** The live traffic or the catch-up traffic of one priority. */
+class TrafficClass {
+  readonly accounts = new RoundRobin<Share>(({ waitingFlows }) => waitingFlows === 0);
+  waitingFlows = 0;
+
+  constructor(
+    readonly priority: Priority,
+    readonly weight: number,
+  ) {}
 }
 
-/** One account's flows of one priority. */
+class Priority {
+  readonly live: TrafficClass = new TrafficClass(this, LIVE_WEIGHT);
+  readonly catchUp: TrafficClass = new TrafficClass(this, 1);
+  readonly classes = new RoundRobin<TrafficClass>(({ waitingFlows }) => waitingFlows === 0);
+  /** The flows in which messages wait, without those of the system account. */
+  tenantFlows = 0;
+}
+
+/** One account's flows in one class of one priority. */
 export class Share {
-  readonly flows = new RoundRobin<Flow>(
-    ({ isEmpty }) => isEmpty,
+  readonly flows: RoundRobin<Flow> = new RoundRobin<Flow>(
+    (flow) => flow.share !== this,
     (flow) => flow.backlog.forget(flow),
   );
-  messages = 0;
+  waitingFlows = 0;
 
-  /** `priority`: null for the system account. */
+  /** `classes` has one entry for a tenant, and one for each priority for the system account. */
   constructor(
     readonly weight: number,
-    readonly priority: Priority | null,
+    private readonly classes: readonly TrafficClass[],
+    private readonly isSystem: boolean,
   ) {}
 
   /** Bytes that the account has sent beyond its share. */
   get debtBytes(): number {
-    return this.priority?.accounts.debtOf(this) ?? 0;
+    return this.classes[0]!.accounts.debtOf(this);
   }
+
+  /** Call it when the flow begins to wait in this share. */
+  add(flow: Flow): void {
+    this.count(1);
+    this.flows.join(flow);
+    for (const each of this.classes) {
+      each.accounts.join(this, this.weight);
+      each.priority.classes.join(each, each.weight);
+    }
+  }
+
+  /** @hot */
+  count(flows: 1 | -1): void {
+    this.waitingFlows += flows;
+    for (let i = 0; i < this.classes.length; i++) this.classes[i]!.waitingFlows += flows;
+    if (!this.isSystem) this.classes[0]!.priority.tenantFlows += flows;
+  }
+}
+
+export interface Shares {
+  readonly live: Share;
+  readonly catchUp: Share;
 }
 
 export class Scheduler {
   /** Highest first. */
   readonly #priorities: readonly Priority[];
   readonly #byNumber: ReadonlyMap<number, Priority>;
-  /** What next() has chosen. */
-  #priority!: Priority;
-  #chosen!: Flow;
+  /** What next() has chosen on each level. */
+  #class!: TrafficClass;
+  #share!: Share;
+  #flow!: Flow;
   /** The account whose unproven call that flow waits for; null if there is none. */
   #claimant: Share | null = null;
 
@@ -67,38 +105,39 @@ export class Scheduler {
     this.#priorities = [...this.#byNumber.values()];
   }
 
-  /** Returns the share in which the account's messages of this lane wait. */
-  of({ name, isSystem, backlogs }: WaitingAccount, { options }: Lane): Share {
-    const priority = isSystem ? null : this.#byNumber.get(options.priority)!;
-    const known = backlogs.values().find(({ share }) => share.priority === priority);
-    return known?.share ?? new Share(this.options.weights.get(name) ?? 1, priority);
+  /** Returns the shares in which the account's messages of this lane wait. */
+  sharesOf({ name, isSystem, backlogs }: WaitingAccount, { options }: Lane): Shares {
+    const known = backlogs.values().find(({ lane }) => lane.options.priority === options.priority);
+    if (known !== undefined) return known.shares;
+    const priorities = isSystem ? this.#priorities : [this.#byNumber.get(options.priority)!];
+    const weight = this.options.weights.get(name) ?? 1;
+    const shareOf = (traffic: keyof Shares): Share => {
+      const classes = priorities.map((priority) => priority[traffic]);
+      return new Share(weight, classes, isSystem);
+    };
+    return { live: shareOf("live"), catchUp: shareOf("catchUp") };
   }
 
-  /** Call it before a message is added to the flow. */
-  added(flow: Flow): void {
-    const { share } = flow.backlog;
-    if (flow.isEmpty) share.flows.join(flow);
-    if (share.priority !== null) share.priority.messages++;
-    if (share.messages++ > 0) return;
-    for (const { accounts } of share.priority === null ? this.#priorities : [share.priority])
-      accounts.join(share, share.weight);
-  }
-
-  /** @hot Call it when a message of the flow was sent completely, or dropped. */
-  removed({ backlog: { share } }: Flow): void {
-    share.messages--;
-    if (share.priority !== null) share.priority.messages--;
+  /** @hot Call it after a message was added to the flow, sent completely, or dropped. */
+  update(flow: Flow): void {
+    const { live, catchUp } = flow.backlog.shares;
+    const share = flow.isEmpty ? null : flow.isCatchingUp ? catchUp : live;
+    if (share === flow.share) return;
+    flow.share?.count(-1);
+    flow.share = share;
+    share?.add(flow);
   }
 
   /** @hot Returns the flow that sends next. A message must wait. */
   next(): Flow {
     let at = 0;
-    while (at < this.#priorities.length - 1 && this.#priorities[at]!.messages === 0) at++;
-    this.#priority = this.#priorities[at]!;
-    this.#chosen = this.#priority.accounts.next().flows.next();
-    const { backlog, leader } = this.#chosen;
-    this.#claimant = leader?.backlog.hasClaimed(backlog) ? leader.backlog.share : null;
-    let sender = this.#chosen;
+    while (at < this.#priorities.length - 1 && this.#priorities[at]!.tenantFlows === 0) at++;
+    this.#class = this.#priorities[at]!.classes.next();
+    this.#share = this.#class.accounts.next();
+    this.#flow = this.#share.flows.next();
+    const { backlog, leader } = this.#flow;
+    this.#claimant = leader?.backlog.hasClaimed(backlog) ? leader.backlog.shares.live : null;
+    let sender = this.#flow;
     for (let next = leader; next !== null; next = next.leader) sender = next;
     return sender;
   }
@@ -107,9 +146,10 @@ export class Scheduler {
    *  share of another one by following it. A claimant pays too, or a forged header would enlarge its
    *  share. */
   sent(bytes: number): void {
-    const { share } = this.#chosen.backlog;
-    share.flows.charge(this.#chosen, bytes);
-    this.#priority.accounts.charge(share, bytes);
-    if (this.#claimant !== null) this.#priority.accounts.charge(this.#claimant, bytes);
+    const { accounts, priority } = this.#class;
+    this.#share.flows.charge(this.#flow, bytes);
+    accounts.charge(this.#share, bytes);
+    priority.classes.charge(this.#class, bytes);
+    if (this.#claimant !== null) priority.live.accounts.charge(this.#claimant, bytes);
   }
 }

@@ -38,8 +38,9 @@ export class SortedMessages {
     const lane = laneOf(account.lanes, publisher, buf);
     const backlog = this.#backlogOf(account, lane);
     const flow = backlog.flowFor(publisher, number);
-    this.scheduler.added(flow);
     flow.note(size, number, since);
+    if (publisher.isCatchUp(buf, since)) flow.lastCatchUp = number;
+    this.scheduler.update(flow);
     this.count(backlog, size);
     if (flow === backlog.overflow) this.warn("flows", () => tooManyFlows(account.name));
     if (flow === backlog.clients) this.#keepOrderOfClients(publisher, buf, backlog, number);
@@ -96,7 +97,7 @@ export class SortedMessages {
   #backlogOf(account: WaitingAccount, lane: Lane): Backlog {
     const known = account.backlogs.get(lane);
     if (known !== undefined) return known;
-    const backlog = new Backlog(account, lane, this.scheduler.of(account, lane));
+    const backlog = new Backlog(account, lane, this.scheduler.sharesOf(account, lane));
     account.backlogs.set(lane, backlog);
     return backlog;
   }

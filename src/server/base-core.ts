@@ -5,7 +5,7 @@ import { SharedFilters } from "../accounts/permissions/permission.ts";
 import { Refusals } from "../border/budgets/refusals.ts";
 import type { TrafficMeter } from "../border/traffic-meter.ts";
 import type { Arena } from "../lib/arena.ts";
-import type { Millis } from "../lib/clock.ts";
+import { dateOf, type Millis } from "../lib/clock.ts";
 import { NameTable } from "../lib/intern.ts";
 import { ACCOUNT_COUNT_MAX } from "../lib/limits.ts";
 import type { Random } from "../lib/random.ts";
@@ -68,6 +68,10 @@ export abstract class BaseCore {
 
   now(): Millis {
     return this.world.clock.now();
+  }
+
+  dateOf(at: Millis): Millis {
+    return dateOf(this.world.clock, at);
   }
 
   hasAccount(account: number): boolean {

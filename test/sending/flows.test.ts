@@ -6,7 +6,7 @@ import fc from "fast-check";
 import { fillerOf } from "../../src/sending/filler.ts";
 import { DEFAULT_LANE, ONE_LANE } from "../../src/sending/options.ts";
 import { latin } from "../support/bytes.ts";
-import { blocked, type Link } from "./slow-link.ts";
+import { blocked, LATE, type Link, START_DATE } from "./slow-link.ts";
 
 const KB = 1_000;
 const MB = 1_000_000;
@@ -16,6 +16,9 @@ const SOON = 40 * KB;
 const range = (count: number, first = 0): number[] => Array.from({ length: count }, (_, at) => first + at);
 const caller = (account: string): string => `\r\nNats-Request-Info: {"acc":"${account}","rtt":1}`;
 const ack = (consumer: string, id = 1): string => `$JS.ACK.ORDERS.${consumer}.1.${id}.${id}.17.0@orders.eu`;
+/** The reply of a message that was stored at this time of the link, while more are pending. */
+const ackBehind = (consumer: string, storedAt = -60_000): string =>
+  `$JS.ACK.ORDERS.${consumer}.1.5.5.${START_DATE + storedAt}000000.900@orders.eu`;
 
 /** Account, words and headers of a message. */
 type Form = readonly [account: string, words: string, headers?: string];
@@ -25,6 +28,7 @@ const SERVICE_CALL: Form = ["TWO", "pay _GR_.abcdef.ghijkl._R_.abcdef.1", caller
 const CALL_WITHOUT_REPLY: Form = ["TWO", "pay", caller("ONE")];
 const EVENT: Form = ["ONE", "orders.eu"];
 const DELIVERY: Form = ["ONE", `inbox.1 ${ack("worker")}`];
+const OLD_DELIVERY: Form = ["ONE", `inbox.1 ${ackBehind("worker")}`];
 
 /** A link with a backlog, whose peer takes messages in parts. */
 function slowLink(options = ONE_LANE): Link {
@@ -58,6 +62,11 @@ describe("one publisher's messages keep their order", () => {
     ["a delivery, then flow control", DELIVERY, ["ONE", "inbox.1 $JS.FC.A.b.c", " 100 FlowControl Request"]],
     ["a delivery, then the end of its batch", DELIVERY, ["ONE", "inbox.1", " 409 Batch Completed"]],
     ["a heartbeat, then a delivery", ["ONE", "inbox.1", " 100 Idle Heartbeat"], DELIVERY],
+    ["an old delivery, then a new one", OLD_DELIVERY, DELIVERY],
+    ["a new delivery, then an old one", DELIVERY, OLD_DELIVERY],
+    ["an old delivery, then a heartbeat", OLD_DELIVERY, ["ONE", "inbox.1", " 100 Idle Heartbeat"]],
+    ["an old delivery, then the end of its batch", OLD_DELIVERY, ["ONE", "inbox.1", " 409 Batch Completed"]],
+    ["an old delivery, then another consumer's to its inbox", OLD_DELIVERY, ["ONE", `inbox.1 ${ack("b")}`]],
     ["responses to a direct get, then their end", ["ONE", "inbox.1"], ["ONE", "inbox.1", " 204 EOB"]],
     [
       "an event, then one with a status and a payload",
@@ -120,6 +129,7 @@ describe("one publisher's messages keep their order", () => {
     range(3).map((at): Form => ["ONE", `inbox.${at} ${ack("worker", at)}`]),
     [
       ["SIX", `push ${ack("worker")}`],
+      ["SIX", `push ${ackBehind("worker")}`],
       ["SIX", "push", " 100 Idle Heartbeat"],
     ],
     [["SYS", "$NRG.AE.S-R3F-a $NRG.R.a"]],
@@ -249,6 +259,60 @@ describe("an account has one share", () => {
     link.now += 100;
     expect(partOfHighIds(link)).toBeWithin(0.45, 0.55);
     expect(link.queue.drops.messages).toBe(0);
+  });
+});
+
+describe("live traffic goes before catch-up traffic", () => {
+  const consumers = (account: string, reply = ackBehind) =>
+    range(16).map((at): Form => [account, `inbox.${at} ${reply(`c${at}`)}`]);
+
+  /** The part of the link that `last` gets, while all forms have a backlog. */
+  function partOf(others: readonly Form[], last: Form, options = ONE_LANE): number {
+    const link = slowLink(options);
+    for (const form of others) send(link, form, range(1_600 / others.length), 2 * KB);
+    send(link, last, range(1_600, 100_000), 2 * KB);
+    return partOfHighIds(link);
+  }
+
+  test.each<[string, readonly Form[], Form]>([
+    ["clients, before consumers of their account", consumers("ONE"), EVENT],
+    ["clients, before consumers of another account", consumers("TWO"), EVENT],
+    ["clients, before a replica", [["SYS", "$JSC.R.a $JSC.ACK.b.1000"]], EVENT],
+    ["clients, before a Raft follower", [["SYS", "$NRG.CR.a $NRG.R.b"]], EVENT],
+    ["a consumer without pending messages", consumers("ONE"), ["ONE", `live ${ack("live")}`]],
+    ["a consumer of recent messages", consumers("ONE"), ["ONE", `live ${ackBehind("live", LATE - 200)}`]],
+    [
+      "clients, before consumers with the long form of reply",
+      consumers("ONE", (name) => ackBehind(name).replace("ACK.", "ACK._.hash.")),
+      EVENT,
+    ],
+  ])("%s: seven eighths, and the rest is guaranteed", (_, catchUp, live) => {
+    expect(partOf(catchUp, live)).toBeWithin(0.85, 0.9);
+  });
+
+  test("a consumer that is up to date keeps its account's share beside a flood", () => {
+    expect(partOf([["TWO", "flood"]], DELIVERY)).toBeWithin(0.45, 0.55);
+  });
+
+  test("weights divide the catch-up traffic between accounts", () => {
+    const options = { ...ONE_LANE, weights: new Map([["ONE", 3]]) };
+    expect(partOf(consumers("TWO"), OLD_DELIVERY, options)).toBeWithin(0.72, 0.78);
+  });
+
+  test("the priority of a lane comes before the class", () => {
+    const lanes = [{ ...DEFAULT_LANE, name: "first", accounts: ["ONE"], priority: 1 }, DEFAULT_LANE];
+    expect(partOf([["TWO", "a"]], OLD_DELIVERY, { ...ONE_LANE, lanes })).toBe(1);
+  });
+
+  test("a consumer is live again when its old messages have left, and not before", () => {
+    const link = slowLink();
+    send(link, OLD_DELIVERY, range(100, 100_000), 2 * KB);
+    send(link, DELIVERY, range(2_000, 100_100), 2 * KB);
+    send(link, EVENT, range(2_000), 2 * KB);
+    link.takeAll();
+    const { ids } = link;
+    expect(ids.indexOf(100_099)).toBeWithin(700, 900);
+    expect(ids.indexOf(100_599) - ids.indexOf(100_099)).toBeWithin(900, 1_100);
   });
 });
 

@@ -16,6 +16,9 @@ export const ACCOUNTS = ["ONE", "TWO", "SIX"] as const;
 /** Longer than messages wait before they are sorted. */
 export const LATE = 1_000;
 
+/** The date at which the time of a link is 0. */
+export const START_DATE = Date.UTC(2026, 0);
+
 /** An output buffer with a queue, and a transport that takes as much as it is told. As TLS requires, the
  *  transport checks that bytes which it was offered and did not take are offered again. */
 export class Link {
@@ -39,6 +42,7 @@ export class Link {
       meter: null,
       isSystem: (id: number) => names.text(id) === "SYS",
       now: () => this.now,
+      dateOf: (at: Millis) => START_DATE + at,
     };
     this.queue = new FlowQueue(host, options, true);
     this.queue.warn = (text) => this.warnings.push(text);

@@ -31,7 +31,7 @@ describe("without configuration", () => {
     const later = acceptor.messages.slice(before);
     // Only what was on its way is ahead of them.
     expect(later.slice(0, 200)).toContainValues(urgent);
-    expect(count(later.slice(200), "APP") / later.slice(200).length).toBeCloseTo(0.5, 1);
+    expect(count(later.slice(200), "APP") / later.slice(200).length).toBeCloseTo(7 / 8, 1);
   });
 
   test("a message of 8 MB holds up no other account, and arrives whole", () => {

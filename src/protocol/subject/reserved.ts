@@ -1,7 +1,7 @@
 // Subjects reserved for servers and JetStream, and the rules for their use. Sources: gateway.md §4.2,
 // client-and-auth.md §1.3.
 
-import { UNDERSCORE } from "../../lib/ascii.ts";
+import { UNDERSCORE, ZERO } from "../../lib/ascii.ts";
 import { bytesOf, latin1TextOf, startsWith } from "../../lib/bytes.ts";
 import { isAtLeast } from "../../lib/version.ts";
 import { isLiteral } from "./subject.ts";
@@ -225,6 +225,18 @@ export function consumerEnd(buf: Uint8Array, from: number, to: number): number {
     else if (dots === ACK_DOTS - 2) longEnd = at;
   }
   return dots > ACK_DOTS ? longEnd : shortEnd;
+}
+
+/** @hot Returns when a delivered message was stored, in milliseconds since 1970, or Infinity if its consumer
+ *  has no further messages pending. `from` is the result of consumerEnd(), where the reply continues with
+ *  `.<deliveries>.<stream sequence>.<consumer sequence>.<nanoseconds>.<pending>`. Source: ackReply in
+ *  consumer.go of nats-server. */
+export function backlogStoredAt(buf: Uint8Array, from: number, to: number): number {
+  let at = from;
+  for (let dots = 0; at < to && dots < 4; at++) if (buf[at] === DOT) dots++;
+  let nanos = 0;
+  for (; at < to && buf[at] !== DOT; at++) nanos = nanos * 10 + buf[at]! - ZERO;
+  return at + 1 < to && buf[at + 1] !== ZERO ? nanos / 1e6 : Number.POSITIVE_INFINITY;
 }
 
 /** @hot Reports whether the subject is a reply between the servers of a JetStream: `$JSC.R.`. */
