@@ -10,6 +10,9 @@ import type { ResumableLink } from "./resumable-link.ts";
 export class ChunkWriter {
   readonly compression: Compression;
   readonly #owners: LineOwners;
+  /** By channel: the owner of the message that crosses in parts. Finding it takes time in proportion to the
+   *  message's headers, so it is done only for the first part. */
+  readonly #partOwners = new Map<number, Pick<LineOwners, "owner" | "isSystem">>();
 
   constructor(
     private readonly link: Pick<ResumableLink, "write">,
@@ -39,8 +42,12 @@ export class ChunkWriter {
 
   writePart(part: MessagePart, level: number): void {
     const chunk = part.message.subarray(part.from, part.to);
-    this.#owners.readLine(part.message, 0);
-    const encoded = level === 0 ? null : this.compression.encode(chunk, level, this.#owners);
+    if (part.from === 0) {
+      this.#owners.readLine(part.message, 0);
+      this.#partOwners.set(part.channel, { owner: this.#owners.owner, isSystem: this.#owners.isSystem });
+    }
+    const owner = this.#partOwners.get(part.channel)!;
+    const encoded = level === 0 ? null : this.compression.encode(chunk, level, owner);
     this.link.write(FrameType.Part, partBody(part));
     this.link.write(encoded === null ? FrameType.Plain : this.compression.frame, encoded ?? chunk);
   }
