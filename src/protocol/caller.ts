@@ -2,27 +2,51 @@
 // JetStream's API included. Such a call travels in the exporting account, and only this header names the
 // caller's. Source: processServiceImport in client.go of nats-server.
 
-import { LF } from "../lib/ascii.ts";
+import { CR, LF } from "../lib/ascii.ts";
 import { bytesOf, startsWith, textOf } from "../lib/bytes.ts";
 
-const HEADER = "Nats-Request-Info: ";
+const NAME = bytesOf("Nats-Request-Info");
+const LINE_START = bytesOf("\r\nNats-Request-Info: {");
 /** It cannot occur inside another field, because JSON escapes the quotes of a string. */
 const FIELD = bytesOf('"acc":"');
 const FIELD_VALUE = /^"acc":("(?:[^"\\]|\\.)*")/;
 /** Maximum bytes that are read of the account's name. */
 const NAME_BYTES_MAX = 1_024;
 
-/** Returns the account that the headers buf[from, to) name as the caller; "" if they name none. Any client
- *  can write this header, so the name alone proves nothing. The last name counts: a nats-server appends its
- *  header to those of the client, whose last line may lack its end and hold a forged name. */
-export function callerOf(buf: Uint8Array, from: number, to: number): string {
-  let at = to - FIELD.length;
-  while (at > from && !(buf[at] === FIELD[0] && startsWith(buf, at, to, FIELD))) at--;
-  if (at <= from || !textOf(buf, buf.lastIndexOf(LF, at), at).includes(HEADER)) return "";
-  const [, quoted = '""'] = FIELD_VALUE.exec(textOf(buf, at, Math.min(to, at + NAME_BYTES_MAX))) ?? [];
+/**
+ * Returns the account that the headers buf[from, to) name as the caller, "" if they do not mention the
+ * header, and null if they are ambiguous. It takes time in proportion to their size. Any client can write
+ * this header, so the name alone proves nothing.
+ *
+ * A nats-server removes the client's own header of this name and appends a new one, but malformed headers
+ * defeat both steps. Its search can miss the client's header after an earlier mention of the name. And if the
+ * client's last line has no end, the server's header becomes part of that line, and may later be removed with
+ * it. So the first mention of the name must begin a line, and that line must hold the only account from there
+ * on. Source: setHeader and getHeaderKeyIndex in client.go of nats-server.
+ */
+export function callerOf(buf: Uint8Array, from: number, to: number): string | null {
+  const nameAt = find(buf, from, to, NAME);
+  if (nameAt < 0) return "";
+  const lineAt = nameAt - "\r\n".length;
+  if (lineAt < from || !startsWith(buf, lineAt, to, LINE_START)) return null;
+  const fieldAt = find(buf, lineAt, to, FIELD);
+  if (fieldAt < 0 || find(buf, fieldAt + 1, to, FIELD) >= 0) return null;
+  let lineEnd = lineAt + LINE_START.length;
+  while (lineEnd < to && buf[lineEnd] !== CR && buf[lineEnd] !== LF) lineEnd++;
+  if (fieldAt > lineEnd) return null;
+  const field = textOf(buf, fieldAt, Math.min(lineEnd, fieldAt + NAME_BYTES_MAX));
+  const [, quoted = "null"] = FIELD_VALUE.exec(field) ?? [];
   try {
     return JSON.parse(quoted);
   } catch {
-    return "";
+    return null;
   }
+}
+
+/** @hot Returns where `word` first occurs in buf[from, to), or -1. */
+function find(buf: Uint8Array, from: number, to: number, word: Uint8Array): number {
+  const first = word[0];
+  for (let at = from; at <= to - word.length; at++)
+    if (buf[at] === first && startsWith(buf, at, to, word)) return at;
+  return -1;
 }

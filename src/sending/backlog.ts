@@ -57,7 +57,7 @@ export class Backlog {
     if (kind === FlowKind.Clients) return this.clients;
     if (kind === FlowKind.MetaLog) return this.metaLog;
     // Each response has a subject of its own, so one tenant's requests could fill the table of subjects.
-    if (kind === FlowKind.Responses) return this.#flowWithKey(flowKey);
+    if (kind === FlowKind.Responses || kind === FlowKind.UnknownCaller) return this.#flowWithKey(flowKey);
     const last = this.#subjects.get(subjectKey);
     const waits = last !== undefined && last.flow.oldestNumber <= last.number;
     let own = kind === FlowKind.OtherStatus ? this.clients : this.#flows.get(flowKey);
@@ -72,6 +72,11 @@ export class Backlog {
       last.number = number;
     } else if (isTracked) this.#subjects.set(subjectKey, { flow, number });
     return flow;
+  }
+
+  /** Returns the flow with this key, if there is one. */
+  find(key: number): Flow | undefined {
+    return this.#flows.get(key);
   }
 
   /** Earlier messages with this key may wait in `overflow`, so the flow follows it. */

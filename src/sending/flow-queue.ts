@@ -124,9 +124,7 @@ export class FlowQueue {
 
   /** Names a flow in which messages wait, for an operator. */
   describe(flow: Flow): string {
-    const { buf, at } = flow.locate("oldest");
-    this.#line.read(buf, at, this.namesAccounts);
-    this.#publisher.read(buf, this.#line, this.account);
+    const buf = this.#publisher.readOldest(flow, this.#line, this.account, this.namesAccounts);
     return this.#publisher.describe(buf, this.#line);
   }
 

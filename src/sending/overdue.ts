@@ -31,9 +31,7 @@ export function overdueIn(queue: FlowQueue, since: Millis, now: Millis): Overdue
   if (late.length === 0) return null;
   const [line, publisher] = [new WrittenLine(), new Publisher(queue.host)];
   for (const flow of late) {
-    const { buf, at } = flow.locate("oldest");
-    line.read(buf, at, true);
-    publisher.read(buf, line, 0);
+    const buf = publisher.readOldest(flow, line, 0, true);
     if (waitOf(flow) < allowedMillis(publisher, buf)) continue;
     const words = printableName(publisher.describe(buf, line));
     return { account: flow.backlog.account.name, flow: words, waitedMillis: waitOf(flow) };

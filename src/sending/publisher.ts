@@ -4,6 +4,7 @@
 //   message                                            account      flow
 //   what clients publish, request and acknowledge      their own    one for all: they cannot be told apart
 //   a call of JetStream's API or an imported service   the caller   that of its clients
+//   a call that names no known account                 nobody's     one for each name
 //   a delivery of a consumer, a mirror or a source     its own      that consumer
 //   a consumer's heartbeat or end of a batch           its own      behind the deliveries to its subject
 //   Raft; the messages for a replica that catches up   on the wire  that subject
@@ -21,12 +22,14 @@ import {
   backlogStoredAt,
   behindPrefixes,
   consumerEnd,
+  isJetStreamApi,
   isRaftSubject,
   isServiceReply,
   isStreamReply,
   serverReplyAt,
 } from "../protocol/subject/reserved.ts";
 import { CATCH_UP_MILLIS } from "./constants.ts";
+import type { Flow } from "./flow.ts";
 import type { FlowHost } from "./host.ts";
 import type { WrittenLine } from "./written-line.ts";
 
@@ -41,6 +44,8 @@ export const FlowKind = {
   MetaLog: 5,
   CatchUp: 6,
   Responses: 7,
+  /** A call in the system account whose caller is ambiguous, or not known to this server. */
+  UnknownCaller: 8,
 } as const;
 export type FlowKind = (typeof FlowKind)[keyof typeof FlowKind];
 
@@ -66,6 +71,16 @@ const REQUESTER_BYTES = 10;
  *  many bytes tell the types apart, and hold nothing else. */
 const TYPE_BYTES = 49;
 const TYPE_FIELD = bytesOf('{"type":"io.nats.');
+
+/** The account of all calls whose real account is not known. They have one share together. No real
+ *  account has a space in its name. */
+export const UNKNOWN_ACCOUNT = "(not known)";
+
+/** Returns the key of the flow in which the calls of an account wait while its name is not known. */
+export function callerKeyOf(name: string): number {
+  const bytes = bytesOf(name);
+  return hashBytes(0, bytes, 0, bytes.length);
+}
 
 /** The result of the last read(). */
 export class Publisher {
@@ -93,8 +108,10 @@ export class Publisher {
 
   constructor(private readonly host: FlowHost) {}
 
-  /** @hot `linkAccount`: the id of the account of a link that has only one, and whose lines name none. */
-  read(buf: Uint8Array, line: WrittenLine, linkAccount: number): void {
+  /** @hot `linkAccount`: the id of the account of a link that has only one, and whose lines name none.
+   *  Without `readsCaller`, a call counts for the account in which it travels, and the time does not depend
+   *  on the size of the headers. */
+  read(buf: Uint8Array, line: WrittenLine, linkAccount: number, readsCaller = true): void {
     const { accounts } = this.host;
     const namesAccount = line.accountTo > line.accountFrom;
     const id = namesAccount ? accounts.find(buf, line.accountFrom, line.accountTo) : linkAccount;
@@ -105,8 +122,10 @@ export class Publisher {
     this.subjectTo = line.subjectTo;
     const replyTo = line.replyEnd(buf);
     const replyFrom = serverReplyAt(buf, line.replyFrom, replyTo);
-    if (namesAccount && line.headersTo > line.headersFrom)
+    if (readsCaller && namesAccount && line.headersTo > line.headersFrom) {
       this.#readCaller(buf, line, isServiceReply(buf, replyFrom, replyTo));
+      if (this.account === UNKNOWN_ACCOUNT) return;
+    }
     const consumerTo = consumerEnd(buf, replyFrom, replyTo);
     this.#numbersFrom = consumerTo;
     this.#numbersTo = replyTo;
@@ -153,8 +172,20 @@ export class Publisher {
     // A service may copy the headers of a request into its response.
     if (isServiceReply(buf, this.subjectFrom, line.subjectTo)) return;
     const caller = callerOf(buf, line.headersFrom, line.headersTo);
-    if (caller === "" || caller === this.account) return;
-    const id = this.host.accounts.idOf(caller);
+    if (caller === this.account) return;
+    const id = caller ? this.host.accounts.idOf(caller) : 0;
+    if (this.isSystem && id === 0) {
+      const isCall =
+        caller !== "" || hasServiceReply || isJetStreamApi(buf, this.subjectFrom, line.subjectTo);
+      if (!isCall) return;
+      // Invented names must not get shares of their own, and malformed calls not that of the system account.
+      this.account = UNKNOWN_ACCOUNT;
+      this.isSystem = false;
+      this.kind = FlowKind.UnknownCaller;
+      this.flowKey = callerKeyOf(caller ?? "");
+      return;
+    }
+    if (!caller) return;
     // An unknown name is invented, or is that of an account on a leaf node. It gets no share.
     const isTenant = id !== 0 && !this.host.isSystem(id);
     if (this.isSystem || (hasServiceReply && isTenant)) {
@@ -166,11 +197,25 @@ export class Publisher {
     this.mayBeCall = line.replyFrom === 0 && isTenant;
   }
 
+  /** Reads the oldest message of a flow again, for describe(). Monitoring does this several times per second,
+   *  so the headers are not searched. Returns the buffer that holds the message. */
+  readOldest(flow: Flow, line: WrittenLine, linkAccount: number, namesAccounts: boolean): Uint8Array {
+    const { buf, at } = flow.locate("oldest");
+    const { clients, account } = flow.backlog;
+    line.read(buf, at, namesAccounts);
+    this.read(buf, line, linkAccount, false);
+    if (account.name === UNKNOWN_ACCOUNT) this.kind = FlowKind.UnknownCaller;
+    else if (flow === clients) this.kind = FlowKind.Clients;
+    this.isSystem = account.isSystem;
+    return buf;
+  }
+
   /** Names the flow of the message for an operator. */
   describe(buf: Uint8Array, line: WrittenLine): string {
     const subject = textOf(buf, this.subjectFrom, line.subjectTo);
     if (this.kind === FlowKind.Clients || this.kind === FlowKind.OtherStatus)
       return this.isSystem ? "the servers' messages" : "its clients' messages";
+    if (this.kind === FlowKind.UnknownCaller) return "calls that name no known account";
     if (this.kind === FlowKind.Responses) return "responses of JetStream's API";
     if (this.kind === FlowKind.Status) return "a consumer's heartbeats";
     if (this.kind === FlowKind.Raft || this.kind === FlowKind.MetaLog) return `Raft on ${subject}`;

@@ -10,7 +10,7 @@ import { FLOWS_MAX } from "./constants.ts";
 import type { Flow } from "./flow.ts";
 import type { Lane } from "./lane.ts";
 import type { LinkOptions } from "./options.ts";
-import { FlowKind, type Publisher } from "./publisher.ts";
+import { callerKeyOf, FlowKind, type Publisher, UNKNOWN_ACCOUNT } from "./publisher.ts";
 import { Scheduler, type WaitingAccount } from "./scheduler.ts";
 
 const CONSUMER_DELETE = bytesOf("$JS.API.CONSUMER.DELETE.");
@@ -99,6 +99,10 @@ export class SortedMessages {
     if (known !== undefined) return known;
     const backlog = new Backlog(account, lane, this.scheduler.sharesOf(account, lane));
     account.backlogs.set(lane, backlog);
+    // The account may have made calls before its name was known.
+    const unknown = this.accounts.get(UNKNOWN_ACCOUNT)?.backlogs.get(lane);
+    const earlierCalls = unknown?.find(callerKeyOf(account.name));
+    if (earlierCalls !== undefined) backlog.clients.follow(earlierCalls);
     return backlog;
   }
 }

@@ -232,7 +232,7 @@ export const MUTATIONS: readonly Mutation[] = [
     {
       what: "a call waits in the account on the wire instead of the caller's, and passes its client's messages",
       file: "src/sending/publisher.ts",
-      from: 'if (caller === "" || caller === this.account) return;',
+      from: "if (caller === this.account) return;",
       to: "return;",
     },
     "acknowledges its jobs",

@@ -102,6 +102,15 @@ describe("one publisher's messages keep their order", () => {
     expect(link.ids.indexOf(201) > link.ids.indexOf(199)).toBe(waits);
   });
 
+  test("calls before the name of their account is known, then an event", () => {
+    const link = slowLink();
+    send(link, ["SYS", API_CALL[1], caller("NEW")], range(100));
+    link.names.intern("NEW");
+    send(link, ["NEW", "orders.eu"], [100]);
+    link.takeAll();
+    expect(link.ids).toEqual(range(101));
+  });
+
   test("calls without a reply to two accounts", () => {
     const link = slowLink();
     send(link, ["TWO", "paid"], range(100));
@@ -234,6 +243,7 @@ describe("an account has one share", () => {
       (at) => (at % 2 ? ["TWO", "a"] : ["SYS", `$JS.API.INFO ${ack("c")}`, caller("TWO")]),
     ],
     ["with invented callers", (at) => ["TWO", "a _R_.a.b", caller(`X${at}`)]],
+    ["with invented callers of the API", (at) => ["SYS", API_CALL[1], caller(`X${at}`)]],
     ["with the system account as its caller", (at) => ["TWO", "a _R_.a.b", caller(at % 2 ? "SYS" : "TWO")]],
     ["with forged callers", (at) => ["TWO", at % 2 ? "a" : "a inbox", caller(at % 3 ? "SIX" : "SYS")]],
     [
@@ -324,6 +334,20 @@ describe("bad input", () => {
     link.takeBytes(300 * KB);
     expect(link.ids).toContain(0);
     expect(link.warnings).toEqual([expect.stringMatching(/"TWO" .* names "ONE" without proof/)]);
+  });
+
+  // The server's own header was appended to the client's last line, and removed with it.
+  test.each([
+    ["names another account", `\r\nX: ${caller("ONE").trim()}\r\nNats-Trace-Dest: disabled`],
+    ["names nobody", "\r\nNats-Trace-Dest: disabled"],
+  ])("a flood of malformed calls that %s delays neither that account nor the servers", (_, headers) => {
+    const link = slowLink();
+    send(link, ["SYS", "$JS.API.INFO", headers], range(1_000, 2));
+    send(link, EVENT, [0]);
+    send(link, ["SYS", "$SYS.SERVER.A.STATSZ"], [1]);
+    link.takeBytes(SOON);
+    expect(link.ids).toContainValues([0, 1]);
+    expect(fillerOf([link.queue])).toMatchObject({ flow: "calls that name no known account" });
   });
 
   const forged = (account: string): Form => ["TWO", "a", caller(account)];

@@ -24,6 +24,7 @@ export const START_DATE = Date.UTC(2026, 0);
 export class Link {
   now: Millis = 0;
   readonly arena = new Arena(POOL_BYTES);
+  readonly names = new NameTable(1, 1_000);
   readonly queue: FlowQueue;
   readonly egress: Egress;
   readonly warnings: string[] = [];
@@ -34,7 +35,7 @@ export class Link {
   #offered: Uint8Array = new Uint8Array(0);
 
   constructor(options: LinkOptions, pendingMax = 1e9) {
-    const names = new NameTable(1, 1_000);
+    const { names } = this;
     for (const name of ["SYS", ...ACCOUNTS]) names.intern(name);
     const host = {
       accounts: names,

@@ -90,6 +90,7 @@ export class LineOwners {
     if (!line.isMessage || line.headersFrom === line.headersTo) return this.#account;
     // A call never gets the caller's own context, because any client can write the header.
     const caller = callerOf(buf, line.headersFrom, line.headersTo);
+    if (caller === null) return NOBODY;
     return caller === "" ? this.#account : `${this.#account} ${caller}`;
   }
 }
