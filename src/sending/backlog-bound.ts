@@ -8,6 +8,15 @@ import { largestOf } from "./lane.ts";
 /** Memory for a waiting message beside its bytes: size, number and time, in rings that are half used. */
 export const MESSAGE_OVERHEAD_BYTES = 40;
 
+/** Memory for the entries of the queue's tables: an account's backlog in one lane, a further flow with its
+ *  first buffer, and a tracked subject, a claim, or a flow that another one follows. */
+export const TABLE_BYTES = { backlog: 4_096, flow: 1_536, entry: 128 } as const;
+
+/** The memory of the tables of one queue. */
+export interface Tables {
+  bytes: number;
+}
+
 /** For this time the largest queue is not searched again: a thousand full links may each drop every
  *  message. */
 const LARGEST_MILLIS: Millis = 10;
@@ -18,7 +27,7 @@ interface BoundQueue {
 }
 
 export class BacklogBound {
-  /** Memory of all waiting messages. */
+  /** Memory of all waiting messages, and of the tables that sort them. */
   usedBytes = 0;
   /** The queues in which messages wait. */
   readonly queues = new Set<BoundQueue>();

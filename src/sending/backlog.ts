@@ -1,6 +1,7 @@
 // The messages of one account in one lane, and the flows in which they wait.
 
 import type { Millis } from "../lib/clock.ts";
+import { TABLE_BYTES, type Tables } from "./backlog-bound.ts";
 import { CLAIMED_BYTES_MAX, FLOWS_MAX, SUBJECTS_MAX } from "./constants.ts";
 import { Flow } from "./flow.ts";
 import type { Lane } from "./lane.ts";
@@ -34,7 +35,10 @@ export class Backlog {
     readonly account: WaitingAccount,
     readonly lane: Lane,
     readonly shares: Shares,
-  ) {}
+    readonly tables: Tables,
+  ) {
+    tables.bytes += TABLE_BYTES.backlog;
+  }
 
   get weightedBytes(): number {
     return this.bytes / this.shares.live.weight;
@@ -70,7 +74,10 @@ export class Backlog {
     if (last !== undefined) {
       last.flow = flow;
       last.number = number;
-    } else if (isTracked) this.#subjects.set(subjectKey, { flow, number });
+    } else if (isTracked) {
+      this.#subjects.set(subjectKey, { flow, number });
+      this.tables.bytes += TABLE_BYTES.entry;
+    }
     return flow;
   }
 
@@ -81,7 +88,10 @@ export class Backlog {
 
   /** Earlier messages with this key may wait in `overflow`, so the flow follows it. */
   #flowWithKey(key: number): Flow {
-    if (!this.#flows.has(key) && this.#flows.size < FLOWS_MAX) this.#flows.set(key, new Flow(this, key));
+    if (!this.#flows.has(key) && this.#flows.size < FLOWS_MAX) {
+      this.#flows.set(key, new Flow(this, key));
+      this.tables.bytes += TABLE_BYTES.flow;
+    }
     const flow = this.#flows.get(key) ?? this.overflow;
     flow.follow(this.overflow);
     return flow;
@@ -90,17 +100,28 @@ export class Backlog {
   #hasRoomForSubject(): boolean {
     if (++this.#newSubjects >= SUBJECTS_MAX / 4) {
       this.#newSubjects = 0;
-      for (const [key, { flow, number }] of this.#subjects)
-        if (flow.oldestNumber > number) this.#subjects.delete(key);
+      this.#forgetSentSubjects();
     }
     return this.#subjects.size < SUBJECTS_MAX;
+  }
+
+  #forgetSentSubjects(): void {
+    for (const [key, { flow, number }] of this.#subjects) {
+      if (flow.oldestNumber <= number) continue;
+      this.#subjects.delete(key);
+      this.tables.bytes -= TABLE_BYTES.entry;
+    }
   }
 
   /** Forgets an empty flow once it has left the round robins of both classes. */
   forget(flow: Flow): void {
     if (this.shares.live.flows.has(flow) || this.shares.catchUp.flows.has(flow)) return;
-    if (this.#flows.get(flow.key) === flow) this.#flows.delete(flow.key);
-    if (this.bytes === 0 && this.account.begunBytes === 0) this.#subjects.clear();
+    if (this.#flows.get(flow.key) === flow) {
+      this.#flows.delete(flow.key);
+      this.tables.bytes -= TABLE_BYTES.flow;
+      flow.forgetLeaders();
+    }
+    if (this.bytes === 0 && this.account.begunBytes === 0) this.#forgetSentSubjects();
   }
 
   /** The last message of `clients` has no reply, and names the account of `caller`. It is that account's call
@@ -110,6 +131,7 @@ export class Backlog {
   claim(caller: Backlog, number: number): void {
     const { clients } = this;
     clients.followNextOf(caller.clients, number);
+    if (!this.#claims.has(caller)) this.tables.bytes += TABLE_BYTES.entry;
     this.#claims.set(caller, number);
     const bytesMax = CLAIMED_BYTES_MAX + caller.clients.bytes - this.shares.live.debtBytes;
     if (!clients.exceeds(bytesMax, caller.clients)) caller.clients.follow(clients, number);

@@ -30,7 +30,7 @@ type IsDenied = (buf: Uint8Array, at: number) => boolean;
 export class FlowQueue {
   /** Bytes of all lines and messages that wait here. */
   bytes = 0;
-  /** The memory of the messages, as `max_backlog` counts it. */
+  /** The memory of the messages and of their tables, as `max_backlog` counts it. */
   heldBytes = 0;
   /** Bytes added by sources that cannot be paused, since the link went over its limit. */
   unpausedBytes = 0;
@@ -56,6 +56,8 @@ export class FlowQueue {
    *  them. */
   #leftOver: BegunMessage[] = [];
   #messages = 0;
+  /** The part of `heldBytes` that is for tables. */
+  #tableBytes = 0;
   readonly #lines = new WaitingMessages();
   readonly #line = new WrittenLine();
   readonly #publisher: Publisher;
@@ -176,6 +178,7 @@ export class FlowQueue {
   #reset(): void {
     this.#sorted = new SortedMessages(this.options, this.#lanes, this.#warnOnce);
     this.lastFlow = null;
+    this.#countTables();
   }
 
   readonly #warnOnce: Warn = (kind, text) => {
@@ -184,13 +187,22 @@ export class FlowQueue {
   };
 
   #count(messages: number, bytes: number): void {
-    const heldBytes = bytes + messages * MESSAGE_OVERHEAD_BYTES;
     if (this.#messages === 0) this.host.backlogBound.queues.add(this);
     this.#messages += messages;
     this.bytes += bytes;
-    this.heldBytes += heldBytes;
-    this.host.backlogBound.usedBytes += heldBytes;
+    this.#hold(bytes + messages * MESSAGE_OVERHEAD_BYTES);
     if (this.#messages === 0) this.host.backlogBound.queues.delete(this);
+  }
+
+  #countTables(): void {
+    const { bytes } = this.#sorted.tables;
+    this.#hold(bytes - this.#tableBytes);
+    this.#tableBytes = bytes;
+  }
+
+  #hold(bytes: number): void {
+    this.heldBytes += bytes;
+    this.host.backlogBound.usedBytes += bytes;
   }
 
   // ---- adding ----
@@ -226,6 +238,7 @@ export class FlowQueue {
     this.#count(1, size);
     this.isLastImported = publisher.account !== publisher.wireAccount;
     this.lastFlow = this.#sorted.add(publisher, buf, size, ++this.#lastNumber, since);
+    this.#countTables();
     return this.lastFlow;
   }
 
@@ -331,6 +344,7 @@ export class FlowQueue {
   #finished(bytes: number): void {
     this.#count(-1, -bytes);
     if (this.#messages === 0) this.#reset();
+    else this.#countTables();
   }
 
   // ---- dropping ----
@@ -390,7 +404,7 @@ export class FlowQueue {
     this.#lines.dropAll();
     this.host.backlogBound.usedBytes -= this.heldBytes;
     this.host.backlogBound.queues.delete(this);
-    this.bytes = this.heldBytes = this.#messages = 0;
+    this.bytes = this.heldBytes = this.#tableBytes = this.#messages = 0;
     this.#leftOver = [];
     this.#lanes = this.#lanes.map((lane) => new Lane(lane.options));
     this.#reset();

@@ -2,6 +2,7 @@
 
 import type { Millis } from "../lib/clock.ts";
 import type { Backlog } from "./backlog.ts";
+import { TABLE_BYTES } from "./backlog-bound.ts";
 import type { Share } from "./scheduler.ts";
 import { WaitingMessages } from "./waiting-messages.ts";
 
@@ -53,6 +54,7 @@ export class Flow extends WaitingMessages {
     if (leader === this || leader.oldestNumber > last) return;
     this.#leaders ??= new Map();
     const known = this.#leaders.get(leader);
+    if (known === undefined) this.backlog.tables.bytes += TABLE_BYTES.entry;
     if (known === undefined || leader.oldestNumber > known.last) this.#leaders.set(leader, { first, last });
     else if (first < known.first || last > known.last)
       this.#leaders.set(leader, { first: Math.min(first, known.first), last: Math.max(last, known.last) });
@@ -72,11 +74,21 @@ export class Flow extends WaitingMessages {
     const own = this.oldestNumber;
     let oldest: Flow = this;
     for (const [leader, { first, last }] of this.#leaders) {
-      if (leader.oldestNumber > last) this.#leaders.delete(leader);
+      if (leader.oldestNumber > last) this.#unfollow(leader);
       else if (own >= first && leader.oldestNumber < oldest.oldestNumber) oldest = leader;
     }
     if (this.#leaders.size === 0) this.#leaders = null;
     return oldest === this ? null : oldest;
+  }
+
+  /** Call it for a flow that gets no further messages. */
+  forgetLeaders(): void {
+    for (const leader of this.#leaders?.keys() ?? []) this.#unfollow(leader);
+  }
+
+  #unfollow(leader: Flow): void {
+    this.#leaders!.delete(leader);
+    this.backlog.tables.bytes -= TABLE_BYTES.entry;
   }
 
   /** Whether this flow holds more than `bytesMax`, with all flows that it follows except through `except`. */

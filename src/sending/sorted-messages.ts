@@ -6,6 +6,7 @@ import type { Millis } from "../lib/clock.ts";
 import { printableName } from "../lib/printable.ts";
 import { isJetStreamAck } from "../protocol/subject/reserved.ts";
 import { Backlog } from "./backlog.ts";
+import type { Tables } from "./backlog-bound.ts";
 import { FLOWS_MAX } from "./constants.ts";
 import type { Flow } from "./flow.ts";
 import type { Lane } from "./lane.ts";
@@ -22,6 +23,7 @@ export type Warn = (kind: "claim" | "flows", text: () => string) => void;
 export class SortedMessages {
   readonly accounts = new Map<string, WaitingAccount>();
   readonly scheduler: Scheduler;
+  readonly tables: Tables = { bytes: 0 };
 
   constructor(
     options: LinkOptions,
@@ -97,7 +99,7 @@ export class SortedMessages {
   #backlogOf(account: WaitingAccount, lane: Lane): Backlog {
     const known = account.backlogs.get(lane);
     if (known !== undefined) return known;
-    const backlog = new Backlog(account, lane, this.scheduler.sharesOf(account, lane));
+    const backlog = new Backlog(account, lane, this.scheduler.sharesOf(account, lane), this.tables);
     account.backlogs.set(lane, backlog);
     // The account may have made calls before its name was known.
     const unknown = this.accounts.get(UNKNOWN_ACCOUNT)?.backlogs.get(lane);

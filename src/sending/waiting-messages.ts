@@ -8,9 +8,12 @@ import type { Millis } from "../lib/clock.ts";
 const BUFFER_BYTES_MIN = 512;
 const BUFFER_BYTES_MAX = 256 * 1024;
 
+/** `max_backlog` does not count the unused end of a buffer, so a larger part than this is freed. */
+const UNUSED_PART = 1 / 8;
+
 /** Number of messages for which the rings have room at first. */
 const RING_MIN = 4;
-/** Longer rings are freed when they become empty. */
+/** Longer rings are halved when only a quarter of them is used. */
 const RING_KEPT_MAX = 64;
 
 /** buf[from, to) is waiting. */
@@ -83,7 +86,7 @@ export class WaitingMessages {
 
   /** Records a message's size, sequence number and arrival time. copy() must add its bytes afterwards. */
   note(size: number, number: number, since: Millis): void {
-    if (this.count === this.#sizes.length) this.#growRings();
+    if (this.count === this.#sizes.length) this.#resizeRings(this.count * 2);
     const at = this.#ringAt(this.count);
     this.#sizes[at] = size;
     this.#numbers[at] = this.lastNumber = number;
@@ -121,48 +124,49 @@ export class WaitingMessages {
   dropAll(): void {
     for (const { buf } of this.#buffers.splice(0)) freeBytes(buf);
     this.count = this.bytes = 0;
-    this.#shrinkRings();
+    this.#resizeRings(RING_MIN);
   }
 
   #removed(size: number): void {
     this.count--;
     this.bytes -= size;
-    if (this.count === 0 && this.#sizes.length > RING_KEPT_MAX) this.#shrinkRings();
-  }
-
-  #shrinkRings(): void {
-    this.#sizes = new Uint32Array(RING_MIN);
-    this.#numbers = new Float64Array(RING_MIN);
-    this.#times = new Float64Array(RING_MIN);
-    this.#first = 0;
+    const { length } = this.#sizes;
+    if (length > RING_KEPT_MAX && this.count <= length / 4) this.#resizeRings(length / 2);
   }
 
   #ringAt(index: number): number {
     return (this.#first + index) & (this.#sizes.length - 1);
   }
 
-  #growRings(): void {
-    const length = this.#sizes.length * 2;
+  #resizeRings(length: number): void {
     this.#sizes = this.#copyRing(this.#sizes, new Uint32Array(length));
     this.#numbers = this.#copyRing(this.#numbers, new Float64Array(length));
     this.#times = this.#copyRing(this.#times, new Float64Array(length));
     this.#first = 0;
   }
 
-  /** Copies a full ring to the front of `target`, oldest first. */
+  /** Copies the entries of a ring to the front of `target`, oldest first. */
   #copyRing<Ring extends Uint32Array | Float64Array>(ring: Ring, target: Ring): Ring {
-    target.set(ring.subarray(this.#first));
-    target.set(ring.subarray(0, this.#first), ring.length - this.#first);
+    const beforeWrap = ring.subarray(this.#first, this.#first + this.count);
+    target.set(beforeWrap);
+    target.set(ring.subarray(0, this.count - beforeWrap.length), beforeWrap.length);
     return target;
   }
 
   #bufferFor(size: number): Buffer {
     const last = this.#buffers.at(-1);
     if (last !== undefined && last.buf.length - last.to >= size) return last;
-    // Buffers grow with the backlog, so that at most half of their memory is unused.
+    if (last !== undefined && last.buf.length - last.to > last.buf.length * UNUSED_PART) shrink(last);
+    // Buffers grow with the backlog, so that a short one takes little memory.
     const wanted = Math.min(Math.max(this.bytes, BUFFER_BYTES_MIN), BUFFER_BYTES_MAX);
     const buffer = { buf: new Uint8Array(Math.max(size, wanted)), from: 0, to: 0 };
     this.#buffers.push(buffer);
     return buffer;
   }
+}
+
+function shrink(buffer: Buffer): void {
+  const { buf, from, to } = buffer;
+  Object.assign(buffer, { buf: buf.slice(from, to), from: 0, to: to - from });
+  freeBytes(buf);
 }

@@ -224,7 +224,7 @@ describe("a full link to a leaf node", () => {
 
   test("does not pause a gateway, whose messages have a larger buffer instead", () => {
     const { inbound, leaf } = fullLeaf();
-    expect(sendUntilPaused(inbound, "RMSG ACC edge _INBOX.1", 700)).toBe(700);
+    expect(sendUntilPaused(inbound, "RMSG ACC edge _INBOX.1", 690)).toBe(690);
     expect(dropped(leaf)).toBe(0);
     expect(sendUntilPaused(inbound, "RMSG ACC edge _INBOX.1", 700)).toBe(700);
     expect(leaf.session.egress.pendingBytes).toBeLessThan(LIMIT * 4);
