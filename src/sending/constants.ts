@@ -80,6 +80,12 @@ export const WHOLE_BYTES_MAX = 32 * 1024;
 /** An account begins a further large message only while its begun ones take at most this part of what the
  *  peer holds. */
 export const ACCOUNT_PART = 1 / 4;
+/** After a reload or a failover, the backlog is sorted again in slices of this many steps, which take a few
+ *  milliseconds. A message takes one step for each STEP_BYTES that it has begun. */
+export const SLICE_STEPS = 8_192;
+export const STEP_BYTES = 512;
+/** Meanwhile, each byte that arrives causes this many further steps, so that sorting outruns any sender. */
+export const STEPS_PER_NEW_BYTE = 1 / 8;
 /** For each account and lane: the most flows, and subjects whose order is tracked. Further messages share one
  *  flow. */
 export const FLOWS_MAX = 1_024;

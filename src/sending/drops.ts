@@ -4,9 +4,10 @@
 import { Crossing, MessageRanges, type MeteredMessage } from "../border/traffic-meter.ts";
 import { Count, makeCounters } from "../lib/counters.ts";
 import type { Backlog } from "./backlog.ts";
-import type { BegunMessage, Flow } from "./flow.ts";
+import { type BegunMessage, Flow } from "./flow.ts";
 import type { FlowHost } from "./host.ts";
 import { type LossCause, Losses, LossPeriod } from "./losses.ts";
+import type { WaitingMessages } from "./waiting-messages.ts";
 import { WrittenLine } from "./written-line.ts";
 
 /** When a whole flow is dropped, at most this many evenly spaced messages are metered, as a sample. */
@@ -42,13 +43,13 @@ export class Drops {
     return bytes;
   }
 
-  /** Drops all messages of the flow, because the connection has closed. */
-  all(flow: Flow): void {
-    const { count, bytes } = flow;
+  /** Drops all messages of the list, because the connection has closed. */
+  all(list: WaitingMessages): void {
+    const { count, bytes } = list;
     const distance = Math.ceil(count / SAMPLES_MAX);
-    flow.forEvery(distance, (buf, at, index) => this.#meter(buf, at, Math.min(distance, count - index)));
-    this.#count(flow.backlog, "closed", count, bytes);
-    flow.dropAll();
+    list.forEvery(distance, (buf, at, index) => this.#meter(buf, at, Math.min(distance, count - index)));
+    this.#count(list instanceof Flow ? list.backlog : null, "closed", count, bytes);
+    list.dropAll();
   }
 
   /** Counts a message whose last part was not sent when the connection closed. */
@@ -73,10 +74,11 @@ export class Drops {
     this.host.meter?.count(Crossing.DeniedOutbound, this.gateway, account, message, 1);
   }
 
-  #count(backlog: Backlog, cause: LossCause, messages: number, bytes: number): void {
-    if (backlog.loss?.cause !== cause)
+  /** `backlog` is null for messages that were not sorted yet, whose lanes and accounts are not known. */
+  #count(backlog: Backlog | null, cause: LossCause, messages: number, bytes: number): void {
+    if (backlog !== null && backlog.loss?.cause !== cause)
       backlog.loss = this.losses.of(backlog.lane.options.name, backlog.account.name, cause);
-    this.losses.add(backlog.loss, messages, bytes, this.host.now());
+    this.losses.add(backlog?.loss ?? this.losses.of("", "", cause), messages, bytes, this.host.now());
     this.counters[Count.Dropped]! += messages;
   }
 

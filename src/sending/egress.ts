@@ -259,8 +259,8 @@ export class Egress implements ArenaBlock {
       const [first] = this.#sealed;
       if (first !== undefined && this.#encoded === null)
         this.queue.add(first.buf, this.queue.lineFrom(first.buf, startOf(first), first.from), first.to);
-      this.queue.close();
     }
+    this.queue?.close();
     for (const block of this.#sealed) this.arena.release(block);
     this.#encoded?.clear();
     this.#sealed.length = this.#sealedBytes = 0;
@@ -289,7 +289,9 @@ export class Egress implements ArenaBlock {
       }
       if (now - this.#seenAt < UNSORTED_MILLIS) return;
     }
+    queue.sortOn();
     this.sort(queue);
+    if (queue.isSorting) this.mark();
     if (this.#sealed.length + (this.#encoded?.blocks.length ?? 0) > 0 || !isReady) return;
     const buf = queue.next();
     if (buf === null) return;

@@ -8,9 +8,10 @@ import type { Millis } from "../lib/clock.ts";
 import { INPUT_PAUSE_MILLIS } from "../lib/limits.ts";
 import { MESSAGE_OVERHEAD_BYTES } from "./backlog-bound.ts";
 import { BegunMessages } from "./begun-messages.ts";
+import { SLICE_STEPS, STEP_BYTES, STEPS_PER_NEW_BYTE } from "./constants.ts";
 import { DequeueBuffer } from "./dequeue-buffer.ts";
 import { Drops } from "./drops.ts";
-import { type BegunMessage, type Flow, inOrderOfArrival } from "./flow.ts";
+import { type BegunMessage, type Flow } from "./flow.ts";
 import type { FlowHost } from "./host.ts";
 import { Lane, largestOf } from "./lane.ts";
 import type { LossCause } from "./losses.ts";
@@ -19,13 +20,12 @@ import type { PartWriter } from "./part.ts";
 import { Publisher } from "./publisher.ts";
 import type { WaitingAccount } from "./scheduler.ts";
 import { SortedMessages, type Warn } from "./sorted-messages.ts";
+import { type IsDenied, UnsortedMessages, type Visit } from "./unsorted-messages.ts";
 import { WaitingMessages } from "./waiting-messages.ts";
 import { WrittenLine } from "./written-line.ts";
 
 /** A longer time in which the transport takes nothing is a stall. */
 const STALL_MILLIS: Millis = 2_000;
-
-type IsDenied = (buf: Uint8Array, at: number) => boolean;
 
 export class FlowQueue {
   /** Bytes of all lines and messages that wait here. */
@@ -52,6 +52,9 @@ export class FlowQueue {
   readonly #warned = new Set<string>();
   #lanes: readonly Lane[] = [];
   #sorted!: SortedMessages;
+  #unsorted = new UnsortedMessages();
+  /** Messages that the peer has returned. They are not sent before putBack(). */
+  #returned = new WaitingMessages();
   /** Begun messages whose flows a reload has replaced. They go first, so that no later message passes
    *  them. */
   #leftOver: BegunMessage[] = [];
@@ -116,7 +119,8 @@ export class FlowQueue {
   ageMillis(): Millis {
     const now = this.host.now();
     const ofBegun = Array.from(this.begun.all, ({ since }) => now - since);
-    return Math.max(...ofBegun, ...this.#lanes.map((lane) => lane.ageMillis(now)));
+    const ofUnsorted = now - this.#unsorted.oldestSince;
+    return Math.max(ofUnsorted, ...ofBegun, ...this.#lanes.map((lane) => lane.ageMillis(now)));
   }
 
   /** How long a message added at `since` has waited since the link last stalled. */
@@ -130,7 +134,13 @@ export class FlowQueue {
     return this.#publisher.describe(buf, this.#line);
   }
 
-  /** Applies new options and sorts the waiting messages again. Removes those that `isDenied` selects. */
+  /** Whether sortOn() has work to do. */
+  get isSorting(): boolean {
+    return this.#unsorted.count > 0;
+  }
+
+  /** Applies new options and begins to sort the waiting messages again. Those that `isDenied` selects are
+   *  removed then, and none of them is sent meanwhile. */
   configure(options: LinkOptions, isDenied?: IsDenied): void {
     const { lanes, weights } = this.options;
     this.options = options;
@@ -138,38 +148,67 @@ export class FlowQueue {
     const isSame = isDeepStrictEqual([lanes, weights], [options.lanes, options.weights]);
     if (isDenied === undefined && this.#lanes.length > 0 && isSame) return;
     this.#leftOver = [...this.begun.all];
-    this.#sortAgain([], isDenied);
+    this.#unsort();
+    if (isDenied !== undefined) this.#unsorted.deny(isDenied);
+    this.sortOn();
   }
 
-  /** Prepares for a new peer: drops the protocol lines, and puts these messages, and then the begun ones,
-   *  before those that wait. */
-  putBack(messages: readonly Uint8Array[]): void {
+  /** Keeps a message that the peer has sent back, until putBack(). */
+  keepReturned(message: Uint8Array): void {
+    this.#returned.push(message, this.host.now());
+    this.#hold(message.length + MESSAGE_OVERHEAD_BYTES);
+  }
+
+  /** Prepares for a new peer: drops the protocol lines, and puts the returned messages, then `unsent`, and
+   *  then the begun ones before those that wait. */
+  putBack(unsent: readonly Uint8Array[]): void {
     this.bytes -= this.#lines.bytes;
     this.#lines.dropAll();
-    const begun = [...this.begun.all].sort((one, other) => one.number - other.number);
-    for (const { sentBytes } of begun) this.bytes += sentBytes;
-    for (const { message } of begun) this.#count(-1, -message.length);
+    const first = this.#takeReturned();
+    for (const message of unsent) first.push(message, this.host.now());
+    for (const begun of [...this.begun.all].sort((one, other) => one.number - other.number)) {
+      first.push(begun.message, begun.since);
+      this.bytes += begun.sentBytes;
+      this.#count(-1, -begun.message.length);
+      this.begun.end(begun);
+    }
     this.#leftOver = [];
-    const first = [...messages, ...begun.map(({ message }) => message)];
-    if (first.length > 0) this.#sortAgain(first);
-    for (const each of begun) this.begun.end(each);
+    if (first.count === 0) return;
+    this.#count(first.count, first.bytes);
+    this.#unsort();
+    this.#unsorted.prepend([first]);
+    this.sortOn();
   }
 
-  #sortAgain(first: readonly Uint8Array[], isDenied?: IsDenied): void {
-    const flows = this.#flows;
-    const since = flows.reduce((least, { nextSince }) => Math.min(least, nextSince), this.host.now());
+  #takeReturned(): WaitingMessages {
+    const returned = this.#returned;
+    this.#returned = new WaitingMessages();
+    this.#hold(-(returned.bytes + returned.count * MESSAGE_OVERHEAD_BYTES));
+    return returned;
+  }
+
+  #unsort(): void {
+    this.#unsorted.prepend(this.#flows);
     this.#lanes = this.options.lanes.map((lane) => new Lane(lane));
     this.#reset();
-    for (const message of first) this.#addSince(message, 0, message.length, since);
-    for (const flow of inOrderOfArrival(flows)) {
-      const { nextSince, nextBytes } = flow;
-      const { buf, at } = flow.locate("oldest");
-      this.#count(-1, -nextBytes);
-      if (isDenied?.(buf, at)) this.drops.deniedMessages++;
-      else this.#addSince(buf, at, at + nextBytes, nextSince);
-      flow.dropOldest();
-    }
   }
+
+  /** Sorts the next slice of the backlog. Call it in each turn while `isSorting`. */
+  sortOn(steps = SLICE_STEPS): void {
+    if (!this.isSorting) return;
+    for (let left = steps; left > 0 && this.isSorting; )
+      left -= Math.ceil(this.#unsorted.shift(this.#sortMessage) / STEP_BYTES);
+    if (this.isSorting) this.lastFlow = null;
+  }
+
+  readonly #sortMessage: Visit = (buf, at, size, since, isDenied) => {
+    if (isDenied) {
+      this.drops.deniedMessages++;
+      return this.#finished(size);
+    }
+    this.#line.read(buf, at, this.namesAccounts);
+    this.#addToFlow(buf, size, since).copy(buf, at, at + size);
+  };
 
   get #flows(): Flow[] {
     return this.#lanes.flatMap(({ backlogs }) => [...backlogs].flatMap(({ flows }) => flows));
@@ -211,31 +250,31 @@ export class FlowQueue {
   add(buf: Uint8Array, from: number, to: number): void {
     const now = this.host.now();
     if (this.bytes === 0) this.#movedAt = now;
-    this.#addSince(buf, from, to, now);
-  }
-
-  #addSince(buf: Uint8Array, from: number, to: number, since: Millis): void {
     const line = this.#line;
     // buf[first, at) holds messages that `into` has recorded, but whose bytes it has not copied yet.
     let first = from;
     let into = this.#lines;
     for (let at = from; at < to; at = line.end) {
       line.read(buf, at, this.namesAccounts);
-      const next = line.isMessage
-        ? this.#addMessage(buf, line.end - at, since)
-        : this.#addLine(line.end - at);
+      const next = line.isMessage ? this.#addMessage(buf, line.end - at, now) : this.#addLine(line.end - at);
       if (next === into) continue;
       if (at > first) into.copy(buf, first, at);
       first = at;
       into = next;
     }
     if (to > first) into.copy(buf, first, to);
+    this.sortOn((to - from) * STEPS_PER_NEW_BYTE);
   }
 
-  #addMessage(buf: Uint8Array, size: number, since: Millis): Flow {
+  #addMessage(buf: Uint8Array, size: number, since: Millis): WaitingMessages {
+    this.#count(1, size);
+    return this.isSorting ? this.#unsorted.append(size, since) : this.#addToFlow(buf, size, since);
+  }
+
+  /** For the message that `#line` has just read. */
+  #addToFlow(buf: Uint8Array, size: number, since: Millis): Flow {
     const publisher = this.#publisher;
     publisher.read(buf, this.#line, this.account);
-    this.#count(1, size);
     this.isLastImported = publisher.account !== publisher.wireAccount;
     this.lastFlow = this.#sorted.add(publisher, buf, size, ++this.#lastNumber, since);
     this.#countTables();
@@ -276,6 +315,10 @@ export class FlowQueue {
     return to === 0 ? null : this.#out.buf.subarray(0, to);
   }
 
+  get #hasSorted(): boolean {
+    return this.#messages > this.#unsorted.count;
+  }
+
   #takeLines(from: number): number {
     const lines = this.#lines;
     let to = from;
@@ -288,7 +331,7 @@ export class FlowQueue {
 
   #takeMessages(from: number): number {
     let to = from;
-    while (this.#messages > 0 && this.#leftOver.length === 0) {
+    while (this.#hasSorted && this.#leftOver.length === 0) {
       const flow = this.#sorted.scheduler.next();
       if (flow.begun !== null) break;
       if (this.#expire(flow, this.#movedAt)) continue;
@@ -304,7 +347,7 @@ export class FlowQueue {
   /** Sends the next part of a large message, and returns its bytes; 0 if no message waits. Call it only when
    *  next() has just returned null. */
   sendPart(transport: PartWriter): number {
-    if (this.#messages === 0 || this.isHeld) return 0;
+    if (!this.#hasSorted || this.isHeld) return 0;
     const isLeftOver = this.#leftOver.length > 0;
     const begun = this.#leftOver[0] ?? this.#begunOf(this.#sorted.scheduler.next());
     const { flow, channel, message, sentBytes: from } = begun;
@@ -395,7 +438,9 @@ export class FlowQueue {
 
   /** Call it when the connection has closed. Drops all waiting messages and counts them as lost. */
   close(): void {
-    for (const flow of this.#flows) this.drops.all(flow);
+    for (const list of [...this.#flows, ...this.#unsorted.all]) this.drops.all(list);
+    this.#unsorted = new UnsortedMessages();
+    this.#takeReturned().dropAll();
     for (const begun of this.begun.all) {
       this.drops.begun(begun);
       this.begun.end(begun);

@@ -104,17 +104,3 @@ export class Flow extends WaitingMessages {
     return false;
   }
 }
-
-/** Yields for each message of the flows, oldest first, the flow that has it. */
-export function* inOrderOfArrival(flows: readonly Flow[]): Iterable<Flow> {
-  const first = flows.reduce(
-    (least, { nextNumber }) => Math.min(least, nextNumber),
-    Number.POSITIVE_INFINITY,
-  );
-  // Each key holds the message's number and its flow's index, so that a typed array can sort them.
-  const keys = new Float64Array(flows.reduce((sum, { count }) => sum + count, 0));
-  let at = 0;
-  for (const [index, flow] of flows.entries())
-    for (let i = 0; i < flow.count; i++) keys[at++] = (flow.numberAt(i) - first) * flows.length + index;
-  for (const key of keys.sort()) yield flows[key % flows.length]!;
-}

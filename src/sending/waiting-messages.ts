@@ -52,11 +52,6 @@ export class WaitingMessages {
     return this.#times[this.#first]!;
   }
 
-  /** The sequence number of a message; index 0 is the oldest. */
-  numberAt(index: number): number {
-    return this.#numbers[this.#ringAt(index)]!;
-  }
-
   /** The sequence number of the oldest message. */
   get nextNumber(): number {
     return this.#numbers[this.#first]!;
@@ -93,6 +88,12 @@ export class WaitingMessages {
     this.#times[at] = since;
     this.count++;
     this.bytes += size;
+  }
+
+  /** Adds one whole message. */
+  push(message: Uint8Array, since: Millis): void {
+    this.note(message.length, 0, since);
+    this.copy(message, 0, message.length);
   }
 
   /** Moves the oldest message to `target` at `at`, and returns its end there. */

@@ -5,7 +5,7 @@ import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { fillerOf } from "../../src/sending/filler.ts";
 import { DEFAULT_LANE, ONE_LANE } from "../../src/sending/options.ts";
-import { latin } from "../support/bytes.ts";
+import { bytes, latin } from "../support/bytes.ts";
 import { blocked, LATE, type Link, START_DATE } from "./slow-link.ts";
 
 const KB = 1_000;
@@ -323,6 +323,69 @@ describe("live traffic goes before catch-up traffic", () => {
     const { ids } = link;
     expect(ids.indexOf(100_099)).toBeWithin(700, 900);
     expect(ids.indexOf(100_599) - ids.indexOf(100_099)).toBeWithin(900, 1_100);
+  });
+});
+
+describe("a large backlog is sorted again in slices", () => {
+  const COUNT = 60_000;
+  const weights = (weight: number) => ({ ...ONE_LANE, weights: new Map([["SIX", weight]]) });
+  const sortedCount = ({ queue }: Link): number => queue.lanes[0]!.messages;
+
+  /** Three publishers take turns, with the ids from 3 on. */
+  function backlog(): Link {
+    const link = slowLink();
+    const forms = [EVENT, OLD_DELIVERY, ["TWO", "paid"]] as const;
+    for (const id of range(COUNT, 3)) link.send(forms[id % 3]![0], forms[id % 3]![1], id);
+    send(link, EVENT, []);
+    return link;
+  }
+
+  function expectInOrder({ ids, queue }: Link, expected: readonly number[]): void {
+    const byPublisher = (all: readonly number[]) => range(3).map((at) => all.filter((id) => id % 3 === at));
+    expect(byPublisher(ids)).toEqual(byPublisher(expected));
+    expect([queue.bytes, queue.host.backlogBound.usedBytes]).toEqual([0, 0]);
+  }
+
+  test("after a failover, with a returned message first and a new one last", () => {
+    const link = backlog();
+    const { queue } = link;
+    const before = queue.host.backlogBound.usedBytes;
+    queue.keepReturned(bytes("RMSG ONE orders.eu 2\r\n0 \r\n"));
+    expect(queue.host.backlogBound.usedBytes).toBeGreaterThan(before);
+    queue.putBack([]);
+    expect(sortedCount(link)).toBeLessThan(COUNT / 5);
+    send(link, EVENT, [COUNT + 3], 0);
+    link.takeAll();
+    expectInOrder(link, [0, ...range(COUNT + 1, 3)]);
+  });
+
+  test("after reloads that overlap; a new rule applies to all earlier messages, and to no later one", () => {
+    const link = backlog();
+    link.queue.configure(weights(2));
+    expect(sortedCount(link)).toBeLessThan(COUNT / 5);
+    send(link, ["TWO", "paid"], [COUNT + 5], 0);
+    let checks = 0;
+    link.queue.configure(weights(3), (buf, at) => {
+      checks++;
+      return latin(buf.subarray(at, at + 8)) === "RMSG TWO";
+    });
+    expect(checks).toBeLessThan(COUNT / 5);
+    send(link, ["TWO", "paid"], [COUNT + 8], 0);
+    link.takeBytes(SOON);
+    link.queue.configure(weights(4));
+    link.takeAll();
+    expectInOrder(link, [...range(COUNT, 3).filter((id) => id % 3 !== 2), COUNT + 8]);
+    expect(link.queue.drops.deniedMessages).toBe(COUNT / 3 + 1);
+  });
+
+  test("its age and its losses are known meanwhile", () => {
+    const link = backlog();
+    link.now += 500;
+    link.queue.configure(ONE_LANE, () => true);
+    send(link, EVENT, [0], 0);
+    expect(link.queue.ageMillis()).toBe(500);
+    link.egress.clear();
+    expect([link.queue.drops.messages, link.queue.host.backlogBound.usedBytes]).toEqual([COUNT + 1, 0]);
   });
 });
 

@@ -215,7 +215,7 @@ describe("behind a slow link", () => {
     expect(cameOf(latin(link.stream)).messages.map(({ id }) => id)).toEqual([-1, 2, 1]);
   });
 
-  test("equal options leave the lanes as they are, because sorting a backlog holds up the server", () => {
+  test("equal options leave the lanes as they are, because sorting a backlog delays new messages", () => {
     const { queue } = blocked(LANES);
     const before = queue.lanes;
     queue.configure(structuredClone(LANES));

@@ -2,13 +2,12 @@
 // certainly were not delivered go back into the queue, and those in doubt are counted as lost.
 
 import type { Frame } from "../../protocol/frame.ts";
+import { MESSAGE_OVERHEAD_BYTES } from "../../sending/backlog-bound.ts";
 import { copyOfMessage, takeUnsentMessages } from "../lines/copy.ts";
 import type { DialedSession } from "../sockets/dialed-session.ts";
 
 /** Far more than a link has under way. Further returned messages count as lost. */
 const RETURNED_BYTES_MAX = 128 * 1024 * 1024;
-/** An estimate of the memory for one of them, without its bytes. */
-const RETURNED_OVERHEAD_BYTES = 128;
 
 export class SentMessages {
   /** The far tunnel has said that its server has read each message that was not returned. */
@@ -17,8 +16,10 @@ export class SentMessages {
   #confirmed = 0;
   /** The bytes that had been sent before the others. */
   #confirmedBytes = 0;
-  #returned: Uint8Array[] = [];
+  #returnedMessages = 0;
   #returnedBytes = 0;
+  /** False once a returned message was not kept. */
+  #hasRoom = true;
 
   constructor(private readonly session: DialedSession) {}
 
@@ -44,15 +45,15 @@ export class SentMessages {
   returned(frame: Frame): boolean {
     const { sentMessages, egress } = this.session;
     this.#returnedBytes += frame.end - frame.lineFrom;
-    const isTooMany = this.#returned.length >= sentMessages - this.#confirmed;
+    const isTooMany = this.#returnedMessages >= sentMessages - this.#confirmed;
     const isTooMuch = this.#returnedBytes > egress.sentBytes - this.#confirmedBytes;
     if (isTooMany || isTooMuch) return false;
-    if (this.#hasRoom) this.#returned.push(copyOfMessage(frame));
+    const heldBytes = this.#returnedBytes + this.#returnedMessages * MESSAGE_OVERHEAD_BYTES;
+    this.#hasRoom = heldBytes <= RETURNED_BYTES_MAX;
+    if (!this.#hasRoom) return true;
+    this.#returnedMessages++;
+    egress.queue!.keepReturned(copyOfMessage(frame));
     return true;
-  }
-
-  get #hasRoom(): boolean {
-    return this.#returnedBytes + this.#returned.length * RETURNED_OVERHEAD_BYTES <= RETURNED_BYTES_MAX;
   }
 
   /** Call it when the transport is given up. */
@@ -61,7 +62,7 @@ export class SentMessages {
     const { egress } = session;
     const queue = egress.queue!;
     egress.holdMessages(true);
-    queue.putBack([...this.#returned, ...takeUnsentMessages(egress)]);
+    queue.putBack(takeUnsentMessages(egress));
     const inDoubt = this.isDelivered && this.#hasRoom ? 0 : session.sentMessages - this.#confirmed;
     queue.drops.unconfirmed(inDoubt);
     if (inDoubt > 0) {
@@ -70,8 +71,8 @@ export class SentMessages {
     }
     this.#confirmed = session.sentMessages;
     this.#confirmedBytes = egress.sentBytes;
-    this.#returned = [];
-    this.#returnedBytes = 0;
+    this.#returnedMessages = this.#returnedBytes = 0;
+    this.#hasRoom = true;
     this.isDelivered = false;
   }
 }
