@@ -1,7 +1,7 @@
 // Decides what happens when a message goes to a link whose backlog is at its limit. Normally we stop reading
 // from the message's source until the backlog has shrunk. The message is dropped only if such a pause would
 // delay other traffic, or would not help. The reasons are in docs/develop/decisions/0052-backpressure.md.
-// A tunnel needs none of this: each of its sockets feeds one link, and is paused by that link's queue.
+// A tunnel needs none of this: each of its sockets feeds one link, whose queue pauses it or sheds load.
 
 import { SURPLUS } from "./constants.ts";
 import type { Flow } from "./flow.ts";

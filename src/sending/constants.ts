@@ -102,6 +102,15 @@ export const CLAIMED_BYTES_MAX = 256 * 1024;
 export const FREE_MULTIPLE = 4;
 /** A link may always hold this much, so that an ordinary burst passes while other links are full. */
 export const LINK_BYTES_MIN = 256 * 1024;
+/** What a nats-server buffers for a gateway before it slows its publishers down as far as it can: its default
+ *  `max_pending`. If a link cannot send this much within the server's write deadline, pausing the server ends
+ *  in a closed connection. Source: stalledWait and flushOutbound in client.go of nats-server. */
+export const SERVER_PENDING_BYTES = 64 * 1024 * 1024;
+/** The rate of a link is an average over about the first of these times, and is known after the second. */
+export const DRAIN_AVERAGE_MILLIS: Millis = 10_000;
+export const DRAIN_MEASURED_MILLIS_MIN: Millis = 3_000;
+/** A longer time in which the transport takes nothing is a stall. */
+export const STALL_MILLIS: Millis = 2_000;
 /** A router begins to drop this far above the limit, and ends at the limit. Below it, queue groups choose
  *  other members and sources are paused. */
 export const SURPLUS = 0.25;

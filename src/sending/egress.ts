@@ -215,7 +215,7 @@ export class Egress implements ArenaBlock {
   /** The transport took `count` bytes of the head. */
   consumed(count: number): void {
     this.wireBytes += count;
-    if (this.queue !== null && this.queue.bytes > 0) this.queue.moves();
+    if (this.queue !== null && this.queue.bytes > 0) this.queue.moves(count);
     if (this.#encoded !== null) {
       this.sentBytes += this.#encoded.consumed(count);
       return this.#updateFull();
@@ -326,6 +326,7 @@ export class Egress implements ArenaBlock {
     }
     this.#sealed.length = kept;
     queue.trim();
+    queue.shed();
     this.#updateFull();
     const lineEnd = this.sentBytes + this.#unsortedBytes + queue.lineBytes;
     this.#lineEnd = Math.min(this.#lineEnd, lineEnd);

@@ -1,15 +1,22 @@
 // The backlog of a slow link. Protocol lines go first. Messages wait in flows (publisher.ts), which share the
 // link fairly (scheduler.ts), so each publisher's messages stay in order and wait behind nobody else's. The
-// queue drops a message only by the keys of a configured lane, or when backpressure.ts cannot pause its
-// source.
+// queue drops a message only by the keys of a configured lane, or at the limit of the link if pausing its
+// source would not help.
 
 import { isDeepStrictEqual } from "node:util";
 import type { Millis } from "../lib/clock.ts";
 import { INPUT_PAUSE_MILLIS } from "../lib/limits.ts";
 import { MESSAGE_OVERHEAD_BYTES } from "./backlog-bound.ts";
 import { BegunMessages } from "./begun-messages.ts";
-import { SLICE_STEPS, STEP_BYTES, STEPS_PER_NEW_BYTE } from "./constants.ts";
+import {
+  SERVER_PENDING_BYTES,
+  SLICE_STEPS,
+  STALL_MILLIS,
+  STEP_BYTES,
+  STEPS_PER_NEW_BYTE,
+} from "./constants.ts";
 import { DequeueBuffer } from "./dequeue-buffer.ts";
+import { DrainRate } from "./drain-rate.ts";
 import { Drops } from "./drops.ts";
 import { type BegunMessage, type Flow } from "./flow.ts";
 import type { FlowHost } from "./host.ts";
@@ -23,9 +30,6 @@ import { SortedMessages, type Warn } from "./sorted-messages.ts";
 import { type IsDenied, UnsortedMessages, type Visit } from "./unsorted-messages.ts";
 import { WaitingMessages } from "./waiting-messages.ts";
 import { WrittenLine } from "./written-line.ts";
-
-/** A longer time in which the transport takes nothing is a stall. */
-const STALL_MILLIS: Millis = 2_000;
 
 export class FlowQueue {
   /** Bytes of all lines and messages that wait here. */
@@ -65,6 +69,7 @@ export class FlowQueue {
   readonly #line = new WrittenLine();
   readonly #publisher: Publisher;
   readonly #out = new DequeueBuffer();
+  #drainRate = new DrainRate();
   #lastNumber = 0;
   /** When the transport last took bytes, and when it last did so after a stall. */
   #movedAt: Millis = 0;
@@ -298,8 +303,9 @@ export class FlowQueue {
   // ---- sending ----
 
   /** Call it when the transport takes bytes, whether from the queue or from the output ahead of it. */
-  moves(): void {
+  moves(bytes = 0): void {
     const now = this.host.now();
+    if (!this.isHeld) this.#drainRate.sent(bytes, now);
     if (now - this.#movedAt > STALL_MILLIS) this.#stallEndedAt = now;
     this.#movedAt = now;
   }
@@ -354,6 +360,7 @@ export class FlowQueue {
     const to = Math.min(message.length, from + this.#out.bytes);
     transport.writePart!({ channel, message, from, to });
     begun.sentBytes = to;
+    this.moves(to - from);
     this.#out.followRate(to - from, this.#movedAt);
     this.bytes -= to - from;
     if (!isLeftOver) this.#sorted.scheduler.sent(to - from);
@@ -386,8 +393,9 @@ export class FlowQueue {
 
   #finished(bytes: number): void {
     this.#count(-1, -bytes);
-    if (this.#messages === 0) this.#reset();
-    else this.#countTables();
+    if (this.#messages > 0) return this.#countTables();
+    this.#reset();
+    this.#drainRate = new DrainRate();
   }
 
   // ---- dropping ----
@@ -423,13 +431,29 @@ export class FlowQueue {
     }
   }
 
+  /** Keeps a tunnel's slow link within its part of `max_backlog` by dropping from the longest queue (RFC 8290
+   *  §4.1). Pausing the nats-server instead would hold up all accounts until its write deadline, and then lose
+   *  the backlogs of all. A link that is fast enough for that deadline drops nothing, and pauses the server. */
+  shed(): void {
+    const { sourceDeadlineMillis } = this.options;
+    if (sourceDeadlineMillis === undefined || this.isSorting || !this.isOverBound) return;
+    if (this.#drainRate.bytesIn(sourceDeadlineMillis) >= Math.min(this.bytes, SERVER_PENDING_BYTES)) return;
+    // A reload can lower the limit by millions of messages.
+    const lastDrop = this.drops.messages + SLICE_STEPS;
+    const isNeeded = (): boolean => this.isOverBound && this.drops.messages < lastDrop;
+    while (isNeeded() && this.shorten(isNeeded));
+  }
+
   drop(flow: Flow, which: "oldest" | "newest", cause: LossCause): void {
     this.#removed(flow, this.drops.one(flow, which, cause));
   }
 
-  /** Drops the newest messages of the largest flow for as long as `isNeeded`. Returns false if none waits. */
+  /** Drops the newest messages of the largest account's largest flow for as long as `isNeeded`. Returns false
+   *  if no message waits. */
   shorten(isNeeded: () => boolean): boolean {
-    const flows = this.#flows;
+    if (this.accounts.size === 0) return false;
+    const [{ backlogs }] = largestOf(this.accounts.values(), ({ bytes }) => bytes);
+    const flows = [...backlogs.values()].flatMap((backlog) => backlog.flows);
     if (flows.length === 0) return false;
     const [flow] = largestOf(flows, ({ bytes }) => bytes);
     while (flow.count > 0 && isNeeded()) this.drop(flow, "newest", "max_pending");

@@ -72,6 +72,12 @@ export class WaitingMessages {
     }
   }
 
+  /** Returns up to `count` evenly spaced ranges of whole messages. */
+  sampleRanges(count: number): readonly Readonly<Buffer>[] {
+    const distance = Math.ceil(this.#buffers.length / count);
+    return this.#buffers.filter((_, index) => index % distance === 0);
+  }
+
   /** Appends the bytes of messages that note() has recorded. The two steps are separate because it is cheaper
    *  to copy many messages at once. */
   copy(buf: Uint8Array, from: number, to: number): void {

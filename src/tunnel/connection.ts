@@ -12,7 +12,7 @@ import { resumableField } from "../protocol/resumable-field.ts";
 import { DRAIN_MILLIS } from "../sending/constants.ts";
 import type { CloseReason, DialFailure } from "../sessions/common/close.ts";
 import type { Address, Connection } from "../sessions/common/session.ts";
-import { offersResumable, urlKey } from "../sessions/gateway-common/options.ts";
+import { offersResumable, optionsOf, urlKey } from "../sessions/gateway-common/options.ts";
 import type { RegionBudgets } from "../sessions/gateway-common/region-budgets.ts";
 import { DOUBT_MILLIS } from "../wan/resumable/timeouts.ts";
 import type { OwnLoad } from "./delays/own-load.ts";
@@ -223,8 +223,16 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
   identified(info: Fields, now: Millis): void {
     this.ready = true;
     this.#dialerInfo = info;
+    if (this.direction === "outbound") this.configureQueue();
     this.tunnel.identified(this);
     this.relay!.passInfo(info, this.dialed!, now);
+  }
+
+  /** Gives the current options to the queue of an outbound connection. */
+  configureQueue(): void {
+    const { links, writeDeadlineMillis } = this.tunnel.options;
+    const link = optionsOf(links, this.region);
+    this.dialed!.egress.queue!.configure({ ...link, sourceDeadlineMillis: writeDeadlineMillis });
   }
 
   /** The dialed socket takes lines. After a move, its new peer is sent what the first one got. */

@@ -256,7 +256,7 @@ export class Tunnel {
       return accepted.close("Configuration Changed");
     if (dialed?.side === "wan") {
       dialed.egress.pendingMax = pendingMaxOf(options, region);
-      dialed.egress.queue!.configure(optionsOf(options.links, region));
+      connection.configureQueue();
     }
     if (relay === null) return;
     const [old, next] = [before, options].map(({ rules }) => configuredRules(rules, region));

@@ -102,6 +102,62 @@ describe("backpressure", () => {
     expect(acceptor.messages.length).toBe(8_000);
   });
 
+  /** For 12 s, FLOOD sends twice what the link carries, and PAY ten messages per second. */
+  function flooded(top: object, link: object = {}) {
+    const ends = fullLink(link, { max_backlog: "8MB", ...top });
+    ends.dialer.onLine = ({ verb }) => {
+      if (verb === "PING") ends.dialer.send("PONG\r\n");
+    };
+    ends.dialer.send("PONG\r\n".repeat(ends.dialer.got("PING").length));
+    for (let step = 0; step < 120; step++) {
+      ends.dialer.send(message(`FLOOD logs.${step}`, 10_000).repeat(20) + message("PAY price"));
+      ends.world.pass(100);
+    }
+    const { losses } = ends.world.east.tunnel.connectionsOf("west", "outbound")[0]!.dialed!.egress.queue!
+      .drops;
+    return { ...ends, losses };
+  }
+
+  test("on a link too slow for the write deadline, only the account that fills max_backlog loses, and nobody is paused", () => {
+    const { world, acceptor, losses } = flooded({ write_deadline: "2s" });
+    expect(count(acceptor.messages, "PAY")).toBeGreaterThanOrEqual(119);
+    expect(pendingBytes(world)).toBeLessThan(0.8 * 8 * 2 ** 20);
+    expect(problemsOf(world.east.core).map(({ reason }) => reason)).toContainValues([
+      expect.stringMatching(/\d+ messages for west were dropped; account FLOOD/),
+      expect.stringContaining('busiest subject, add {name: bulk, accounts: ["FLOOD"], subjects: ["logs.>"]}'),
+    ]);
+    world.pass(10_000);
+    const lost = 2_400 - count(acceptor.messages, "FLOOD");
+    expect([...losses.counts()]).toMatchObject([{ account: "FLOOD", cause: "max_pending", messages: lost }]);
+  });
+
+  test("a link that sends its backlog within the write deadline pauses the server, and drops nothing", () => {
+    const { world, acceptor } = flooded({});
+    world.pass(15_000);
+    expect(acceptor.messages.length).toBe(2_520);
+  });
+
+  test("an outage does not make a fast link drop messages", () => {
+    const { world, dialer, acceptor } = fullLink({}, { max_backlog: "4MB", write_deadline: "5s" });
+    dialer.send(message("APP event", 10_000).repeat(1_200));
+    world.pass(5_000);
+    world.network.partition(world.wan, 12_000);
+    world.pass(30_000);
+    expect(acceptor.messages.length).toBe(1_200);
+  });
+
+  test("the lane that status prints lets the account's other messages pass its backlog", () => {
+    const { world, dialer, acceptor } = fullLink();
+    dialer.send(message("APP logs.a", 10_000).repeat(600) + message("APP price"));
+    world.pass(2_000);
+    const { reason } = problemsOf(world.east.core).find(({ kind }) => kind === "account fills link")!;
+    const lane = Bun.YAML.parse(/\{.*\}/.exec(reason)![0]);
+    expect(lane).toMatchObject({ subjects: ["logs.a"] });
+    world.east.reload({ gateway: { link: { compression: "off", lanes: [lane] } } });
+    world.pass(500);
+    expect(acceptor.messages).toContain("APP price");
+  });
+
   test("status warns at half of that, and names the account and its flow", () => {
     const { world, dialer } = fullLink({}, { max_backlog: "16MB" });
     const delivery = message("APP $JS.M.a $JS.ACK.ORDERS.mirror-a.1.1.1.1.0@orders");

@@ -30,7 +30,7 @@ export const TUNNEL = block({
   ),
   system_account: key(
     name("an account name", "SYS"),
-    "System account of the super-cluster, in operator mode its public key. It is never dropped or denied.",
+    "System account of the super-cluster, in operator mode its public key. No lane or rule applies to it.",
     { default: "$SYS", restart: true },
   ),
   hosts: key(

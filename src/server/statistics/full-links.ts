@@ -12,6 +12,8 @@ const CHECK_MILLIS: Millis = 250;
 
 export interface FullLink extends Pick<Filler, "account" | "flow"> {
   readonly gateway: string;
+  /** See Filler.busiestSubject(). */
+  readonly subject: string | null;
   readonly since: Millis;
   /** When a check last found the link full. The other fields are of that time. */
   readonly lastAt: Millis;
@@ -37,7 +39,8 @@ export class FullLinks {
         continue;
       const before = this.all.get(gateway);
       const since = before?.account === filler.account ? before.since : now;
-      this.all.set(gateway, { ...filler, gateway, since, lastAt: now });
+      const { account, flow } = filler;
+      this.all.set(gateway, { account, flow, subject: filler.busiestSubject(), gateway, since, lastAt: now });
     }
     for (const { gateway, lastAt } of this.all.values())
       if (now - lastAt >= KEPT_MILLIS) this.all.delete(gateway);

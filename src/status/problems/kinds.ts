@@ -77,7 +77,7 @@ export const REMEDIES = {
     "it may be an MTU black hole: lower the MTU of the leaf node's machine, or clamp the MSS on its router",
   "link too slow": "send less, or give the link more bandwidth; raise link.max_rate if it is set",
   "backlog high":
-    "let that account send less, give the link more bandwidth, or raise max_backlog; at the limit, a tunnel holds up all accounts",
+    "let that account send less, give the link more bandwidth, or raise max_backlog; at the limit, it loses messages or senders are paused",
   "send buffer":
     "raise the third value of the sysctl net.ipv4.tcp_wmem on this machine to three times bandwidth times round trip",
   "receive window":

@@ -2,6 +2,7 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import { timeText } from "../../lib/go-time.ts";
+import { printable } from "../../lib/printable.ts";
 import { namesText } from "../../monitoring-api/format.ts";
 import { flag } from "../../protocol/documents.ts";
 import type { TunnelCore } from "../../server/tunnel-core.ts";
@@ -139,8 +140,8 @@ function* systemAccount(core: TunnelCore): Iterable<Found> {
 }
 
 function* fullLinks({ regions, world }: TunnelCore): Iterable<Found> {
-  for (const { gateway: about, account, flow, since } of regions.fullLinks.all.values()) {
-    const reason = `it sends more than the link to ${about} takes, mostly ${flow}`;
+  for (const { gateway: about, account, flow, subject, since } of regions.fullLinks.all.values()) {
+    const reason = `it sends more than the link to ${about} takes, mostly ${flow}${isolationText(account, subject)}`;
     yield {
       kind: "account fills link",
       hop: "WAN",
@@ -150,6 +151,15 @@ function* fullLinks({ regions, world }: TunnelCore): Iterable<Found> {
       since: timeText(world.clock, since),
     };
   }
+}
+
+/** A lane of its own gives the subject a separate flow, so the account's other messages no longer wait behind
+ *  it. */
+function isolationText(account: string, subject: string | null): string {
+  if (subject === null) return "";
+  const [accounts, subjects] = [account, subject].map((name) => printable(JSON.stringify([name])));
+  const lane = `{name: bulk, accounts: ${accounts}, subjects: ${subjects}}`;
+  return `; to isolate the busiest subject, add ${lane} to gateway.link.lanes`;
 }
 
 /**

@@ -160,7 +160,7 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
       expect(await untilProblem(east, "account fills link")).toMatchObject({
         accounts: ["APP"],
         about: "west",
-        reason: "it sends more than the link to west takes, mostly its clients' messages",
+        reason: expect.stringMatching(/mostly its clients' messages; .* subjects: \["bulk.1"\]/),
       });
       await untilProblem(east, "link too slow");
       const slow = { kind: "link too slow", reported: true, servers: ["gw-1.east"] };

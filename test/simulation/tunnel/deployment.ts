@@ -6,6 +6,7 @@
 
 import type { ClusterFile } from "../../../src/config/nats-conf/cluster-file.ts";
 import type { Millis } from "../../../src/lib/clock.ts";
+import type { Losses } from "../../../src/sending/losses.ts";
 import { SimulatedTunnel, TUNNEL_PORT } from "../../tunnel/tunneled.ts";
 import type { Path } from "../network.ts";
 import { World } from "../world.ts";
@@ -31,6 +32,9 @@ export class TunnelDeployment extends World {
   readonly violations = new Map<string, string>();
   readonly ledger = new Ledger(this);
   readonly servers: PlayedServer[] = [];
+  readonly #tunnels: SimulatedTunnel[] = [];
+  /** The loss records of all connections, also of those that have ended. */
+  readonly #losses = new Set<Losses>();
   readonly #wan: Path[] = [];
   /** Bytes that the far tunnels may have taken for paused nats-servers. */
   #pausedBytes = 0;
@@ -62,7 +66,8 @@ export class TunnelDeployment extends World {
     for (const end = clock.now() + DRAIN_MILLIS; !isDone() && clock.now() < end; )
       this.#tick(10 * TICK_MILLIS);
     this.pass(AFTER_MILLIS);
-    ledger.checkLosses();
+    const dropped = this.#losses.values().reduce((sum, losses) => sum + losses.byCause().max_pending, 0);
+    ledger.checkLosses(trial.backlogBytes === null ? 0 : dropped);
     for (const { place, outbound, history } of servers) {
       if (outbound === null) this.fail(`disconnected: ${place.name} has no connection in the end`);
       if (trial.backlogBytes === null && history.some(({ isGivenUp }) => isGivenUp))
@@ -74,6 +79,8 @@ export class TunnelDeployment extends World {
   #tick(millis: Millis): void {
     this.pass(millis);
     for (const server of this.servers) server.checkDeadline();
+    for (const { dialed } of this.#tunnels.flatMap(({ tunnel }) => [...tunnel.connections]))
+      if (dialed?.egress.queue) this.#losses.add(dialed.egress.queue.drops.losses);
     const outbounds = this.servers.flatMap(({ outbound }) => outbound ?? []);
     for (const [tunnel, all] of Map.groupBy(outbounds, (each) => each.tunnel)) {
       const bytes = all.reduce(
@@ -115,7 +122,7 @@ export class TunnelDeployment extends World {
       for (const name of names) {
         const conf = natsConf(name, region, { [remote]: urls });
         const tunnel = new TunnelRun(this, conf, { ...top, gateway: { link } });
-        tunnel.start();
+        this.#start(tunnel);
         addServer(name, tunnel.serverFile);
       }
       return;
@@ -125,9 +132,14 @@ export class TunnelDeployment extends World {
       { name: remote, urls, tunnel_port: TUNNEL_PORT },
     ];
     const gateway = { tunnel: { urls: urlsOf(names), system_account: "SYS" }, gateways, link };
-    for (const host of tunnels) new SimulatedTunnel(this, host, { gateway, top }).start();
+    for (const host of tunnels) this.#start(new SimulatedTunnel(this, host, { gateway, top }));
     for (const name of names)
       addServer(name, natsConf(name, region, { [remote]: urlsOf(tunnels, TUNNEL_PORT) }));
+  }
+
+  #start(tunnel: SimulatedTunnel): void {
+    this.#tunnels.push(tunnel);
+    tunnel.start();
   }
 
   #serversOf(region: Region): string[] {

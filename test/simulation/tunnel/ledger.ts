@@ -76,13 +76,15 @@ export class Ledger {
 
   /** The first message that must still arrive. */
   get owed(): Entry | undefined {
-    return this.#entries.find(({ hasArrived, outbound }) => !hasArrived && !outbound.isGivenUp);
+    return this.#entries.find(isOwed);
   }
 
   /** Call it when nothing arrives any more. A connection that was given up loses each publisher's last
-   *  messages, as a socket does, and none before one that has arrived. */
-  checkLosses(): void {
-    if (this.owed !== undefined) this.world.fail(`lost: ${nameOf(this.owed)}`);
+   *  messages, as a socket does, and none before one that has arrived. Only `droppedCount` further messages
+   *  may be missing: those that the tunnels say they have dropped at `max_backlog`. */
+  checkLosses(droppedCount: number): void {
+    const missing = new Map<Entry, string>();
+    for (const entry of this.#entries) if (isOwed(entry)) missing.set(entry, `lost: ${nameOf(entry)}`);
     const lost = new Map<string, Entry>();
     for (const entry of this.#entries)
       for (const order of entry.orders) {
@@ -90,9 +92,14 @@ export class Ledger {
         if (!entry.hasArrived)
           lost.set(order, gap?.outbound === entry.outbound && !isCallWithoutReply(gap) ? gap : entry);
         else if (gap?.outbound === entry.outbound && !mayPass(entry, gap))
-          this.world.fail(`gap: ${order}: ${nameOf(gap)} is lost, but ${nameOf(entry)} has arrived`);
+          missing.set(gap, `gap: ${order}: ${nameOf(gap)} is lost, but ${nameOf(entry)} has arrived`);
       }
+    if (missing.size > droppedCount) for (const violation of missing.values()) this.world.fail(violation);
   }
+}
+
+function isOwed({ hasArrived, outbound }: Entry): boolean {
+  return !hasArrived && !outbound.isGivenUp;
 }
 
 /** The kinds have different causes, so a search must not let one hide another. */
