@@ -7,6 +7,14 @@ export const PRODUCT_VERSION = "0.7.0";
  *  to decide which features they can use. */
 export const NATS_VERSION = "2.15.2";
 
+/** The minor versions of nats-server with which the tests run. */
+export const TESTED_NATS_LINES: readonly string[] = ["2.15", "2.14", "2.12", "2.11", "2.10", "2.9", "2.8"];
+
+/** Whether a nats-server of this version, such as "2.15.4", has one of those minor versions. */
+export function isTestedNats(version: string): boolean {
+  return TESTED_NATS_LINES.some((line) => version.startsWith(`${line}.`));
+}
+
 /** The one version of Bun with which all tests have run. */
 export const BUN_VERSION = "1.4.5";
 

@@ -29,11 +29,14 @@ export interface Filler {
   readonly waitedMillis: Millis;
 }
 
-/** Returns the account with the largest backlog in the queues of one link; null if no message waits. */
+/** Returns the account with the largest backlog in the queues of one link; null if no message waits in a
+ *  fair queue. */
 export function fillerOf(queues: readonly FlowQueue[]): Filler | null {
-  const backlogs = queues.flatMap((queue) =>
-    queue.lanes.flatMap(({ backlogs }) => Array.from(backlogs, (backlog) => ({ queue, backlog }))),
-  );
+  const backlogs = queues
+    .filter(({ isFair }) => isFair)
+    .flatMap((queue) =>
+      queue.lanes.flatMap(({ backlogs }) => Array.from(backlogs, (backlog) => ({ queue, backlog }))),
+    );
   if (backlogs.length === 0) return null;
   const bytesOf = (some: typeof backlogs): number =>
     some.reduce((sum, { backlog }) => sum + backlog.bytes, 0);

@@ -90,6 +90,10 @@ export class FlowQueue {
     return this.#lanes;
   }
 
+  get isFair(): boolean {
+    return this.options.isFair !== false;
+  }
+
   /** Bytes of the protocol lines that wait here. */
   get lineBytes(): number {
     return this.#lines.bytes;
@@ -147,10 +151,10 @@ export class FlowQueue {
   /** Applies new options and begins to sort the waiting messages again. Those that `isDenied` selects are
    *  removed then, and none of them is sent meanwhile. */
   configure(options: LinkOptions, isDenied?: IsDenied): void {
-    const { lanes, weights } = this.options;
+    const before = this.options;
     this.options = options;
     this.rateMax = options.rateMax ?? 0;
-    const isSame = isDeepStrictEqual([lanes, weights], [options.lanes, options.weights]);
+    const isSame = isDeepStrictEqual(sortingOf(before), sortingOf(options));
     if (isDenied === undefined && this.#lanes.length > 0 && isSame) return;
     this.#leftOver = [...this.begun.all];
     this.#unsort();
@@ -279,7 +283,8 @@ export class FlowQueue {
   /** For the message that `#line` has just read. */
   #addToFlow(buf: Uint8Array, size: number, since: Millis): Flow {
     const publisher = this.#publisher;
-    publisher.read(buf, this.#line, this.account);
+    if (this.isFair) publisher.read(buf, this.#line, this.account);
+    else publisher.readNothing();
     this.isLastImported = publisher.account !== publisher.wireAccount;
     this.lastFlow = this.#sorted.add(publisher, buf, size, ++this.#lastNumber, since);
     this.#countTables();
@@ -436,7 +441,7 @@ export class FlowQueue {
    *  the backlogs of all. A link that is fast enough for that deadline drops nothing, and pauses the server. */
   shed(): void {
     const { sourceDeadlineMillis } = this.options;
-    if (sourceDeadlineMillis === undefined || this.isSorting || !this.isOverBound) return;
+    if (sourceDeadlineMillis === undefined || !this.isFair || this.isSorting || !this.isOverBound) return;
     if (this.#drainRate.bytesIn(sourceDeadlineMillis) >= Math.min(this.bytes, SERVER_PENDING_BYTES)) return;
     // A reload can lower the limit by millions of messages.
     const lastDrop = this.drops.messages + SLICE_STEPS;
@@ -478,4 +483,9 @@ export class FlowQueue {
     this.#lanes = this.#lanes.map((lane) => new Lane(lane.options));
     this.#reset();
   }
+}
+
+/** The options that decide where a message waits. */
+function sortingOf({ lanes, weights, isFair = true }: LinkOptions): unknown {
+  return { lanes, weights, isFair };
 }

@@ -22,6 +22,8 @@ export interface LinkOptions {
   readonly lanes: readonly LaneOptions[];
   /** Each account's share of the link while other accounts have a backlog too, by name. The default is 1. */
   readonly weights: ReadonlyMap<string, number>;
+  /** False: all messages wait in the order of their arrival, and neither lanes nor weights apply. */
+  readonly isFair?: boolean | undefined;
   /** Bytes a second that the connection may send; absent: no limit. */
   readonly rateMax?: number | undefined;
   /** For a tunnel, whose only source is its nats-server: that server closes the connection if a write blocks

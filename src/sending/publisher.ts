@@ -76,6 +76,9 @@ const TYPE_FIELD = bytesOf('{"type":"io.nats.');
  *  account has a space in its name. */
 export const UNKNOWN_ACCOUNT = "(not known)";
 
+/** The one account of a queue that keeps all messages in the order of their arrival. */
+export const ALL_ACCOUNTS = "(all accounts)";
+
 /** Returns the key of the flow in which the calls of an account wait while its name is not known. */
 export function callerKeyOf(name: string): number {
   const bytes = bytesOf(name);
@@ -136,6 +139,15 @@ export class Publisher {
     this.flowKey = this.subjectKey = hashBytes(0, buf, this.subjectFrom, this.subjectTo);
     if (this.kind === FlowKind.Consumer) this.flowKey = hashBytes(0, buf, replyFrom, consumerTo);
     else if (this.kind === FlowKind.Responses) this.flowKey = responseKeyOf(buf, line, this.subjectFrom);
+  }
+
+  /** In place of read(), puts any message into the one flow of ALL_ACCOUNTS. */
+  readNothing(): void {
+    this.account = this.wireAccount = ALL_ACCOUNTS;
+    this.isSystem = this.isSystemOnWire = false;
+    this.claimedCaller = "";
+    this.kind = FlowKind.Clients;
+    this.subjectFrom = this.subjectTo = 0;
   }
 
   /** @hot Whether the message, which has entered the queue at `since`, is catch-up traffic. The sender of

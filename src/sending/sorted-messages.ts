@@ -11,7 +11,7 @@ import { FLOWS_MAX } from "./constants.ts";
 import type { Flow } from "./flow.ts";
 import type { Lane } from "./lane.ts";
 import type { LinkOptions } from "./options.ts";
-import { callerKeyOf, FlowKind, type Publisher, UNKNOWN_ACCOUNT } from "./publisher.ts";
+import { ALL_ACCOUNTS, callerKeyOf, FlowKind, type Publisher, UNKNOWN_ACCOUNT } from "./publisher.ts";
 import { Scheduler, type WaitingAccount } from "./scheduler.ts";
 
 const CONSUMER_DELETE = bytesOf("$JS.API.CONSUMER.DELETE.");
@@ -89,7 +89,8 @@ export class SortedMessages {
   #accountOf(name: string, isSystem: boolean): WaitingAccount {
     const known = this.accounts.get(name);
     if (known !== undefined) return known;
-    const lanes = isSystem ? this.lanes.slice(-1) : this.lanes.filter((lane) => lane.takesAccount(name));
+    const isExempt = isSystem || name === ALL_ACCOUNTS;
+    const lanes = isExempt ? this.lanes.slice(-1) : this.lanes.filter((lane) => lane.takesAccount(name));
     const counts = { bytes: 0, begunBytes: 0, refusesAbove: Number.POSITIVE_INFINITY };
     const account = { name, isSystem, lanes, backlogs: new Map(), ...counts };
     this.accounts.set(name, account);

@@ -6,6 +6,7 @@
 
 import { UnfinishedMessage } from "../border/budgets/unfinished-message.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
+import { isTestedNats } from "../lib/version.ts";
 import type { Fields } from "../protocol/documents.ts";
 import { REPORTS_FIELD } from "../protocol/report.ts";
 import { resumableField } from "../protocol/resumable-field.ts";
@@ -228,11 +229,13 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     this.relay!.passInfo(info, this.dialed!, now);
   }
 
-  /** Gives the current options to the queue of an outbound connection. */
+  /** Gives the current options to the queue of an outbound connection. The fair queue relies on details of
+   *  nats-server to tell which messages must stay in order, so by default it is only for tested versions. */
   configureQueue(): void {
     const { links, writeDeadlineMillis } = this.tunnel.options;
     const link = optionsOf(links, this.region);
-    this.dialed!.egress.queue!.configure({ ...link, sourceDeadlineMillis: writeDeadlineMillis });
+    const isFair = link.isFair ?? isTestedNats(this.accepted.version);
+    this.dialed!.egress.queue!.configure({ ...link, isFair, sourceDeadlineMillis: writeDeadlineMillis });
   }
 
   /** The dialed socket takes lines. After a move, its new peer is sent what the first one got. */

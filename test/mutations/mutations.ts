@@ -161,7 +161,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     what: "a configured lane drops messages of the system account",
     file: "src/sending/sorted-messages.ts",
-    from: "isSystem ? this.lanes.slice(-1)",
+    from: "isExempt ? this.lanes.slice(-1)",
     to: "false ? this.lanes.slice(-1)",
     tests: ["test/tunnel/full-link.test.ts", "system account loses nothing"],
   },

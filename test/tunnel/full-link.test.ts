@@ -1,8 +1,10 @@
 // What a tunnel sends first over a full link, what it drops, and when it stops reading.
 
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { TESTED_NATS_LINES } from "../../src/lib/version.ts";
 import { Incidents } from "../../src/status/incidents/incidents.ts";
 import { problemsOf } from "../../src/status/problems/problems.ts";
+import { NATS_LINES } from "../lab/tools/nats-server.ts";
 import { LOGIN, message, Tunneled } from "./tunneled.ts";
 
 setDefaultTimeout(60_000);
@@ -255,4 +257,29 @@ test("messages that wait for a nats-server which does not read count as lost whe
   expect([loss?.about, others, missing > 900]).toEqual(["east", [], true]);
   // The socket has taken some, which nobody counts.
   expect(loss!.messages).toBeWithin(missing - 100, missing + 1);
+});
+
+describe("the version of the nats-server", () => {
+  test("counts as tested if the tests run with it", () => {
+    expect(TESTED_NATS_LINES).toEqual(Object.keys(NATS_LINES));
+  });
+
+  test.each([
+    ["2.15.99", undefined, true, false],
+    ["2.16.0", undefined, false, true],
+    ["2.150.0", undefined, false, true],
+    ["2.16.0", true, true, false],
+    ["2.15.4", false, false, false],
+  ])("%s with fair_queue: %p has a fair queue: %p", (version, fair_queue, isFair, isReported) => {
+    const lanes = [{ name: "short", accounts: ["APP"], max_age: "500ms" }];
+    const link = { compression: "off", lanes, fair_queue };
+    const world = new Tunneled({ gateway: { link }, top: { max_backlog: "1MB", write_deadline: "500ms" } });
+    const { dialer, acceptor } = world.connect({ version });
+    world.wan.rate = 1_000;
+    const sent = Array.from({ length: 600 }, (_, at) => `${at % 10 === 9 ? "PAY" : "APP"} event.${at}`);
+    dialer.send(sent.map((words) => message(words, 10_000)).join(""));
+    world.pass(8_000);
+    expect(Bun.deepEquals(acceptor.messages, sent)).toBe(!isFair);
+    expect(problemsOf(world.east.core).some(({ kind }) => kind === "untested nats-server")).toBe(isReported);
+  });
 });

@@ -4,7 +4,7 @@
 import { DEFAULT_LANE, type LaneOptions, type LinkOptions } from "../../sending/options.ts";
 import type { Parsed } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
-import { count, duration, HOUR_MILLIS, name, size, subjects } from "../schema/kinds.ts";
+import { count, duration, flag, HOUR_MILLIS, name, size, subjects } from "../schema/kinds.ts";
 import { nearest } from "../schema/nearest.ts";
 import { block, key, list, scalar, table, type ValueOf } from "../schema/schema.ts";
 import { RESUMABLE_KEYS } from "./link-resumable.ts";
@@ -102,6 +102,10 @@ export const GATEWAY_LINK = block({
     table(count("shares", WEIGHT), { wants: "accounts by name, each with its weight", example: "ACME: 3" }),
     "Shares of accounts in a link that is full. An account without an entry has the weight 1.",
   ),
+  fair_queue: key(
+    flag(),
+    "False sends all messages in one order, without lanes or weights (default: true, except in a tunnel whose nats-server has an untested minor version).",
+  ),
   ...RESUMABLE_KEYS,
   price_per_gb: key(
     price(),
@@ -174,6 +178,7 @@ export function linkOf(written: LinkSettings | undefined): LinkOptions {
   return {
     lanes: [...own, DEFAULT_LANE],
     weights: new Map(Object.entries(weights)),
+    isFair: written?.fair_queue,
     rateMax,
     pricePerGb,
   };

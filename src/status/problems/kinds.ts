@@ -50,6 +50,8 @@ export const REMEDIES = {
     "add it to gateway.gateways: in nats.conf, or with its tunnel_port at tunnels on hosts of their own",
   "system account unknown":
     "write the nats-servers' system account in gateway.tunnel.system_account, with an operator its public key, and restart",
+  "untested nats-server":
+    "upgrade Isthmus, or write gateway.link.fair_queue: true if you accept that messages might be reordered",
   "account fills link":
     "other accounts keep their share; let this one send less, give the link more bandwidth, or change link.weights",
   "jobs denied":

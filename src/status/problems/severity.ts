@@ -30,6 +30,7 @@ const NOTICE_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
   "service not shared",
   "account fills link",
   "old remote server",
+  "untested nats-server",
   "system import local",
   "equal JetStream names",
   "latency not tracked",

@@ -2,10 +2,11 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import { timeText } from "../../lib/go-time.ts";
-import { printable } from "../../lib/printable.ts";
+import { printable, printableName } from "../../lib/printable.ts";
 import { namesText } from "../../monitoring-api/format.ts";
 import { flag } from "../../protocol/documents.ts";
 import type { TunnelCore } from "../../server/tunnel-core.ts";
+import { optionsOf } from "../../sessions/gateway-common/options.ts";
 import { outageAt, recentRefusal, socketsTo } from "../../tunnel/dialing/outages.ts";
 import { judgementsOf } from "../delivery/delivery.ts";
 import { failoverFault, freezeFault, secondsText } from "../delivery/delivery-faults.ts";
@@ -19,6 +20,7 @@ export const TUNNEL_CHECKS = [
   serversDown,
   unlisted,
   systemAccount,
+  untestedServers,
   fullLinks,
   deniedJobs,
   otherRules,
@@ -137,6 +139,23 @@ function* systemAccount(core: TunnelCore): Iterable<Found> {
   const about = options.systemAccount;
   const reason = `the nats-servers have no account "${about}", so rules and lanes apply to their system account`;
   yield { kind: "system account unknown", about, reason };
+}
+
+function* untestedServers({ tunnel }: TunnelCore): Iterable<Found> {
+  const versions = new Set<string>();
+  for (const { ready, direction, region, accepted, dialed } of tunnel.connections) {
+    if (!ready || direction === "inbound" || dialed!.egress.queue!.isFair) continue;
+    if (optionsOf(tunnel.options.links, region).isFair === undefined)
+      versions.add(printableName(accepted.version));
+  }
+  for (const about of versions) {
+    const effect = "so its messages wait in one order on a congested link, without lanes or weights";
+    yield {
+      kind: "untested nats-server",
+      about,
+      reason: `nats-server ${about} is not tested with this Isthmus, ${effect}`,
+    };
+  }
 }
 
 function* fullLinks({ regions, world }: TunnelCore): Iterable<Found> {

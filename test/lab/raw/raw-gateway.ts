@@ -11,6 +11,7 @@ export interface RawIdentity {
   readonly gateway: string;
   readonly serverId?: string;
   readonly serverName?: string;
+  readonly version?: string;
   /** Where the server may dial this peer, as `host:port`; absent if it can't. */
   readonly urls?: readonly string[];
   /** Announces interest-only mode for all accounts at once; false simulates a server before 2.9. */
@@ -24,7 +25,7 @@ export function infoLine(who: RawIdentity, more: Record<string, unknown> = {}): 
   const info = {
     server_id: who.serverId ?? `ID${who.gateway}`,
     server_name: who.serverName ?? `raw-${who.gateway}`,
-    version: "2.15.2",
+    version: who.version ?? "2.15.2",
     proto: 0,
     go: "",
     host: "127.0.0.1",
