@@ -93,6 +93,8 @@ export const SUBJECTS_MAX = 4_096;
 /** An account waits behind an unproven call in its name only if at most this much, and its own backlog, is
  *  ahead: a tenth of a second at 20 Mbit/s. See claim() in backlog.ts. */
 export const CLAIMED_BYTES_MAX = 256 * 1024;
+/** The most flows that are visited to add up what is ahead. */
+export const CLAIM_STEPS_MAX = 256;
 
 // ---- 5. When the sender is paused, or a message dropped (backlog-bound.ts, link-limit.ts) ----
 

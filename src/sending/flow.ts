@@ -3,6 +3,7 @@
 import type { Millis } from "../lib/clock.ts";
 import type { Backlog } from "./backlog.ts";
 import { TABLE_BYTES } from "./backlog-bound.ts";
+import { CLAIM_STEPS_MAX } from "./constants.ts";
 import type { Share } from "./scheduler.ts";
 import { WaitingMessages } from "./waiting-messages.ts";
 
@@ -91,13 +92,16 @@ export class Flow extends WaitingMessages {
     this.backlog.tables.bytes -= TABLE_BYTES.entry;
   }
 
-  /** Whether this flow holds more than `bytesMax`, with all flows that it follows except through `except`. */
+  /** Whether this flow holds more than `bytesMax`, with all flows that it follows except through `except`.
+   *  Tenants decide how many those are, so the answer is also yes if there are too many to visit. */
   exceeds(bytesMax: number, except: Flow): boolean {
     const flows = new Set<Flow>([this]);
     let sum = 0;
+    let steps = 0;
     for (const flow of flows) {
       sum += flow.bytes + (flow.begun === null ? 0 : flow.begun.message.length - flow.begun.sentBytes);
-      if (sum > bytesMax) return true;
+      steps += flow.#leaders?.size ?? 0;
+      if (sum > bytesMax || steps > CLAIM_STEPS_MAX) return true;
       for (const [leader, { last }] of flow.#leaders ?? [])
         if (leader !== except && leader.oldestNumber <= last) flows.add(leader);
     }
