@@ -57,8 +57,9 @@ export class Link {
     const isStatus = /^ [^\r]*$/.test(headers);
     const payload = isStatus ? "" : `${id} ${"\n".repeat(size)}`;
     const head = headers === "" ? "" : `NATS/1.0${headers}${isStatus ? `\r\nId: ${id}` : ""}\r\n\r\n`;
+    const headBytes = bytes(head).length;
     const [verb, sizes] =
-      head === "" ? ["RMSG", payload.length] : ["HMSG", `${head.length} ${head.length + payload.length}`];
+      head === "" ? ["RMSG", payload.length] : ["HMSG", `${headBytes} ${headBytes + payload.length}`];
     const whole = bytes(`${verb} ${account} ${words} ${sizes}\r\n${head}${payload}\r\n`);
     const { egress } = this;
     const at = egress.reserve(whole.length);
