@@ -4,6 +4,8 @@
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { AckPolicy, jetstream, jetstreamManager } from "@nats-io/jetstream";
 import type { NatsConnection } from "@nats-io/transport-node";
+import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
+import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { seededBytes } from "../../lab/seed.ts";
 import { describeUnless } from "../../lab/skip.ts";
@@ -159,4 +161,79 @@ describeUnless(whyNoTunnels(), "a full link between tunnels", () => {
       await until("the stream has moved", hasMoved, 60_000);
     },
   );
+});
+
+describeUnless(whyNoTunnels(), "a congested link between tunnels beside their servers", () => {
+  let cluster: SuperCluster;
+  const ends = (account: string) =>
+    Promise.all([cluster.client("east", { account }), cluster.client("west", { account })]);
+
+  beforeAll(async () => {
+    cluster = new SuperCluster({
+      tunnels: "beside",
+      jetstream: true,
+      isSecure: true,
+      isTapped: true,
+      accounts: ["SHOP", "PAY"],
+      tunnelTop: { max_backlog: "16MB" },
+      gateway: { link: { compression: "off" } },
+    });
+    for (const tap of cluster.taps()) {
+      tap.dialerAt = () => "tunnel";
+      tap.throttle("forth", BYTES_PER_SECOND / 2);
+    }
+    await cluster.start();
+    await cluster.linked();
+  });
+  afterEach(() => cluster.world.closeClients());
+  afterAll(() => cluster?.[Symbol.asyncDispose]());
+
+  test("live messages get most of the link while four consumers catch up, and the consumers go on", async () => {
+    const [east, west] = await ends("SHOP");
+    const manager = await jetstreamManager(east, { checkAPI: false, timeout: 2_000 });
+    const names = ["A", "B", "C", "D"];
+    for (const name of names) {
+      const config = { name, subjects: [name], placement: { cluster: "east", tags: [] } };
+      await until("the stream exists", () => manager.streams.add(config), 60_000);
+      await Promise.all(Array.from({ length: 300 }, () => jetstream(east, PATIENT).publish(name, CHUNK)));
+      await manager.consumers.add(name, { durable_name: "C", ack_policy: AckPolicy.None });
+    }
+    const storedAt = Date.now();
+    const [old, live] = await Promise.all([collect(west, "old.*"), collect(west, "live")]);
+    await reaches(east, west);
+    await until("the stored messages are old", () => Date.now() - storedAt > 1_500);
+    for (const name of names)
+      west.publish(`$JS.API.CONSUMER.MSG.NEXT.${name}.C`, "150", { reply: `old.${name}` });
+    await until("the consumers have begun", () => old.count >= 10, 30_000);
+    for (let i = 0; i < 400; i++) east.publish("live", CHUNK);
+    await live.has(1, 30_000);
+    const before = old.count;
+    await live.has(400, 60_000);
+    // With equal shares, all 600 would have arrived by now.
+    expect(old.count - before).toBeWithin(30, 120);
+    await old.has(600, 60_000);
+  });
+
+  test("a flood beyond max_backlog loses its own messages, and no other account waits for it", async () => {
+    const ids = await connectionIds(cluster.servers());
+    const [[shop, shopInWest], [pay, service]] = await Promise.all([ends("SHOP"), ends("PAY")]);
+    const flood = await collect(shopInWest, "flood");
+    await serve(service, "price");
+    await Promise.all([reaches(shop, shopInWest), reaches(pay, service)]);
+    const publish = async (count: number): Promise<void> => {
+      for (let i = 0; i < count; i++) shop.publish("flood", CHUNK);
+      await shop.flush();
+    };
+    await publish(1_000);
+    await flood.has(250, 30_000);
+    for (let round = 0; round < 10; round++) {
+      await publish(500);
+      await pay.request("price", "tea", PATIENT);
+    }
+    // Behind a paused server, the last request would have waited for more than 4,000 of them.
+    expect(flood.count).toBeLessThan(2_000);
+    const { outbound_gateways } = await monitor<Gatewayz>(cluster.tunnels("east")[0]!, "gatewayz");
+    expect(outbound_gateways!["west"]!.lane_drops).toMatchObject([{ account: "SHOP", cause: "max_pending" }]);
+    expect(await connectionIds(cluster.servers())).toEqual(ids);
+  });
 });
