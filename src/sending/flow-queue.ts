@@ -18,7 +18,7 @@ import {
 import { DequeueBuffer } from "./dequeue-buffer.ts";
 import { DrainRate } from "./drain-rate.ts";
 import { Drops } from "./drops.ts";
-import { type BegunMessage, type Flow } from "./flow.ts";
+import type { BegunMessage, Flow } from "./flow.ts";
 import type { FlowHost } from "./host.ts";
 import { Lane, largestOf } from "./lane.ts";
 import type { LossCause } from "./losses.ts";
@@ -436,13 +436,17 @@ export class FlowQueue {
     }
   }
 
-  /** Keeps a tunnel's slow link within its part of `max_backlog` by dropping from the longest queue (RFC 8290
-   *  §4.1). Pausing the nats-server instead would hold up all accounts until its write deadline, and then lose
-   *  the backlogs of all. A link that is fast enough for that deadline drops nothing, and pauses the server. */
-  shed(): void {
+  /** Whether the link drops messages at its part of `max_backlog`, because it is too slow for a pause. That
+   *  would hold up all accounts until the nats-server's write deadline, and then lose all their backlogs. */
+  get sheds(): boolean {
     const { sourceDeadlineMillis } = this.options;
-    if (sourceDeadlineMillis === undefined || !this.isFair || this.isSorting || !this.isOverBound) return;
-    if (this.#drainRate.bytesIn(sourceDeadlineMillis) >= Math.min(this.bytes, SERVER_PENDING_BYTES)) return;
+    if (sourceDeadlineMillis === undefined || !this.isFair || this.isSorting) return false;
+    return this.#drainRate.bytesIn(sourceDeadlineMillis) < Math.min(this.bytes, SERVER_PENDING_BYTES);
+  }
+
+  /** Keeps such a link within its part, by dropping from the longest queue. Source: RFC 8290 §4.1. */
+  shed(): void {
+    if (!this.isOverBound || !this.sheds) return;
     // A reload can lower the limit by millions of messages.
     const lastDrop = this.drops.messages + SLICE_STEPS;
     const isNeeded = (): boolean => this.isOverBound && this.drops.messages < lastDrop;

@@ -27,7 +27,7 @@ export interface LinkOptions {
   /** Bytes a second that the connection may send; absent: no limit. */
   readonly rateMax?: number | undefined;
   /** For a tunnel, whose only source is its nats-server: that server closes the connection if a write blocks
-   *  for this long. See shed() in flow-queue.ts. */
+   *  for this long. See `sheds` in flow-queue.ts. */
   readonly sourceDeadlineMillis?: Millis;
   /** Price of 10^9 bytes on the wire; 0: unknown. */
   readonly pricePerGb: number;

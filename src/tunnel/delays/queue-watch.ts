@@ -21,7 +21,7 @@ const CONGESTED_DELAY_MILLIS: Millis = 500;
 const CONGESTED_FOR_MILLIS: Millis = 5_000;
 
 export class QueueWatch {
-  /** When the link last held all that `max_backlog` allows it. */
+  /** When the link last held all that `max_backlog` allows it, and so paused its nats-server. */
   fullAt: Millis = Number.NEGATIVE_INFINITY;
   #overdue: (Overdue & { readonly since: Millis; readonly lastAt: Millis }) | null = null;
   #checksAt: Millis = 0;
@@ -47,7 +47,8 @@ export class QueueWatch {
     if (now - (this.#overdue?.lastAt ?? now) >= KEPT_MILLIS) this.#overdue = null;
     if (queue.bytes === 0 || now < this.#checksAt) return;
     this.#checksAt = now + CHECK_MILLIS;
-    if (queue.heldBytes >= FULL_SHARE * queue.host.backlogBound.linkBytesMax()) this.fullAt = now;
+    const isFull = queue.heldBytes >= FULL_SHARE * queue.host.backlogBound.linkBytesMax();
+    if (isFull && !queue.sheds) this.fullAt = now;
     if (queue.ageMillis() >= CONGESTED_DELAY_MILLIS) this.#congestedAt = now;
     const found = overdueIn(queue, this.#heldAt, now);
     if (found !== null) this.#overdue = { ...found, since: this.#overdue?.since ?? now, lastAt: now };
