@@ -7,7 +7,7 @@ import { Flow } from "./flow.ts";
 import type { Lane } from "./lane.ts";
 import type { Loss } from "./losses.ts";
 import { FlowKind, type Publisher } from "./publisher.ts";
-import type { Shares, WaitingAccount } from "./scheduler.ts";
+import type { ClassShares, WaitingAccount } from "./scheduler.ts";
 
 export class Backlog {
   bytes = 0;
@@ -34,7 +34,7 @@ export class Backlog {
   constructor(
     readonly account: WaitingAccount,
     readonly lane: Lane,
-    readonly shares: Shares,
+    readonly shares: ClassShares,
     readonly tables: Tables,
   ) {
     tables.bytes += TABLE_BYTES.backlog;

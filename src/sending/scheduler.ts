@@ -83,7 +83,7 @@ export class Share {
   }
 }
 
-export interface Shares {
+export interface ClassShares {
   readonly live: Share;
   readonly catchUp: Share;
 }
@@ -106,12 +106,12 @@ export class Scheduler {
   }
 
   /** Returns the shares in which the account's messages of this lane wait. */
-  sharesOf({ name, isSystem, backlogs }: WaitingAccount, { options }: Lane): Shares {
+  sharesOf({ name, isSystem, backlogs }: WaitingAccount, { options }: Lane): ClassShares {
     const known = backlogs.values().find(({ lane }) => lane.options.priority === options.priority);
     if (known !== undefined) return known.shares;
     const priorities = isSystem ? this.#priorities : [this.#byNumber.get(options.priority)!];
     const weight = this.options.weights.get(name) ?? 1;
-    const shareOf = (traffic: keyof Shares): Share => {
+    const shareOf = (traffic: keyof ClassShares): Share => {
       const classes = priorities.map((priority) => priority[traffic]);
       return new Share(weight, classes, isSystem);
     };
