@@ -104,7 +104,7 @@ export const GATEWAY_LINK = block({
   ),
   fair_queue: key(
     flag(),
-    "False sends all messages in one order, without lanes or weights (default: true, except in a tunnel whose nats-server has an untested minor version).",
+    "False keeps one order, without lanes or weights (default: false only beside an untested nats-server).",
   ),
   ...RESUMABLE_KEYS,
   price_per_gb: key(

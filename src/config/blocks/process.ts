@@ -68,7 +68,7 @@ export const PROCESS = {
   ),
   max_backlog: key(
     size({ min: 1024 ** 2, max: 64 * 1024 ** 3 }),
-    "Memory for the messages that wait for all slow links. At 4/5 for one link, senders are paused or the largest account loses messages.",
+    "Memory for messages that wait for slow links. At 4/5 for one link, senders are paused or lose messages.",
     { default: `${BACKLOG_BYTES_MAX / 1024 ** 2}MB` },
   ),
   max_match_cost: key(
