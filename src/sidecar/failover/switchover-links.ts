@@ -64,6 +64,12 @@ export class SwitchoverLinks {
       );
   }
 
+  /** Forgets the PINGs of the last step, and with them the connections. */
+  forget(): void {
+    this.#hubs = [];
+    this.#regions = [];
+  }
+
   /** The longest time that a PING of the step has waited for its PONG. */
   get answerMillis(): Millis {
     return Math.max(0, ...[...this.#hubs, ...this.#regions].map(({ answerMillis }) => answerMillis));

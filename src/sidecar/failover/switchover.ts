@@ -217,7 +217,11 @@ export class Switchover {
     }
     this.#advertiseToRegions("remove");
     this.step = "Ended";
+    // The pair keeps this object until the next switchover, so it must not keep connections in memory.
     this.#hubs = [];
+    this.#waiting.length = 0;
+    this.#question = null;
+    this.#links.forget();
   }
 
   /** Frees the names of the groups. Snapshots of interest need them for a while after the end. */

@@ -42,6 +42,7 @@ describeUnless(whyMissing("2.15") ?? whyNoCertificates() ?? whyNoIsthmus(), "clo
       for (let round = 0; round < 3; round++) {
         await exchangeMessages(world, round);
         await Promise.all(counted.map(failLogins));
+        if (round === 0) await switchOver();
         for (const server of counted) await kickAll(server);
         await connected(isthmuses);
       }
@@ -50,9 +51,9 @@ describeUnless(whyMissing("2.15") ?? whyNoCertificates() ?? whyNoIsthmus(), "clo
         expect(CLASSES.filter((name) => after[name]! > before[name]!)).toEqual([]);
         return true;
       };
-      await until("only open connections are on the heap", hasReturned, WITHIN_MILLIS / 2);
+      await until("only open connections are on the heap", hasReturned, WITHIN_MILLIS);
     },
-    3 * WITHIN_MILLIS,
+    5 * WITHIN_MILLIS,
   );
 });
 
@@ -120,6 +121,15 @@ async function failLogins({ ports }: Member): Promise<void> {
     link.send('CONNECT {"user":"nobody","pass":"wrong"}\r\nPING\r\n');
     await until("the login is refused", () => link.closed, WITHIN_MILLIS);
   }
+}
+
+/** A switchover refers to the connections that it waits for, which close afterwards. The standby refuses to
+ *  yield, so both servers are asked. */
+function switchOver(): Promise<unknown> {
+  const yields = async (name: string): Promise<boolean> =>
+    (await fetch("http://isthmus/-/yield", { unix: socketOf(name), method: "POST" })).ok;
+  const eitherYields = async () => (await yields("east/1")) || (await yields("east/2"));
+  return until("the active sidecar yields", eitherYields, WITHIN_MILLIS);
 }
 
 async function kickAll(server: Member): Promise<void> {
