@@ -6,6 +6,7 @@ import { Count } from "../../lib/counters.ts";
 import type { AnyCore } from "../../server/any-core.ts";
 import { ClientSession } from "../../sessions/client/session.ts";
 import type { Session } from "../../sessions/common/session.ts";
+import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { LeafSession } from "../../sessions/leaf/session.ts";
 import { DialedSession } from "../../tunnel/sockets/dialed-session.ts";
 import type { IncidentCause, IncidentLog } from "./incident-log.ts";
@@ -84,7 +85,7 @@ export class DroppedMessages {
   #record(session: Session, drops: readonly Drops[], at: Millis): void {
     const { core, log } = this;
     const use = useOf(core, session);
-    if (use === "replaced") return;
+    if (use === "replaced" || this.#isUnusedStandbyLink(session)) return;
     const system = core.systemAccountName;
     const lost = drops.filter(
       ([, account]) => use === "forwarding" || (account !== "" && account !== system),
@@ -94,6 +95,15 @@ export class DroppedMessages {
       const accounts = all.map(([, account]) => account).filter((account) => account !== "");
       log.add({ about: aboutOf(session), cause, at, messages: sumOf(all), accounts });
     }
+  }
+
+  /** Whether a sidecar has closed this link in order to stand down, after sending only messages of the system
+   *  account on it, as a standby does. This happens when the role changes while the servers start. */
+  #isUnusedStandbyLink(session: Session): boolean {
+    if (session.closing !== "Standby" || !(session instanceof GatewayOutbound)) return false;
+    const { accounts, systemAccountName } = this.core;
+    const system = session.accounts.get(accounts.idOf(systemAccountName));
+    return system?.messages === session.counters[Count.OutMessages];
   }
 }
 

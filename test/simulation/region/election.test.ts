@@ -3,10 +3,11 @@
 import { expect, test } from "bun:test";
 import { SWITCHOVER_PREFIX } from "../../../src/sessions/common/switchover-group.ts";
 import type { Incidents } from "../../../src/status/incidents/incidents.ts";
+import { Deployment } from "../deployment.ts";
 import { watchLosses } from "../incidents.ts";
 import { seeds } from "../support.ts";
 import { RegionDeployment } from "./deployment.ts";
-import { PAIR } from "./layout.ts";
+import { PAIR, plansOf } from "./layout.ts";
 import { describeTrial, readTrial, trialOf, violationsOf } from "./seeds.ts";
 import { FAILURE_TABLE, trialOfRow } from "./table.ts";
 import { runTrial } from "./trial.ts";
@@ -67,6 +68,24 @@ test("a split of the cluster between the two sidecars is an incident", () => {
   world.sever(world.hubs[0]!, world.hubs, 8_000);
   world.pass(7_000);
   expect(log.all).toMatchObject([{ about: "", causes: ["cluster_split"], isUncounted: true }]);
+});
+
+test("a sidecar that stands down before it has forwarded anything does not report its own events as lost", () => {
+  const world = new Deployment(1, plansOf(PAIR), 100);
+  const [late, first, west] = [world.named("gw1.east"), world.named("gw2.east"), world.named("gw1.west")];
+  for (const server of world.servers) if (server !== late) server.start();
+  west.core.system.subscribe("$SYS.SERVER.*.STATSZ", () => {});
+  const { log } = watchLosses(first);
+  // The link stalls after the outbound connection is up, and before the inbound one is.
+  while (first.core.gateways!.outbounds.every(({ confirmed }) => !confirmed)) world.pass(1);
+  world.stall(first, [west], 8_000);
+  world.pass(1_500);
+  late.start();
+  for (let i = 0; i < 4; i++) first.core.system.publish("$SYS.SERVER.ID.STATSZ", "{}");
+  world.pass(12_000);
+  expect(first.core.pair!.status).toMatchObject({ role: "standby", active: "east/1" });
+  expect(world.trace.tail(1, ["4 not acknowledged"])).toContain(first.host);
+  expect(log.all).toEqual([]);
 });
 
 // A known limit, see "Limits" in docs/guide/high-availability.md.
