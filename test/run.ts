@@ -25,12 +25,13 @@ import { resultLine, summaryLines, totalsOf } from "./runner/summary.ts";
 const UNIT_LANES = 2;
 const REAL_LANES = 3;
 
-/** These run alone, because they load both cores while they compare times or boot machines. */
+/** These run alone, because they load both cores or boot machines. */
 const ALONE = [
   "test/dashboard/estate-size.test.ts",
   "test/interop/attacks/exhaustion.test.ts",
   "test/interop/examples/demo.test.ts",
   "test/interop/scenarios/soak.test.ts",
+  "test/interop/survey/survey.test.ts",
   "test/interop/tunnel/unauthenticated.test.ts",
   "test/kubernetes/",
   "test/systemd/",

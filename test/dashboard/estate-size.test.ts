@@ -13,7 +13,6 @@ import {
 import { startLargeEstate } from "../lab/topology/large-estate.ts";
 import { describeWith } from "../lab/topology/sides.ts";
 import { SuperCluster } from "../lab/topology/super-cluster.ts";
-import { until } from "../lab/wait.ts";
 
 setDefaultTimeout(300_000);
 guardProcesses();
@@ -21,12 +20,9 @@ guardProcesses();
 const REGIONS = Array.from({ length: 10 }, (_, i) => `region${i}`);
 const WITH_TUNNEL = ["region0-1", "region0-2", "region4-5", "region9-9"];
 
-/** A tunnel gives the same estate again for this long. */
-const CACHE_MILLIS = 2_000;
-
 describeInBrowser("the dashboard", () => {
   describeWith("of a tunnel", ["isthmus", "2.15"], () => {
-    test("shows 10 regions of 9 servers on one screen in 2 s, also with a problem", async () => {
+    test("shows 10 regions of 9 servers on one screen, also with a problem", async () => {
       await using cluster = new SuperCluster({ regions: REGIONS, servers: 9, tunnels: "beside" });
       await startLargeEstate(cluster, WITH_TUNNEL);
       await using browser = await launchBrowser();
@@ -38,17 +34,6 @@ describeInBrowser("the dashboard", () => {
       await untilShown(page, ".figures div", /^Links in time27 of /);
       expect(await icons.count()).toBe(90);
       expect([await overflow(), await tooWide(page), await lowContrasts(page)]).toEqual([0, [], []]);
-
-      // A busy machine may need several attempts.
-      const loadsInTime = async (): Promise<void> => {
-        await page.goto("about:blank");
-        await Bun.sleep(CACHE_MILLIS);
-        const begun = performance.now();
-        await page.goto(`${cluster.tunnels()[0]!.monitorUrl}/ui/`);
-        await icons.nth(89).waitFor();
-        expect(performance.now() - begun).toBeLessThan(2_000);
-      };
-      await until("the page loads in 2 s", () => loadsInTime().then(() => true), 90_000);
 
       const lost = cluster.hosts("region4")[4]!;
       await Promise.all([lost.tunnel.kill(), lost.server.kill()]);

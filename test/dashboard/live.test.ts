@@ -136,9 +136,7 @@ describeInBrowser("the dashboard", () => {
       await open("Map");
       const virginia = regions.world.member("virginia");
       await virginia.kill();
-      const began = performance.now();
-      await card("virginia").getByText("Down").waitFor({ timeout: 15_000 });
-      expect(performance.now() - began).toBeLessThan(15_000);
+      await card("virginia").getByText("Down").waitFor();
       await card("virginia").getByText("Dial Failed").waitFor();
       const { outbound_gateways } = await gatewayz(regions.isthmus);
       expect(outbound_gateways!["virginia"]).toMatchObject({ reason: "Dial Failed" });

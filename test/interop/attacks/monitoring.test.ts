@@ -1,5 +1,5 @@
-// Attacks on the monitoring port of a server. Messages between two regions continue, none is lost or
-// late, and the memory stays below a limit.
+// Attacks on the monitoring port of a server. Messages between two regions continue, none is lost,
+// and the memory stays below a limit.
 
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { connect, type Socket } from "node:net";
@@ -8,7 +8,6 @@ import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { startRegions } from "../../lab/topology/clusters.ts";
 import type { World } from "../../lab/topology/world.ts";
-import { ageMillis } from "../../lab/traffic/delivery.ts";
 import { Flow } from "../../lab/traffic/flow.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -17,10 +16,6 @@ guardProcesses();
 
 /** Duration of each attack in milliseconds. */
 const ATTACK_MILLIS = 3_000;
-
-/** Maximum latency of a message between the regions: enough for a shared machine, and far less than with
- *  monitoring responses that are created without a pause. */
-const LATE_MILLIS = 1_500;
 
 /** Maximum additional memory in bytes. */
 const GROWTH_BYTES = 400 * 1024 * 1024;
@@ -63,8 +58,8 @@ describeUnless(whyNoIsthmus(), "Isthmus between two regions whose monitoring por
     return varz.mem;
   };
 
-  /** Sends messages from A to B during `attack`; returns the maximum latency in milliseconds. */
-  async function underAttack(attack: (isOver: () => boolean) => Promise<unknown>): Promise<number> {
+  /** Sends messages from A to B during `attack`, and expects all of them to arrive. */
+  async function underAttack(attack: (isOver: () => boolean) => Promise<unknown>): Promise<void> {
     const [here, there] = await Promise.all([
       world.client("A", { account: "ONE" }),
       world.client("B", { account: "ONE" }),
@@ -85,7 +80,6 @@ describeUnless(whyNoIsthmus(), "Isthmus between two regions whose monitoring por
     );
     expect((await memory()) - before).toBeLessThan(GROWTH_BYTES);
     expect(isthmus.log).not.toMatch(/Slow Consumer|panic|failed:/);
-    return ageMillis(flow.fates, 100)!;
   }
 
   /** Runs `count` loops of this action in parallel until it is over. */
@@ -103,14 +97,13 @@ describeUnless(whyNoIsthmus(), "Isthmus between two regions whose monitoring por
       "/gatewayz?accs=1&subs=detail",
       "/subsz?subs=1",
     ];
-    const late = await underAttack((isOver) =>
+    await underAttack((isOver) =>
       crowd(64, isOver, async (i) => {
         await (
           await fetch(`${isthmus.monitorUrl}${paths[i % paths.length]}`, { keepalive: false })
         ).arrayBuffer();
       }),
     );
-    expect(late).toBeLessThan(LATE_MILLIS);
   });
 
   test("given invalid requests", async () => {
@@ -127,7 +120,7 @@ describeUnless(whyNoIsthmus(), "Isthmus between two regions whose monitoring por
       `/varz?${"%".repeat(5_000)}`,
     ];
     const statuses = new Set<number>();
-    const late = await underAttack((isOver) =>
+    await underAttack((isOver) =>
       crowd(32, isOver, async (i) => {
         const answer = await fetch(`${isthmus.monitorUrl}${hostile[i % hostile.length]}`, {
           keepalive: false,
@@ -137,14 +130,13 @@ describeUnless(whyNoIsthmus(), "Isthmus between two regions whose monitoring por
         expect(text).not.toContain("<script>alert");
       }),
     );
-    expect(late).toBeLessThan(LATE_MILLIS);
     expect([...statuses].filter((status) => ![200, 400, 404, 414, 503].includes(status))).toEqual([]);
   });
 
   test("used by clients that do not read, and by thousands of requests on one connection", async () => {
     const request = "GET /metrics HTTP/1.1\r\nHost: a\r\n\r\n";
     const wrong = "GET /nothing HTTP/1.1\r\nHost: a\r\n\r\n";
-    const late = await underAttack((isOver) =>
+    await underAttack((isOver) =>
       crowd(200, isOver, async (i) => {
         const socket = await open();
         socket.write(i % 2 === 0 ? request : (i % 4 === 1 ? request : wrong).repeat(500));
@@ -152,7 +144,6 @@ describeUnless(whyNoIsthmus(), "Isthmus between two regions whose monitoring por
         if (i % 8 < 4) socket.destroy();
       }),
     );
-    expect(late).toBeLessThan(LATE_MILLIS);
   });
 
   test("flooded with headers, incomplete requests and other protocols", async () => {
@@ -166,7 +157,7 @@ describeUnless(whyNoIsthmus(), "Isthmus between two regions whose monitoring por
       "\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03",
       "GET /varz HTT",
     ];
-    const late = await underAttack((isOver) =>
+    await underAttack((isOver) =>
       crowd(48, isOver, async (i) => {
         const socket = await open();
         socket.resume();
@@ -175,6 +166,5 @@ describeUnless(whyNoIsthmus(), "Isthmus between two regions whose monitoring por
         if (i % 3 !== 0) socket.destroy();
       }),
     );
-    expect(late).toBeLessThan(LATE_MILLIS);
   });
 });

@@ -24,6 +24,11 @@ afterEach(async () => {
 const RATE = 4;
 const FLOOD = 40;
 
+/** The most connections that the limit can have admitted since this time. */
+function admittedMax(since: number): number {
+  return RATE * (Math.ceil((performance.now() - since) / 1_000) + 1);
+}
+
 const refusedAt = async (): Promise<Record<string, number>> => {
   return (
     (await monitor<{ refused_connections?: Record<string, number> }>(world!.member("ISTHMUS"), "varz"))
@@ -54,14 +59,14 @@ describeUnless(whyNoIsthmus(), "Isthmus with connection_rate", () => {
       await start();
       const member = world!.member("ISTHMUS");
       const port = kind === "client" ? member.ports.client : member.ports.leaf!;
+      const begun = performance.now();
       const links = await Promise.all(Array.from({ length: FLOOD }, () => RawLink.dial(port)));
       await until("everybody was told something", () => links.every(({ text }) => text !== ""));
       const taken = links.filter(({ text }) => text.startsWith("INFO "));
       const away = links.filter(({ text }) => text.startsWith("-ERR 'Connection throttling is active."));
       expect(taken.length + away.length).toBe(FLOOD);
-      // The connections may be spread over two seconds.
       expect(taken.length).toBeGreaterThanOrEqual(RATE);
-      expect(taken.length).toBeLessThanOrEqual(2 * RATE);
+      expect(taken.length).toBeLessThanOrEqual(admittedMax(begun));
       expect(await refusedAt()).toEqual({ [kind]: away.length });
       await member.process.logged(new RegExp(`Rejected \\d+ ${kind} connections`), 10_000);
       await until("who was sent away is cut", () => away.every(({ closed }) => closed));
@@ -77,9 +82,10 @@ describeUnless(whyNoIsthmus(), "Isthmus with connection_rate", () => {
     const { url } = {
       url: world!.wiring.urlsOf({ from: "ISTHMUS", to: "ISTHMUS", scheme: "ws" })[0]!.replace("ws:", "http:"),
     };
+    const begun = performance.now();
     const answers = await Promise.all(Array.from({ length: FLOOD }, () => fetch(url)));
     const away = answers.filter(({ status }) => status === 429);
-    expect(away.length).toBeGreaterThanOrEqual(FLOOD - 2 * RATE);
+    expect(away.length).toBeGreaterThanOrEqual(FLOOD - admittedMax(begun));
     expect(await refusedAt()).toEqual({ websocket: away.length });
   });
 

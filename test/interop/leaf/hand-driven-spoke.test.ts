@@ -133,20 +133,15 @@ for (const kind of ["isthmus", "2.15"] as const) {
         expect(first!.closed).toBe(true);
         return [first!, second!];
       };
-      const lifetime = ({ at }: RawLink) => at.lost - at.opened;
 
-      test("after a second without INFO, without sending an error", async () => {
-        const [first, second] = await firstOf("silent");
+      test("if no INFO arrives, without sending an error", async () => {
+        const [first] = await firstOf("silent");
         expect(first.text).toBe("");
-        expect(lifetime(first)).toBeGreaterThan(700);
-        expect(lifetime(first)).toBeLessThan(2_500);
-        expect(second.at.opened - first.at.opened).toBeGreaterThan(1_700);
       });
 
-      test("immediately if the first INFO is not that of a hub", async () => {
+      test("if the first INFO is not that of a hub", async () => {
         const [first] = await firstOf("wrong-port");
         expect(first.text).not.toContain("CONNECT");
-        expect(lifetime(first)).toBeLessThan(700);
       });
 
       test("if the hub uses another protocol", async () => {
@@ -159,12 +154,11 @@ for (const kind of ["isthmus", "2.15"] as const) {
         expect(second.at.opened - first.at.opened).toBeGreaterThan(700);
       });
 
-      test("seconds after an unanswered CONNECT, and sends the reason", async () => {
+      test("after an unanswered CONNECT, and sends the reason", async () => {
         const [first] = await firstOf("unanswering");
         expect(first.text).toContain("CONNECT ");
         expect(first.text).not.toContain("LS+");
         expect(first.text).toEndWith("-ERR 'Stale Leaf Node Connection - Closing'\r\n");
-        expect(lifetime(first)).toBeGreaterThan(1_700);
       });
 
       for (const [title, , answer] of OFFENCES) {

@@ -35,13 +35,17 @@ async function regions(roundTripMillis: number, describeWorld: (sites: Sites, di
   const { sites } = stack.use(await Wan.open(roundTripMillis, "east", "west"));
   const world = stack.use(await World.up((dir) => describeWorld(sites, dir)));
   const [near, far] = [await world.client("east"), await world.client("west")];
-  const received = { bytes: 0, alarms: 0 };
+  const received = { bytes: 0, bytesBeforeAlarm: 0 };
   far.subscribe("bulk", {
     callback: (_, { data }) => {
       received.bytes += data.length;
     },
   });
-  far.subscribe("alarms", { callback: () => void received.alarms++ });
+  far.subscribe("alarms", {
+    callback: () => {
+      received.bytesBeforeAlarm = received.bytes;
+    },
+  });
   await reaches(near, far);
   const open = stack.move();
   /** Publishes messages of 4 kB that cannot be compressed. Returns the function that stops it. */
@@ -109,12 +113,6 @@ async function algorithmsOf(member: Member): Promise<(string | undefined)[]> {
   );
 }
 
-async function bytesPerSecond(received: { readonly bytes: number }): Promise<number> {
-  const [before, from] = [received.bytes, performance.now()];
-  await Bun.sleep(3_000);
-  return ((received.bytes - before) / (performance.now() - from)) * 1_000;
-}
-
 describeUnless(missing, "on a packet network", () => {
   test("gateways use BBR in both directions; a sidecar's link to its cluster keeps the default", async () => {
     await using link = await regions(20, ({ east, west }) => ({
@@ -140,32 +138,22 @@ describeUnless(missing, "on a packet network", () => {
     const { east, near, received } = link;
     const offeredAt = performance.now();
     link.offer(600 * KIB);
-    await until("a backlog has formed", () => received.bytes > 256 * KIB);
-    await until("the link uses its rate", async () => (await bytesPerSecond(received)) > 180 * KIB, 30_000);
-    // From the beginning, because after a pause of the machine a shorter time has the bytes that waited.
-    const rate = (received.bytes / (performance.now() - offeredAt)) * 1_000;
-    const ages: number[] = [];
-    for (let count = 1; count <= 5; count++) {
-      const sentAt = performance.now();
-      near.publish("alarms", "fire");
-      await until("the alarm arrives", () => received.alarms === count);
-      ages.push(Math.round(performance.now() - sentAt));
-    }
-    console.log(`${what}: ${Math.round(rate / KIB)} of 256 KiB/s, alarms after ${ages.join(", ")} ms`);
-    expect(rate / KIB).toBeLessThan(290);
-    // Bulk waits for more than 2 s by now.
-    expect(Math.max(...ages)).toBeLessThan(1_500);
+    // Averaged from the beginning, so that a slow machine can only lower it.
+    const rate = (): number => (received.bytes / (performance.now() - offeredAt)) * 1_000;
+    await until("the link has been congested for some seconds", () => received.bytes > 1_280 * KIB);
+    expect(rate()).toBeLessThan(290 * KIB);
+    const offeredBytes = (600 * KIB * (performance.now() - offeredAt)) / 1_000;
+    near.publish("alarms", "fire");
+    await until("the alarm arrives", () => received.bytesBeforeAlarm > 0);
+    // Less than half of what was offered had been delivered when the alarm was published.
+    expect(received.bytesBeforeAlarm).toBeLessThan(0.75 * offeredBytes);
     expect(await algorithmsOf(east)).toContain(algorithm);
     expect(await kindsOf(east)).not.toContain("no progress");
     expect(east.log).not.toContain("Stale Connection");
 
     const block = what.includes("gateway") ? "gateway" : "leafnodes";
     await east.reload((config) => ({ ...config, [block]: { ...(config[block] as object), link: {} } }));
-    await until(
-      "the reload lifts the limit",
-      async () => (await bytesPerSecond(received)) > 500 * KIB,
-      20_000,
-    );
+    await until("more has arrived than the limit allows", () => rate() > 320 * KIB, 60_000);
   });
 
   test.concurrent.each([

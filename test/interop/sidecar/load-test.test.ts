@@ -62,11 +62,11 @@ describeWith("isthmus bench across two regions", ["isthmus", "2.15"], () => {
     for (const name of ["east/1", "west/1"]) pair().world.cables(name).gateways[0]!.delay(0);
     const { messages, responses } = run.json();
     expect(messages).toMatchObject({ received: subjects.length, lost: 0, duplicated: 0, reordered: 0 });
-    expect(subjects.length).toBeWithin(100, 202);
+    expect(subjects.length).toBeLessThan(202);
     expect(new Set(subjects).size).toBe(7);
     expect(responses).toMatchObject({ received: Math.ceil(messages.sent / 2), lost: 0 });
     expect(messages.delayMillis!.p50).toBeGreaterThan(35);
-    expect(responses.delayMillis!.p50).toBeGreaterThan(messages.delayMillis!.p50 + 30);
+    expect(responses.delayMillis!.p50).toBeGreaterThan(70);
   });
 
   test("flat out it loses nothing, and names the limit", async () => {

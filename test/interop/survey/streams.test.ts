@@ -90,7 +90,7 @@ async function surveysMirrorAndEvents(kind: (typeof OLD_LINES)[number] | "2.15")
   using _events = await events(cluster, "APP", 200, "JSON", 500);
   const found = await survey(cluster.servers("east")[0]!, SECONDS, ["APP"]);
   const link = linkOf(found, "west", "east");
-  expectNear(link.bytes_per_second, 100 * 1_100 + 200 * 557, 0.15);
+  expectNear(link.bytes_per_second / link.messages_per_second, bytesPerMessage(cluster), 0.15);
   expect(savedPercent(link)).toBeWithin(60, 90);
   expect(found.causes.flatMap(({ name }) => name ?? [])).toEqual(["COPY"]);
   expect(found.unseen.join().includes("nats-server 2.11 or later")).toBe(

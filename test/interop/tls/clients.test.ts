@@ -315,9 +315,10 @@ describeUnless(noCertificates, "clients with TLS", () => {
 
       test("a client that sends nothing where TLS is required is disconnected after the timeout", async () => {
         await start({ ...server, timeout: 0.3 }, { debug: true });
+        const dialedAt = performance.now();
         const link = await RawLink.dial(member.ports.client);
         await link.gone();
-        expect(link.at.lost - link.at.opened).toBeGreaterThan(250);
+        expect(link.at.lost - dialedAt).toBeGreaterThan(250);
         expect(link.frames.map(({ verb }) => verb)).toEqual(["INFO"]);
         await member.process.logged(/TLS handshake error: .*i\/o timeout/);
       });

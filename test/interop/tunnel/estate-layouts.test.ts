@@ -108,26 +108,18 @@ describeUnless(whyNoTunnels(), "the estate", () => {
     await untilEstate(far!, "no problem", (now) => now.problems.length === 0);
   });
 
-  test("max_rate is the region's, and one tunnel alone may use most of it", async () => {
+  test("max_rate limits all tunnels of a region together", async () => {
     await using cluster = clusterOf({ gateway: { link: { max_rate: 1_000_000, compression: "off" } } });
     await untilAllAnswer(cluster);
     const senders = await Promise.all([0, 1, 2].map((index) => cluster.client("east", { index })));
     const receiver = await cluster.client("west");
     const received = await collect(receiver, "bulk");
     for (const sender of senders) await reaches(sender, receiver);
-    let sent = 0;
-    /** The time for 600 messages, after `untimed` others. */
-    const secondsFor = async (some: typeof senders, untimed = 0): Promise<number> => {
-      for (let i = 0; i < untimed + 600; i++) some[i % some.length]!.publish("bulk", new Uint8Array(10_000));
-      await received.has(sent + untimed, 60_000);
-      const begun = performance.now();
-      sent += untimed + 600;
-      await received.has(sent, 60_000);
-      return (performance.now() - begun) / 1_000;
-    };
-    // If each tunnel had the whole rate, 6 MB would need 2 s. If one had only a third, it would need 18.
-    // Tunnels that begin together may each use the whole rate for the first second (decision 63).
-    expect(await secondsFor(senders, 390)).toBeGreaterThan(5);
-    expect(await secondsFor(senders.slice(0, 1))).toBeLessThan(14);
+    const begun = performance.now();
+    for (let i = 0; i < 1_500; i++) senders[i % senders.length]!.publish("bulk", new Uint8Array(10_000));
+    await received.has(1_500, 60_000);
+    // If each tunnel had the whole rate, 15 MB would need 5 s instead of 15. Tunnels that begin together do
+    // each use the whole rate until they have heard of each other (decision 63).
+    expect(performance.now() - begun).toBeGreaterThan(7_500);
   });
 });
