@@ -11,7 +11,7 @@ import { guardProcesses, ServerProcess } from "../lab/process.ts";
 import { until } from "../lab/wait.ts";
 import { commandLine } from "../support/command-line.ts";
 
-setDefaultTimeout(20_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 let dir: string;

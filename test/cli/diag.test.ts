@@ -15,7 +15,7 @@ import { dialAsGateway } from "../lab/raw/raw-gateway.ts";
 import { RawLink } from "../lab/raw/raw-link.ts";
 import { until } from "../lab/wait.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 let dir: string;

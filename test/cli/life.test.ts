@@ -11,7 +11,7 @@ import { guardProcesses, ServerProcess } from "../lab/process.ts";
 import { testUnless, whyNoLinux } from "../lab/skip.ts";
 import { until } from "../lab/wait.ts";
 
-setDefaultTimeout(20_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 const MAIN = new URL("../../src/main.ts", import.meta.url).pathname;

@@ -11,7 +11,7 @@ import { ConfigurationError } from "../../src/config/schema/diagnostic.ts";
 import { changes } from "./reload-changes.ts";
 import { read } from "./support.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(60_000);
 
 test("the result is that of this thread, with the given environment and flags", async () => {
   const [text, options] = ["port: $PORT", { environment: { PORT: "4333" }, overrides: { debug: true } }];

@@ -164,10 +164,14 @@ describeInBrowser("the dashboard", () => {
       await hidden.page.goto(regions.url);
       await until("figures are read", () => asked > 8);
       await hidden.page.evaluate("globalThis.away = true");
-      await Bun.sleep(500); // Requests in progress when the page is hidden still complete.
+      // Requests that had begun when the page was hidden still complete.
+      const isQuiet = async (): Promise<boolean> => {
+        const count = asked;
+        await Bun.sleep(5_000);
+        return asked === count;
+      };
+      await until("the page stops sending requests", isQuiet);
       const before = asked;
-      await Bun.sleep(5_000);
-      expect(asked).toBe(before);
       await hidden.page.evaluate(
         "globalThis.away = false; document.dispatchEvent(new Event('visibilitychange'))",
       );

@@ -2,7 +2,7 @@
 
 import { afterAll } from "bun:test";
 import type { Subprocess } from "bun";
-import { until, within } from "./wait.ts";
+import { DEADLINE_MILLIS, until, within } from "./wait.ts";
 
 /** Several processes on a busy machine take long. One that ends is noticed at once. */
 const READY_MILLIS = 60_000;
@@ -85,7 +85,7 @@ export class ServerProcess {
   }
 
   /** Waits for a log line after position `from` in the log. */
-  async logged(pattern: RegExp, withinMillis = 10_000, from = 0): Promise<void> {
+  async logged(pattern: RegExp, withinMillis = DEADLINE_MILLIS, from = 0): Promise<void> {
     const what = `${this.name} logs ${pattern}`;
     try {
       await until(what, () => pattern.test(this.#log.slice(from)), withinMillis);

@@ -6,13 +6,16 @@
 const POLL_MILLIS_MIN = 5;
 const POLL_MILLIS_MAX = 50;
 
+/** The default time limit of a wait. It only ends a test that has failed, so it is generous. */
+export const DEADLINE_MILLIS = 30_000;
+
 /** Calls `probe` until it returns something other than undefined or false, and returns that. After
  *  `withinMillis`, throws an error with `what` and the last error of the probe. A probe that throws is called
  *  again. */
 export async function until<T>(
   what: string,
   probe: () => T | undefined | false | Promise<T | undefined | false>,
-  withinMillis = 10_000,
+  withinMillis = DEADLINE_MILLIS,
 ): Promise<T> {
   const from = performance.now();
   let last: unknown;

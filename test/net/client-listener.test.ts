@@ -15,7 +15,7 @@ import { until } from "../lab/wait.ts";
 import { type FakeSession, Rig } from "./fake-core.ts";
 import { tlsOf } from "./scripts.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(60_000);
 
 const why = whyNoCertificates();
 

@@ -24,7 +24,7 @@ import { connectOf, infoOf, leafInfoOf, TestServer } from "../support/test-serve
 import { ALL_CLEAR } from "./fake-core.ts";
 import { dialOf, tlsOf } from "./scripts.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(60_000);
 
 // Only lines count here, whatever the machine's speed. turn-budgets.test.ts covers the time.
 const timeLimit = spyOn(InputBudget.prototype, "begin").mockImplementation(() => {});

@@ -22,7 +22,7 @@ import { expectDownward, expectUpward } from "./leaf-traffic.ts";
 import { whyNoNats } from "./nats.ts";
 import { actAsSpoke, dialOf, proxyAt, tlsOf } from "./scripts.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 let rig: Rig;

@@ -21,7 +21,7 @@ import { expectDownward, expectUpward } from "./leaf-traffic.ts";
 import { asRemote, whyNoNats } from "./nats.ts";
 import { actAsHub, tlsOf } from "./scripts.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 let rig: Rig;

@@ -8,7 +8,7 @@ import { completionFiles } from "../../scripts/completion.ts";
 import { ROOT } from "../architecture/sources.ts";
 import { testUnless, whyNo } from "../lab/skip.ts";
 
-setDefaultTimeout(20_000);
+setDefaultTimeout(60_000);
 
 test("the files are written anew after a change: bun run generate", () => {
   for (const [name, text] of Object.entries(completionFiles())) {

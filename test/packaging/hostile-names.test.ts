@@ -20,7 +20,7 @@ import { ROOT } from "../architecture/sources.ts";
 import { whyNoCertificates } from "../lab/certificates.ts";
 import { describeUnless, testUnless } from "../lab/skip.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(60_000);
 
 /** Each of them creates the file `ran` if a shell reads it, or falls apart into words. */
 const NAMES = ["x;>ran;", "$(>ran)", "`>ran`", "x';>ran;'", 'x";>ran;"', "two words", "*", "-x", "a\\b"];

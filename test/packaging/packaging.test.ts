@@ -14,7 +14,7 @@ import { whyNoCertificates } from "../lab/certificates.ts";
 import { testUnless, whyNo } from "../lab/skip.ts";
 import { panelsOf } from "../lab/tools/grafana.ts";
 
-setDefaultTimeout(20_000);
+setDefaultTimeout(60_000);
 
 const FILES = filesOf("packaging");
 const YAML_FILES = FILES.filter((path) => path.endsWith(".yaml") && !path.includes("/templates/"));

@@ -14,7 +14,7 @@ import { World } from "../../lab/topology/world.ts";
 import { allReach, collect, reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
-setDefaultTimeout(40_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 const { EXP, IMP, OTHER } = accountsOf(["EXP", "IMP", "OTHER"]) as Readonly<Record<string, JsonObject>>;

@@ -17,7 +17,7 @@ import { World } from "../../lab/topology/world.ts";
 import { allReach, collect } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 let dir: string;

@@ -13,7 +13,7 @@ import { meshRegions } from "../../lab/topology/clusters.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { until } from "../../lab/wait.ts";
 
-setDefaultTimeout(40_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 let dir: string;

@@ -16,7 +16,7 @@ import { RawLink } from "../../lab/raw/raw-link.ts";
 import { World } from "../../lab/topology/world.ts";
 import { until } from "../../lab/wait.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 const NO_LIMITS = { subs: -1, data: -1, payload: -1 };

@@ -9,7 +9,7 @@ import { describeWith } from "../../lab/topology/sides.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { until } from "../../lab/wait.ts";
 
-setDefaultTimeout(20_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 const QUIET = { verbose: false, pedantic: false, headers: true, no_responders: true, protocol: 0 };

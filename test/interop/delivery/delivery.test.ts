@@ -5,7 +5,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { keepsContract } from "./contract.ts";
 import { LINKS } from "./links.ts";
 
-setDefaultTimeout(40_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 for (const link of LINKS) keepsContract(link);

@@ -12,7 +12,7 @@ import { describeWith } from "../../lab/topology/sides.ts";
 import { keepsContract } from "./contract.ts";
 import { LAST_RELEASE_LINKS } from "./links.ts";
 
-setDefaultTimeout(40_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 test("last-release.ts names the release before the version in package.json", async () => {

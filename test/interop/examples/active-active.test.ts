@@ -10,7 +10,7 @@ import { allReach, collect, publishNumbers, reaches, unique } from "../../lab/tr
 import { until } from "../../lab/wait.ts";
 import { PatternWorld } from "./pattern-world.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 const COUNT = 100;

@@ -12,7 +12,7 @@ import { collect, publishNumbers, reaches, unique } from "../../lab/traffic/mess
 import { until } from "../../lab/wait.ts";
 import { PatternWorld } from "./pattern-world.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 const EAST = ["east-1", "east-2", "east-3"] as const;

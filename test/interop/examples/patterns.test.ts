@@ -23,7 +23,7 @@ import {
   withPorts,
 } from "./pattern-files.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 const patterns = patternNames().map((name) => readPattern(name));

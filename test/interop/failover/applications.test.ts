@@ -16,7 +16,7 @@ import { usePair } from "../../lab/scenarios/pair/suite.ts";
 import { accountsOf } from "../../lab/topology/description.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { allReach, collect, serve, unique } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { DEADLINE_MILLIS, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -202,7 +202,7 @@ function asks(from: NatsConnection, to: NatsConnection, subject: string): Use {
   const stop = repeat((number) => {
     const asked = headers();
     asked.set("Number", number);
-    from.request(subject, "", { headers: asked, timeout: 2_000 }).then(
+    from.request(subject, "", { headers: asked, timeout: DEADLINE_MILLIS }).then(
       (answer) => tally.add(answer.headers!.get("Number")),
       () => {},
     );

@@ -15,7 +15,7 @@ import type { World } from "../../lab/topology/world.ts";
 import { allReach, collect, reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
-setDefaultTimeout(40_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 const single = (peer: PeerSpec) => peer.servers === 1;

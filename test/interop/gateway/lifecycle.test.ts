@@ -10,7 +10,7 @@ import type { World } from "../../lab/topology/world.ts";
 import { type Collector, collect, reaches, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
-setDefaultTimeout(40_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 const LOAD_EVERY_MILLIS = 5;

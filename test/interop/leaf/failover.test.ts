@@ -12,7 +12,7 @@ import { Flow } from "../../lab/traffic/flow.ts";
 import { allReach, collect, reaches, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
-setDefaultTimeout(40_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 const RATE = { batch: 10, everyMillis: 10 };

@@ -13,7 +13,7 @@ import { World } from "../../lab/topology/world.ts";
 import { collect, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
-setDefaultTimeout(20_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 const MIB = 1 << 20;

@@ -15,7 +15,7 @@ import { World } from "../../lab/topology/world.ts";
 import { collect, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
-setDefaultTimeout(20_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 /** What a hub sends after the handshake, and the error that the spoke sends before it disconnects. */

@@ -11,7 +11,7 @@ import { World } from "../../lab/topology/world.ts";
 import { allReach, collect, publishNumbers, reaches, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
-setDefaultTimeout(40_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 const COUNT = 100;

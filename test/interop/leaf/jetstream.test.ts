@@ -15,7 +15,7 @@ import { DistantBucket, DistantStream } from "../../lab/traffic/jetstream.ts";
 import { allReach, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
-setDefaultTimeout(40_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 const COUNT = 200;

@@ -13,7 +13,7 @@ import { bodiesOf, carriesBothWays } from "../../lab/traffic/bodies.ts";
 import { allReach, collect, publishNumbers, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 let world: World | undefined;

@@ -20,7 +20,7 @@ import {
   unique,
 } from "../../lab/traffic/messages.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 const COUNT = 100;

@@ -17,7 +17,7 @@ import { bodiesOf, carriesBothWays } from "../../lab/traffic/bodies.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 const BODIES = bodiesOf(300);

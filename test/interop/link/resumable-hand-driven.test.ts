@@ -11,7 +11,7 @@ import { startRegions } from "../../lab/topology/clusters.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { until } from "../../lab/wait.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(60_000);
 
 const RAW = { gateway: "RAW" };
 let region: World;

@@ -10,7 +10,7 @@ import { until } from "../../lab/wait.ts";
 import { readPrometheus } from "../../monitoring/prometheus.ts";
 import { MonitoredInstance } from "../../monitoring/support.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(60_000);
 
 const promtool = findTool("promtool");
 const exporter = findTool("prometheus-nats-exporter");

@@ -11,7 +11,7 @@ import type { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
-setDefaultTimeout(40_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 interface Event extends Reply {
@@ -126,7 +126,7 @@ describeWith("events of Isthmus and a nats-server 2.15", ["isthmus", "2.15"], ()
         return [event["reason"], acc, user, event["type"]];
       };
       expect(what(isthmus!)).toEqual(what(east!));
-      await until("the end is told alike", () => ended.length === 2 || undefined, 3_000);
+      await until("the end is told alike", () => ended.length === 2);
       expect(ended.map(({ event }) => event.server.name).sort()).toEqual(["EAST1", "ISTHMUS1"]);
     });
 

@@ -20,7 +20,7 @@ import type { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
-setDefaultTimeout(40_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 const VIEWS = [
@@ -240,7 +240,7 @@ describeWith("requests in the system account of Isthmus and a nats-server 2.15",
     const lie = headers();
     lie.set("Nats-Request-Info", JSON.stringify({ acc: "OTHER", id: other.info!.client_id }));
     const info = (
-      await app.request("$SYS.REQ.USER.INFO", "", { headers: lie, timeout: 2_000 })
+      await app.request("$SYS.REQ.USER.INFO", "", { headers: lie, timeout: 30_000 })
     ).json<ServerReply>();
     expect(info.data).toMatchObject({ user: "APP-user", account: "APP" });
     // A carriage return alone doesn't end a line.
@@ -312,7 +312,7 @@ describeWith("requests in the system account of Isthmus and a nats-server 2.15",
   test("an unknown request has no responders", async () => {
     const client = await operator("ISTHMUS");
     const refused = await client
-      .request(of("ISTHMUS", "NOTHING"), "", { timeout: 2_000 })
+      .request(of("ISTHMUS", "NOTHING"), "", { timeout: 30_000 })
       .catch(({ message }) => message);
     expect(refused).toContain("no responders");
   });

@@ -12,7 +12,7 @@ import { describeWith } from "../../lab/topology/sides.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { allReach, type Collector, collect, reaches, unique } from "../../lab/traffic/messages.ts";
 
-setDefaultTimeout(40_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 interface Told {

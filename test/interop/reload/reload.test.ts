@@ -13,7 +13,7 @@ import { Flow } from "../../lab/traffic/flow.ts";
 import { collect, reaches, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
-setDefaultTimeout(40_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 type Gateway = JsonObject & { readonly gateways: readonly JsonObject[] };

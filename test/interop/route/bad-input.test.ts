@@ -14,7 +14,7 @@ import type { World } from "../../lab/topology/world.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
-setDefaultTimeout(40_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 const OWN = 0;

@@ -11,7 +11,7 @@ import type { World } from "../../lab/topology/world.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
-setDefaultTimeout(40_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 const LOGIN = { user: `${ACCOUNT}-user`, pass: `${ACCOUNT}-pass` };

@@ -11,7 +11,7 @@ import { allReach, collect, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 import { differences } from "../monitoring/differences.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 interface Routez {

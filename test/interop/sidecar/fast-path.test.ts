@@ -6,7 +6,7 @@ import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { collect, publishNumbers, reaches } from "../../lab/traffic/messages.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 const COUNT = 2_000;

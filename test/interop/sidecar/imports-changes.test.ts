@@ -68,9 +68,9 @@ class Numbered {
     ]);
   }
 
-  async becomes(expected: number[][]): Promise<void> {
+  async becomes(expected: number[][], from?: number): Promise<void> {
     const isExpected = async (): Promise<boolean> => {
-      expect(await this.times()).toEqual(expected);
+      expect(await this.times(from)).toEqual(expected);
       return true;
     };
     await until("the sidecars know the imports", isExpected, 20_000);
@@ -106,7 +106,7 @@ describeWith("pairs beside clusters with imports", ["2.15"], () => {
     await regions.pair(region);
     // The successor leaves the switchover's group after the other server has become a standby.
     await Bun.sleep(1_000);
-    expect(await traffic.times(0)).toEqual([[1], [1], [1], [1]]);
+    await traffic.becomes([[1], [1], [1], [1]], 0);
   });
 
   test("imports that are added and removed while messages flow take effect", async () => {

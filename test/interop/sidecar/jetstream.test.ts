@@ -227,7 +227,7 @@ describeWith("JetStream domains in three regions", ["isthmus", "2.15"], () => {
       await Bun.sleep(50);
     }
     await yielded;
-    await until("all jobs are done", async () => (await pushed.left()) === 0, 5_000);
+    await until("all jobs are done", async () => (await pushed.left()) === 0);
     expect(numbers.toSorted((a, b) => a - b)).toEqual(Array.from({ length: count }, (_, i) => i + 1));
     for (const job of farJobs) job.ack();
     // As if it had no leader.

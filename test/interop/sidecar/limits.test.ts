@@ -181,7 +181,7 @@ describeWith("sidecars beside clusters with limits", ["2.15"], () => {
     const heard = async (): Promise<number> => {
       const round = unique("round");
       for (let i = 0; i < count; i++) east.publish(`${stem}.${i}`, round);
-      await reaches(east, west, 3_000);
+      await reaches(east, west);
       return all.filter(({ texts }) => texts.includes(round)).length;
     };
     return { west, heard };

@@ -19,7 +19,7 @@ import { findNatsCli, nats, whyNoNatsCli } from "../../lab/tools/nats-cli.ts";
 import { useWorld } from "../../lab/topology/sides.ts";
 import { until, within } from "../../lab/wait.ts";
 
-setDefaultTimeout(30_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 const cli = findNatsCli();

@@ -17,7 +17,7 @@ import { startRegions } from "../../lab/topology/clusters.ts";
 import { World } from "../../lab/topology/world.ts";
 import { until } from "../../lab/wait.ts";
 
-setDefaultTimeout(40_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 const why = whyNoCertificates() ?? whyAbsent("2.15");

@@ -14,7 +14,7 @@ import { acrossLeafs, mixed, newest, startPair } from "../../lab/topology/leaf-s
 import { useWorld } from "../../lab/topology/sides.ts";
 import { until } from "../../lab/wait.ts";
 
-setDefaultTimeout(40_000);
+setDefaultTimeout(60_000);
 guardProcesses();
 
 const why = whyNoCertificates();

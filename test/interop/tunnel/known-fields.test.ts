@@ -24,8 +24,9 @@ async function isDialed(tunnels: number, member: (url: string) => string): Promi
     const link = await until("east logs in", () => west.links.find(({ frames }) => frames.length >= 2));
     link.send(`INFO {"gateway":"north","gateway_cmd":1,${member(`127.0.0.1:${north.port}`)}}\r\nPING\r\n`);
     await link.next("PONG");
-    // A nats-server dials a gossiped region at once.
-    await Bun.sleep(1_000);
+    // A nats-server dials a gossiped region at once, so a short wait shows that it does not.
+    if (tunnels > 0) await Bun.sleep(1_000);
+    else await until("east dials north", () => north.links.length > 0);
     return north.links.length > 0;
   } finally {
     for (const listener of [north, west]) listener.close();

@@ -1,7 +1,7 @@
 // Gateway connections as a server's monitoring shows them; tests wait for these instead of fixed times.
 
 import type { Member } from "../member.ts";
-import { until } from "../wait.ts";
+import { DEADLINE_MILLIS, until } from "../wait.ts";
 import { monitor } from "./endpoints.ts";
 
 export interface GatewayConnection {
@@ -65,7 +65,7 @@ export async function gatewaysLinked(
   dialers: readonly Member[],
   to: string,
   acceptors: readonly Member[],
-  withinMillis = 15_000,
+  withinMillis = DEADLINE_MILLIS,
 ): Promise<void> {
   const [dialing, accepting] = [dialers, acceptors].map((all) => all.filter((member) => member.running));
   await until(

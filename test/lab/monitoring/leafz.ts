@@ -1,7 +1,7 @@
 // Leaf node connections as a server's monitoring shows them; tests wait for these instead of fixed times.
 
 import type { Member } from "../member.ts";
-import { until } from "../wait.ts";
+import { DEADLINE_MILLIS, until } from "../wait.ts";
 import { monitor } from "./endpoints.ts";
 
 export interface LeafConnection {
@@ -51,7 +51,7 @@ export interface Expected {
 }
 
 /** Waits until both ends list these links as connected. Servers that don't run are not asked. */
-export async function leafsLinked(expected: Expected, withinMillis = 15_000): Promise<void> {
+export async function leafsLinked(expected: Expected, withinMillis = DEADLINE_MILLIS): Promise<void> {
   const solicitors = expected.solicitors.filter((member) => member.running);
   const acceptors = expected.acceptors.filter((member) => member.running);
   const names = [solicitors, acceptors].map((side) => side.map(({ name }) => name).join(","));

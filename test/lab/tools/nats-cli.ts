@@ -22,7 +22,7 @@ export async function nats(
   cli: string,
   url: string,
   args: readonly string[],
-  timeoutMillis = 10_000,
+  timeoutMillis = 30_000,
 ): Promise<{ code: number; out: string; err: string }> {
   const child = Bun.spawn([cli, "--server", url, "--no-context", ...args], {
     stdin: "ignore",

@@ -1,7 +1,7 @@
 // Numbered messages from one client to others, and the fate of each.
 
 import type { Msg, NatsConnection, Subscription } from "@nats-io/transport-node";
-import { until } from "../wait.ts";
+import { DEADLINE_MILLIS, until } from "../wait.ts";
 import { type Delivery, deliveryOf, type Fate } from "./delivery.ts";
 import { reaches, unique } from "./messages.ts";
 
@@ -174,7 +174,7 @@ export class Flow {
 export async function underTraffic(
   ends: readonly (readonly [NatsConnection, NatsConnection])[],
   act: () => Promise<unknown>,
-  { count = 10, withinMillis = 10_000 } = {},
+  { count = 10, withinMillis = DEADLINE_MILLIS } = {},
 ): Promise<Delivery[]> {
   const flows = ends.flatMap(([a, b]) => [Flow.steady(a, b), Flow.steady(b, a)]);
   const allFlow = () => Promise.all(flows.map((flow) => flow.flows(count, withinMillis)));

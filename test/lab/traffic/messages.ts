@@ -1,7 +1,7 @@
 // Functions for clients in interop tests: collect messages, and wait until interest has propagated.
 
 import type { Msg, NatsConnection } from "@nats-io/transport-node";
-import { until } from "../wait.ts";
+import { DEADLINE_MILLIS, until } from "../wait.ts";
 
 let serial = 0;
 
@@ -36,7 +36,7 @@ export class Collector {
   }
 
   /** Waits for at least `count` messages. */
-  async has(count: number, withinMillis = 10_000): Promise<void> {
+  async has(count: number, withinMillis = DEADLINE_MILLIS): Promise<void> {
     await until(`${count} messages come`, () => this.count >= count, withinMillis).catch((error: Error) => {
       throw new Error(`${error.message}; there are ${this.count}`);
     });
@@ -63,7 +63,7 @@ export async function collect(client: NatsConnection, subject: string, queue?: s
 export async function reaches(
   from: NatsConnection,
   by: NatsConnection,
-  withinMillis = 10_000,
+  withinMillis = DEADLINE_MILLIS,
 ): Promise<void> {
   const subject = unique("probe");
   let arrived = false;
