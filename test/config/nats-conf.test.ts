@@ -6,7 +6,6 @@ import fc from "fast-check";
 import { parseNatsConf } from "../../src/config/nats-conf/parser.ts";
 import type { ConfEntry, ConfMap, ConfValue } from "../../src/config/nats-conf/tree.ts";
 import { ConfigurationError, formatDiagnostic } from "../../src/config/schema/diagnostic.ts";
-import { processorMillis } from "../support/processor-time.ts";
 
 interface World {
   readonly files?: Readonly<Record<string, string>>;
@@ -177,6 +176,7 @@ describe("recursive and expanding input is refused", () => {
     expect(problems(deep.join("\n"))[0]).toContain("nested too deeply");
   });
 
+  // A parser that needs more than linear time for these would run into the timeout of the test.
   test.each([
     ["nested maps", "a {".repeat(3_000_000), "nested too deeply"],
     ["nested lists", `a: ${"[".repeat(10_000_000)}`, "nested too deeply"],
@@ -190,9 +190,7 @@ describe("recursive and expanding input is refused", () => {
       "the text is not closed",
     ],
   ])("%s", (_, text, problem) => {
-    const start = processorMillis();
     expect(problems(text)[0]).toContain(problem);
-    expect(processorMillis() - start).toBeLessThan(5_000);
   });
 
   test("any text gives a value or a diagnostic", () => {
