@@ -31,7 +31,6 @@ const ALONE = [
   "test/interop/attacks/exhaustion.test.ts",
   "test/interop/examples/demo.test.ts",
   "test/interop/scenarios/soak.test.ts",
-  "test/interop/survey/survey.test.ts",
   "test/interop/tunnel/unauthenticated.test.ts",
   "test/kubernetes/",
   "test/systemd/",

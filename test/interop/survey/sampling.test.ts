@@ -17,7 +17,7 @@ function tappedLogin(cluster: SuperCluster, stack: DisposableStack): { tap: Link
   return { tap, url: urlOf(server, "APP").replace(/\d+$/, `${tap.port}`) };
 }
 
-describe.concurrent("a survey with samples", () => {
+describe("a survey with samples", () => {
   test("draws nothing across by sampling, takes no job, and leaves requests and consumers alone", async () => {
     await using cluster = await up({ jetstream: true, servers: 2 });
     const [east, west] = [await cluster.client("east"), await cluster.client("west")];

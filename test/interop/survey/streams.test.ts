@@ -11,7 +11,7 @@ import { until } from "../../lab/wait.ts";
 
 import { addStream, bytesPerMessage, crossed, events, expectNear, SECONDS, up } from "./tapped-regions.ts";
 
-describe.concurrent("a survey of JetStream", () => {
+describe("a survey of JetStream", () => {
   test("names the mirror and the consumer that cross, and samples their streams", async () => {
     await using cluster = await up({ jetstream: true, servers: 2 });
     const [east, west] = [await cluster.client("east"), await cluster.client("west")];

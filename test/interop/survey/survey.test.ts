@@ -12,7 +12,7 @@ import { bytesPerMessage, crossed, events, expectNear, SECONDS, up } from "./tap
 /** A tolerance that only tells a rate from one that counts messages twice or not at all. */
 const COUNTED_ONCE = 0.6;
 
-describe.concurrent("isthmus survey", () => {
+describe("isthmus survey", () => {
   test("counts the bytes of each account with their protocol lines, and predicts how they compress", async () => {
     const accounts = ["SHOP", "SENSORS", "VIDEO"];
     await using cluster = await up({ accounts, servers: 2 });
