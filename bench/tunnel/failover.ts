@@ -28,8 +28,7 @@ import {
 import { besideFor, ROUND_TRIP_MILLIS, requirePacketNetwork, SERVER_COUNT, startRegions } from "./regions.ts";
 
 /** The clients are on one more server in each region, which stays. */
-const layoutOf = (system: keyof Both<unknown>) =>
-  ({ ...besideFor(system), servers: SERVER_COUNT + 1, hidesFirst: true }) as const;
+const FAILOVER_LAYOUT = { servers: SERVER_COUNT + 1, hidesFirst: true };
 
 const GIVE_UP_MILLIS = 90_000;
 
@@ -86,7 +85,7 @@ function farCase(name: string, says: string, { begin, times = 1, lostMax, gapMil
   const measure = async (options: SuiteOptions): Promise<Outcome> => {
     requirePacketNetwork();
     await using stack = new AsyncDisposableStack();
-    const regions = await together((system) => startRegions(stack, system, options, layoutOf(system)));
+    const regions = await together((system) => startRegions(stack, system, options, FAILOVER_LAYOUT));
     const fared = await together(async (system): Promise<Fared> => {
       const { cluster, sites } = regions[system];
       killAtEnd(stack, cluster);
@@ -166,7 +165,7 @@ const [GONE, NEW] = [1_000, 500];
 async function interest(options: SuiteOptions): Promise<Outcome> {
   const millisOf = async (system: keyof Both<unknown>): Promise<number> => {
     await using stack = new AsyncDisposableStack();
-    const { cluster } = await startRegions(stack, system, options, layoutOf(system));
+    const { cluster } = await startRegions(stack, system, options, FAILOVER_LAYOUT);
     const known = async (): Promise<number> => {
       const { outbound_gateways: regions } = await gatewayz(cluster.servers("east")[0]!, "?acc_name=APP");
       return regions?.["west"]?.accounts?.[0]?.num_subs ?? 0;

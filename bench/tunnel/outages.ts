@@ -17,7 +17,7 @@ import {
   secondsRow,
   together,
 } from "./case.ts";
-import { besideFor, requirePacketNetwork, startRegions } from "./regions.ts";
+import { requirePacketNetwork, startRegions } from "./regions.ts";
 
 /** From the end of an outage until messages arrive again. */
 const BACK_MILLIS_MAX = 2_000;
@@ -36,7 +36,7 @@ function caseOf(name: string, says: string, millis: number, outage: (west: Site)
   const measure = async (options: SuiteOptions): Promise<Outcome> => {
     requirePacketNetwork();
     await using stack = new AsyncDisposableStack();
-    const regions = await together((system) => startRegions(stack, system, options, besideFor(system)));
+    const regions = await together((system) => startRegions(stack, system, options));
     const fared = await together(async (system) => {
       const { cluster, sites } = regions[system];
       const connections = await Watched.all(cluster);

@@ -19,7 +19,6 @@ export const LINK_BYTES_PER_SECOND = 2_500_000;
 const BUFFER_MILLIS = 50;
 /** Of each region. */
 export const SERVER_COUNT = 3;
-export const TUNNEL_COUNT = 2;
 
 const ELECTION_MILLIS = 60_000;
 
@@ -36,7 +35,7 @@ const JETSTREAM: Layout = {
   top: (region, index) => ({ server_tags: [`${region}-${index + 1}`], max_payload: 8 << 20 }),
 };
 
-/** Each nats-server has a tunnel at its own address, in place of the region's TUNNEL_COUNT. */
+/** With Isthmus, each nats-server has a tunnel at its own address, as the guide recommends. */
 export function besideFor(system: keyof Both<unknown>): Pick<Layout, "tunnels"> {
   return { tunnels: system === "isthmus" ? "beside" : 0 };
 }
@@ -57,7 +56,7 @@ export async function startRegions(
 ): Promise<Regions> {
   const layout = {
     servers: SERVER_COUNT,
-    tunnels: system === "isthmus" ? TUNNEL_COUNT : 0,
+    ...besideFor(system),
     tunnelCommand: isthmus(path, env).command,
     isSecure: true,
     ...more,

@@ -15,7 +15,7 @@ import { FAILOVER_CASES } from "./failover.ts";
 import { FLOOD_CASES } from "./flood.ts";
 import { FULL_LINK_CASES } from "./full-link.ts";
 import { OUTAGE_CASES } from "./outages.ts";
-import { ROUND_TRIP_MILLIS, SERVER_COUNT, TUNNEL_COUNT } from "./regions.ts";
+import { ROUND_TRIP_MILLIS, SERVER_COUNT } from "./regions.ts";
 import { REST_CASE } from "./rest.ts";
 import { SURVEY_CASES } from "./survey.ts";
 import { TRANSFER_CASES } from "./transfers.ts";
@@ -79,7 +79,7 @@ function textOf(results: readonly Result[], isMarkdown: boolean): string {
     "",
     `${goals.filter(({ holds }) => holds).length} of ${goals.length} goals hold.`,
     `Unless a heading differs: TLS, 20 Mbit/s, a round trip of ${ROUND_TRIP_MILLIS} ms, and in each region`,
-    `${SERVER_COUNT} ${describeKind(NATS_LINE)} and ${TUNNEL_COUNT} tunnels; in outages and failovers, one beside each.`,
+    `${SERVER_COUNT} ${describeKind(NATS_LINE)}, each with a tunnel at its own address.`,
     ...(why === undefined ? [] : [`The WAN is a proxy, not a packet network: ${why}.`]),
   ].join("\n");
 }

@@ -18,13 +18,12 @@ const SECONDS = 10;
 const [WARM_UP_RATE, ...RATES] = [2_500, 5_000, 500];
 /** 200 Mbit/s. A link without a limit would carry packets of 64 KiB. */
 const LINK_BYTES_PER_SECOND = 25_000_000;
+/** The bytes with tunnels, divided by those of the baseline. */
+const RATIO_MAX = 1.05;
 
-export const WAN_BYTES_CASES: readonly Case[] = [
-  caseOf("1 account", 1, 1.05),
-  caseOf("50 accounts", 50, 1.3),
-];
+export const WAN_BYTES_CASES: readonly Case[] = [caseOf("1 account", 1), caseOf("50 accounts", 50)];
 
-function caseOf(text: string, accountCount: number, ratioMax: number): Case {
+function caseOf(text: string, accountCount: number): Case {
   const measure = async (options: SuiteOptions): Promise<Outcome> => {
     requirePacketNetwork();
     const seconds = Number(options.seconds ?? SECONDS);
@@ -56,7 +55,7 @@ function caseOf(text: string, accountCount: number, ratioMax: number): Case {
           name: `${name}: ÷ ${isthmus(path).title}`,
           nats: `baseline: ${figureText(baseline.bytes[at]!)}`,
           isthmus: `${ratio.toFixed(3)}×`,
-          goal: { wanted: `≤ ${ratioMax}×`, holds: ratio <= ratioMax },
+          goal: { wanted: `≤ ${RATIO_MAX}×`, holds: ratio <= RATIO_MAX },
         },
       ];
     });
