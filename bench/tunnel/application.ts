@@ -4,9 +4,13 @@
 import { AckPolicy, jetstreamManager } from "@nats-io/jetstream";
 import type { SuperCluster } from "../../test/lab/topology/super-cluster.ts";
 import { reaches } from "../../test/lab/traffic/messages.ts";
+import { figureText } from "../lib/ratios.ts";
+import { type Both, both } from "../lib/systems.ts";
+import { none, type Row } from "./case.ts";
 import { placedOn } from "./regions.ts";
 
 export const TIMEOUT_MILLIS = 5_000;
+const P99_MILLIS_MAX = 1_000;
 const EVERY_MILLIS = { requests: 100, publishes: 100, "stream infos": 100, "new consumers": 500 };
 
 export type CallKind = keyof typeof EVERY_MILLIS;
@@ -30,7 +34,8 @@ export async function application(cluster: SuperCluster, account: string): Promi
   await reaches(east, west);
   const manager = await jetstreamManager(east, { timeout: TIMEOUT_MILLIS });
   await manager.streams.add({ name: "PAYMENTS", ...placedOn("east-1") });
-  await manager.streams.add({ name: "LEDGER", subjects: ["ledger"], ...placedOn("west-2") });
+  const ledgerServer = cluster.servers("west").length > 1 ? "west-2" : "west-1";
+  await manager.streams.add({ name: "LEDGER", subjects: ["ledger"], ...placedOn(ledgerServer) });
   const publisher = manager.jetstream();
   const calls: Record<CallKind, (number: number) => Promise<unknown>> = {
     requests: () => east.request("pay", "", { timeout: TIMEOUT_MILLIS }),
@@ -40,6 +45,25 @@ export async function application(cluster: SuperCluster, account: string): Promi
       manager.consumers.add("PAYMENTS", { durable_name: `worker${number}`, ack_policy: AckPolicy.Explicit }),
   };
   return (kind, load) => repeated(calls[kind], EVERY_MILLIS[kind], load);
+}
+
+/** The rows for the calls that failed and for the 99th percentile of their response times. */
+export function callRows(name: string, calls: Both<Calls>): Row[] {
+  const failed = both((system) => failedText(calls[system]));
+  const p99Millis = both((system) => calls[system].p99Millis);
+  return [{ name: `${name} that fail`, ...failed, goal: none(calls.isthmus.failed) }, p99Row(p99Millis)];
+}
+
+export function p99Row(millis: Both<number>): Row {
+  return {
+    name: "their p99, s",
+    ...both((system) => (millis[system] < TIMEOUT_MILLIS ? figureText(millis[system] / 1e3) : "timeout")),
+    goal: { wanted: `< ${P99_MILLIS_MAX / 1e3}`, holds: millis.isthmus < P99_MILLIS_MAX },
+  };
+}
+
+export function failedText({ failed, count }: Calls): string {
+  return `${failed} of ${count}`;
 }
 
 async function repeated(

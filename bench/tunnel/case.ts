@@ -3,7 +3,7 @@
 import type { Delivery } from "../../test/lab/traffic/delivery.ts";
 import type { Fared } from "../../test/lab/traffic/watched.ts";
 import { figureText } from "../lib/ratios.ts";
-import type { Section, Series, SuiteOptions } from "../lib/report.ts";
+import { type Section, type Series, type SuiteOptions, selected } from "../lib/report.ts";
 import { type Both, both } from "../lib/systems.ts";
 import { grouped } from "../lib/table.ts";
 
@@ -41,10 +41,20 @@ export function none(count: number): Goal {
   return { wanted: "0", holds: count === 0 };
 }
 
+/** The goal for a figure that must not be larger with tunnels than with gateways. */
+export function noWorse({ nats, isthmus }: Both<number>): Goal {
+  return { wanted: "≤ gateways", holds: Number.isFinite(isthmus) && isthmus <= nats };
+}
+
 export type Loss = Pick<Delivery, "sent" | "lost">;
 
 export function lostCells(losses: Both<Loss>): Both<string> {
   return both((system) => `${grouped(losses[system].lost)} of ${grouped(losses[system].sent)}`);
+}
+
+/** A row whose goal is that nothing is lost with tunnels. */
+export function lostRow(name: string, losses: Both<Loss>): Row {
+  return { name, ...lostCells(losses), goal: none(losses.isthmus.lost) };
 }
 
 export function orderRows(deliveries: Both<Delivery>): Row[] {
@@ -83,6 +93,31 @@ export function memoryRow(bytes: number): Row {
   const mib = bytes / 2 ** 20;
   const goal = { wanted: `≤ ${MEMORY_MIB_MAX}`, holds: mib <= MEMORY_MIB_MAX };
   return { name: "memory of a tunnel beside its backlog, MiB", nats: "", isthmus: mib.toFixed(0), goal };
+}
+
+export interface SharingCase<Setup> extends Pick<Case, "name" | "says"> {
+  measure(setup: Setup, options: SuiteOptions): Promise<Outcome>;
+}
+
+/** Makes cases that run one after another on the same servers. The first selected case calls `setUp`, and the
+ *  last one disposes of its `stack`. A case that throws does so too, and the next one sets up again. */
+export function sharing<Setup>(
+  setUp: (stack: AsyncDisposableStack, options: SuiteOptions) => Promise<Setup>,
+  cases: readonly SharingCase<Setup>[],
+): Case[] {
+  let kept: { readonly stack: AsyncDisposableStack; readonly setup: Setup } | undefined;
+  return cases.map((each) => ({
+    ...each,
+    async measure(options) {
+      const earlier = kept;
+      kept = undefined;
+      await using stack = earlier?.stack ?? new AsyncDisposableStack();
+      const setup = earlier?.setup ?? (await setUp(stack, options));
+      const outcome = await each.measure(setup, options);
+      if (each !== selected(cases, options.only).at(-1)) kept = { stack: stack.move(), setup };
+      return outcome;
+    },
+  }));
 }
 
 /** Does the same for both systems at the same time. If one fails, it waits for the other and then throws. */

@@ -1,7 +1,7 @@
 // A far server or its tunnel stops, dies or falls silent, or a whole region does. What do the clients of
 // other servers notice? Without tunnels, each fault of a tunnel happens to the nats-server.
 
-import { delay, freeze } from "../../test/lab/faults/faults.ts";
+import { delay, during, freeze } from "../../test/lab/faults/faults.ts";
 import { silence } from "../../test/lab/faults/packet-faults.ts";
 import type { Member } from "../../test/lab/member.ts";
 import { gatewayz } from "../../test/lab/monitoring/gatewayz.ts";
@@ -38,12 +38,15 @@ interface Failure {
   /** How often it happens, each time where the connection has gone; once if absent. */
   readonly times?: number;
   readonly lostMax?: (withGateways: number) => number;
-  readonly gapMillisMax?: number;
+  readonly gapMillisMax?: (withGateways: number) => number;
 }
 
 const ROLLING = { times: SERVER_COUNT, lostMax: (lost: number) => Math.floor(lost / 100) };
-const KILLED = { lostMax: () => (WATCHED_PER_SECOND * ROUND_TRIP_MILLIS) / 1_000, gapMillisMax: 1_000 };
-const SILENT = { gapMillisMax: 5_000 };
+const KILLED = { lostMax: () => (WATCHED_PER_SECOND * ROUND_TRIP_MILLIS) / 1_000, gapMillisMax: () => 1_000 };
+/** A frozen tunnel resumes well after the failover, and must not deliver old messages then. */
+const FROZEN_MILLIS = 10_000;
+/** The time that a nats-server needs to reconnect varies by about this much. */
+const RECONNECT_SPREAD_MILLIS = 2_000;
 
 export const FAILOVER_CASES: readonly Case[] = [
   farCase("rolling restart", "A rolling restart of the far nats-servers", {
@@ -59,10 +62,13 @@ export const FAILOVER_CASES: readonly Case[] = [
     begin: ({ server }) => server.kill(),
   }),
   farCase("killed tunnel", "Its tunnel is killed", { ...KILLED, begin: ({ tunnel }) => tunnel.kill() }),
-  farCase("frozen server", "A far nats-server freezes", { ...SILENT, begin: ({ server }) => freeze(server) }),
-  farCase("frozen tunnel", "Its tunnel freezes", { ...SILENT, begin: ({ tunnel }) => freeze(tunnel) }),
-  farCase("silent host", "Its host falls silent", {
-    ...SILENT,
+  farCase("frozen tunnel", `Its tunnel freezes for ${FROZEN_MILLIS / 1_000} s`, {
+    gapMillisMax: () => 5_000,
+    begin: ({ tunnel }) => during(freeze(tunnel), FROZEN_MILLIS),
+  }),
+  // A host that has lost power looks like a paused one, which may still deliver old messages.
+  farCase("silent host", "Its host falls silent and never returns", {
+    gapMillisMax: (millis) => millis + RECONNECT_SPREAD_MILLIS,
     begin: ({ server, tunnel }, west) => [freeze(server), silence(west, tunnel)],
   }),
   regionCase("dead region", "The nearest of two other regions dies", 1_000, (members) =>
@@ -103,7 +109,7 @@ function farCase(name: string, says: string, { begin, times = 1, lostMax, gapMil
     const gaps = both((system) => fared[system].longestGapMillis);
     const rows = [
       { name: "messages lost", ...lostCells(fared), ...goal },
-      secondsRow("longest time without a message", gaps, gapMillisMax),
+      secondsRow("longest time without a message", gaps, gapMillisMax?.(gaps.nats)),
       closedRow(both((system) => [fared[system]])),
       ...orderRows(fared),
     ];

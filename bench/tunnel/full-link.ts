@@ -10,7 +10,14 @@ import { whyNoWan } from "../../test/lab/wan/wan.ts";
 import { figureText } from "../lib/ratios.ts";
 import type { Section, Series, SuiteOptions } from "../lib/report.ts";
 import { type Both, both } from "../lib/systems.ts";
-import { application, type CallKind, type Calls, TIMEOUT_MILLIS } from "./application.ts";
+import {
+  application,
+  type CallKind,
+  type Calls,
+  callRows,
+  failedText,
+  TIMEOUT_MILLIS,
+} from "./application.ts";
 import {
   type Case,
   faultsOf,
@@ -44,7 +51,6 @@ import {
 } from "./regions.ts";
 
 const [SECONDS, QUICK_SECONDS] = [30, 10];
-const P99_MILLIS_MAX = 1_000;
 const JSON_SPEEDUP_MIN = 4;
 const POLL_MILLIS = 500;
 /** The start of a load can keep two cores busy for a second, so the two systems do not start together. */
@@ -189,23 +195,14 @@ async function watch(cluster: SuperCluster, leader: string, load: Promise<unknow
 function rowsOf(measured: Both<Measured>, { whose, kinds }: Beside, isHeadline: boolean): Row[] {
   const { nats, isthmus } = measured;
   const cells = (of: (one: Measured) => string): Both<string> => both((system) => of(measured[system]));
-  const callRows = (kind: CallKind, at: number): Row[] => [
-    {
-      name: `${whose} ${kind} that fail`,
-      ...cells(({ calls }) => failedText(calls[at]!)),
-      goal: none(isthmus.calls[at]!.failed),
-    },
-    {
-      name: "their p99, s",
-      ...cells(({ calls }) =>
-        calls[at]!.p99Millis < TIMEOUT_MILLIS ? figureText(calls[at]!.p99Millis / 1e3) : "timeout",
-      ),
-      goal: { wanted: `< ${P99_MILLIS_MAX / 1e3}`, holds: isthmus.calls[at]!.p99Millis < P99_MILLIS_MAX },
-    },
-  ];
   const speedup = isthmus.arrivedPerSecond / nats.arrivedPerSecond;
   return [
-    ...kinds.flatMap(callRows),
+    ...kinds.flatMap((kind, at) =>
+      callRows(
+        `${whose} ${kind}`,
+        both((system) => measured[system].calls[at]!),
+      ),
+    ),
     {
       name: "servers that lose the meta leader",
       ...cells((one) => `${one.leaderlessCount}`),
@@ -279,8 +276,4 @@ function seriesOf(measured: Both<Measured>): Series[] {
     linear: true,
     points: measured[system].calls[0]!.times,
   }));
-}
-
-function failedText({ failed, count }: Calls): string {
-  return `${failed} of ${count}`;
 }

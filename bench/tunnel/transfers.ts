@@ -8,7 +8,7 @@ import { until } from "../../test/lab/wait.ts";
 import { figureText } from "../lib/ratios.ts";
 import type { SuiteOptions } from "../lib/report.ts";
 import { type Both, both } from "../lib/systems.ts";
-import { type Case, type Loss, lostCells, none, type Outcome, type Row, together } from "./case.ts";
+import { type Case, type Loss, lostRow, type Outcome, type Row, together } from "./case.ts";
 import { managerOf, payloadsOf, store } from "./fillers.ts";
 import {
   placedOn,
@@ -124,7 +124,7 @@ function rowsOf(measured: Both<Measured>, isTimed: boolean): Row[] {
   const secondsText = ({ seconds }: Measured) =>
     Number.isFinite(seconds) ? figureText(seconds) : "unfinished";
   return [
-    { name: "messages that are not stored in east", ...lostCells(measured), goal: none(isthmus.lost) },
+    lostRow("messages that are not stored in east", measured),
     {
       name: "time, s",
       ...both((system) => secondsText(measured[system])),

@@ -14,7 +14,9 @@ import { ESTATE_CASE } from "./estate.ts";
 import { FAILOVER_CASES } from "./failover.ts";
 import { FLOOD_CASES } from "./flood.ts";
 import { FULL_LINK_CASES } from "./full-link.ts";
-import { OUTAGE_CASES } from "./outages.ts";
+import { LIVE_CASES } from "./live.ts";
+import { LOST_REGION_CASES, OUTAGE_CASES } from "./outages.ts";
+import { PAUSE_CASES } from "./pauses.ts";
 import { ROUND_TRIP_MILLIS, SERVER_COUNT } from "./regions.ts";
 import { REST_CASE } from "./rest.ts";
 import { SURVEY_CASES } from "./survey.ts";
@@ -25,11 +27,14 @@ import { WAY_IN_CASE } from "./way-in.ts";
 /** The first one is that of a quick run. */
 const CASES: readonly Case[] = [
   ...FULL_LINK_CASES,
+  ...LIVE_CASES,
   ...TRANSFER_CASES,
   ...FLOOD_CASES,
   ...WAN_BYTES_CASES,
   ...OUTAGE_CASES,
+  ...LOST_REGION_CASES,
   ...FAILOVER_CASES,
+  ...PAUSE_CASES,
   ...SURVEY_CASES,
   WAY_IN_CASE,
   COST_CASE,

@@ -8,7 +8,7 @@ import { figureText } from "../lib/ratios.ts";
 import type { SuiteOptions } from "../lib/report.ts";
 import { type Both, isthmus } from "../lib/systems.ts";
 import { grouped } from "../lib/table.ts";
-import { type Case, faultsOf, lostCells, none, type Outcome, type Row } from "./case.ts";
+import { type Case, faultsOf, lostRow, type Outcome, type Row } from "./case.ts";
 import { MESSAGE_BYTES } from "./fillers.ts";
 import { drained, Numbered, paced } from "./numbered.ts";
 import { receivedBytes, requirePacketNetwork, SERVER_COUNT, startRegions } from "./regions.ts";
@@ -59,9 +59,9 @@ function caseOf(text: string, accountCount: number): Case {
         },
       ];
     });
-    const lost = lostCells({ nats: gateways.delivery, isthmus: tunnels.delivery });
+    const lost = lostRow("messages lost", { nats: gateways.delivery, isthmus: tunnels.delivery });
     return {
-      rows: [...rows, { name: "messages lost", ...lost, goal: none(tunnels.delivery.lost) }],
+      rows: [...rows, lost],
       failures: faultsOf(tunnels.delivery),
     };
   };
