@@ -43,8 +43,8 @@ interface Failure {
 
 const ROLLING = { times: SERVER_COUNT, lostMax: (lost: number) => Math.floor(lost / 100) };
 const KILLED = { lostMax: () => (WATCHED_PER_SECOND * ROUND_TRIP_MILLIS) / 1_000, gapMillisMax: () => 1_000 };
-/** A frozen tunnel resumes well after the failover, and must not deliver old messages then. */
-const FROZEN_MILLIS = 10_000;
+/** A frozen tunnel looks like a paused host, so its messages must wait until it resumes. */
+const FROZEN_MILLIS = 8_000;
 /** The time that a nats-server needs to reconnect varies by about this much. */
 const RECONNECT_SPREAD_MILLIS = 2_000;
 
@@ -63,7 +63,8 @@ export const FAILOVER_CASES: readonly Case[] = [
   }),
   farCase("killed tunnel", "Its tunnel is killed", { ...KILLED, begin: ({ tunnel }) => tunnel.kill() }),
   farCase("frozen tunnel", `Its tunnel freezes for ${FROZEN_MILLIS / 1_000} s`, {
-    gapMillisMax: () => 5_000,
+    lostMax: () => 0,
+    gapMillisMax: (millis) => millis + RECONNECT_SPREAD_MILLIS,
     begin: ({ tunnel }) => during(freeze(tunnel), FROZEN_MILLIS),
   }),
   // A host that has lost power looks like a paused one, which may still deliver old messages.
