@@ -193,6 +193,20 @@ test("queue messages go to a congested region rather than to one that is away", 
   expect(world.toNorth.current.interest).not.toContain("APP jobs workers");
 });
 
+test("a congested region gets its queue group back as soon as the other region loses it", () => {
+  const group = "APP jobs workers";
+  const world = new Failing({ rate: 200 });
+  for (const region of [world.west, world.north]) region.toggle(group);
+  world.connect().publish(2_000, 8_000);
+  const hasGroup = () =>
+    [world.dialer, world.toNorth.current].map(({ interest }) => interest.includes(group));
+  expect(hasGroup()).toEqual([false, true]);
+  world.north.toggle(group);
+  while (hasGroup()[1]) world.pass(1);
+  world.pass(1);
+  expect(hasGroup()).toEqual([true, false]);
+});
+
 test.each([1, 2, 3])(
   "a failover skips URLs from gossip if the region has its own password (seed %d)",
   (seed) => {

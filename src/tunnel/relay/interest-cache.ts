@@ -24,6 +24,8 @@ export interface InterestOwner {
   isTold(row: number): boolean;
   /** Called when the queue groups of other connections have changed. */
   groupsChanged(): void;
+  /** Tells the nats-server at once what it should know of this row. */
+  reviewRow(account: number, row: number): void;
 }
 
 export class TunnelInterestCache {
@@ -58,6 +60,16 @@ export class TunnelInterestCache {
         return true;
     }
     return false;
+  }
+
+  /** Restores the row's queue group on the connections that had withdrawn it in favor of this row. That
+   *  cannot wait for the next tick, because a nats-server drops messages for a group that no region has. */
+  restoreOthers(account: number, row: number): void {
+    const { store } = this;
+    const others: number[] = [];
+    for (let other = store.groupFirstRow(store.rowGroup(row)); other !== 0; other = store.nextRow(other))
+      if (other !== row) others.push(other);
+    for (const other of others) this.owners.get(store.rowOwner(other))?.reviewRow(account, other);
   }
 
   /** Runs the first slice at once, and the others in later ticks. The task yields after each subject. */

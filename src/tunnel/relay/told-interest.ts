@@ -61,7 +61,8 @@ export class ToldInterest implements InterestOwner {
   /** After a move: whether the new server has begun all its snapshots, and which are not complete. */
   #hasBegunAll = true;
   readonly #incomplete = new Set<TunnelAccount>();
-  readonly #accounts = new Set<TunnelAccount>();
+  /** The accounts that have had a row, by id. */
+  readonly #accounts = new Map<number, TunnelAccount>();
   readonly #charges: readonly [correctable: Charge, passed: Charge];
   /** The classes that wait for a review. */
   #dueMask = 0;
@@ -130,6 +131,10 @@ export class ToldInterest implements InterestOwner {
       return true;
     }
     const isTold = this.isTold(row);
+    if (isTold && frame.queuesTo > frame.queuesFrom) {
+      this.#setTold(row, false);
+      this.cache.restoreOthers(account.account, row);
+    }
     this.#remove(row);
     return isTold;
   }
@@ -208,6 +213,10 @@ export class ToldInterest implements InterestOwner {
     if (this.#health !== ConnectionHealth.Good) this.#review(GROUPS);
   }
 
+  reviewRow(account: number, row: number): void {
+    this.#correct(this.#accounts.get(account)!, row);
+  }
+
   get health(): ConnectionHealth {
     const { side, closing } = this.place.dialer;
     return side === "cluster" && closing === null ? this.#health : ConnectionHealth.Down;
@@ -269,7 +278,7 @@ export class ToldInterest implements InterestOwner {
 
   /** Returns the row of the line in the frame; 0 if it has none. */
   #find(account: TunnelAccount, frame: Frame): number {
-    if (!this.#accounts.has(account)) return 0;
+    if (!this.#accounts.has(account.account)) return 0;
     const { buf, queuesFrom, queuesTo } = frame;
     const queue = queuesTo > queuesFrom ? this.cache.queues.find(buf, queuesFrom, queuesTo) : 0;
     if (queue === 0 && queuesTo > queuesFrom) return 0;
@@ -286,7 +295,7 @@ export class ToldInterest implements InterestOwner {
     if (queue === 0 && queueBytes > 0) return 0;
     if (!this.#chargeOf(flags).take(ROW_BYTES + subjectBytes + queueBytes)) return 0;
     if (queue !== 0) queues.hold(queue);
-    this.#accounts.add(account);
+    this.#accounts.set(account.account, account);
     const line = this.#lineOf(account, frame, queue);
     line.tag = this.#moves;
     line.weight = flags;
@@ -344,7 +353,7 @@ export class ToldInterest implements InterestOwner {
   *#walk(): Generator<void, void> {
     for (let mask = this.#dueMask; mask !== 0; mask = this.#dueMask) {
       this.#dueMask = 0;
-      for (const account of this.#accounts) {
+      for (const account of this.#accounts.values()) {
         using cursor = this.cache.store.cursor(account.account);
         for (; !cursor.isDone; yield)
           for (const row of this.#rowsAt(cursor.nextOf(mask, SKIPPED_MAX))) this.#correct(account, row);
