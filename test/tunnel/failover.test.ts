@@ -284,6 +284,16 @@ test("a connection behind a load balancer leaves a killed tunnel within a second
   expect(world.history("moved").length).toBe(1);
 });
 
+test("a refusing backend does not multiply the dials to a load balancer while the peer is alive", () => {
+  const world = new Failing({ tunnels: "balanced", servers: 2 }).connect();
+  world.cause("kill tunnel", 60_000, { server: 0, host: 1 - world.current.host });
+  using dial = spyOn(world.network, "dial");
+  world.cause("lame duck", 60_000);
+  world.pass(4_000);
+  // A search has four rounds per second.
+  expect(dial.mock.calls.filter(([{ to }]) => to === "lb.west").length).toBeLessThanOrEqual(4 * 4);
+});
+
 test("a connection moves if its tunnel answers, but has ended the link meanwhile", () => {
   const world = new Failing().connect();
   world.cause("partition", 2_000);

@@ -228,8 +228,9 @@ export class Search {
     if (failure.kind === "timeout") return void this.#failedDials.delete(urlKey(url));
     const count = (this.#failedDials.get(urlKey(url))?.count ?? 0) + 1;
     this.#failedDials.set(urlKey(url), { count, isRefused: failure.kind === "refused" });
-    // The nats-server must learn soon if the whole region is down, so this does not wait for the next round.
-    if (count === 1 && this.#usable(this.destination.urls).length === 1)
+    // Once the peer is lost, the nats-server must learn soon if the whole region is down, so this does not
+    // wait for the next round.
+    if (count === 1 && this.#usable(this.destination.urls).length === 1 && this.failover.mayLeavePeer(now))
       for (let i = 1; i < BALANCED_DIALS; i++) this.#dialOther(url, now);
     else if (count === 1) this.#dialUntried(OTHERS_PER_ROUND, now);
     this.failover.dialFailed(now);
