@@ -16,7 +16,6 @@ import {
   readOpening,
 } from "../wan/resumable/frame.ts";
 import { ThreadLoad } from "../wan/resumable/thread-load.ts";
-import { SILENCE_MILLIS } from "../wan/resumable/timeouts.ts";
 import type { Driver } from "./driver.ts";
 import { Link } from "./link/link.ts";
 import type { ResumableEvents } from "./resumable-events.ts";
@@ -46,7 +45,6 @@ interface Entry {
   /** The peer's login; links with the same login are counted together for eviction. null if this server
    *  dialed the link. */
   readonly login: string | null;
-  readonly mayBeAbandoned: boolean;
 }
 
 export class ResumableLinks {
@@ -54,20 +52,14 @@ export class ResumableLinks {
   readonly #entries = new Map<string, Entry>();
   readonly #pool = new EncoderPool();
   readonly #load: ThreadLoad;
-  #tickedAt: Millis = NEVER;
 
   constructor(private readonly driver: Driver) {
     this.#load = new ThreadLoad(driver.clock);
   }
 
   tick(now: Millis): void {
-    // After such a pause a peer may have abandoned its link, and the input in the socket would arrive behind
-    // newer messages. So the socket is closed unread. A peer that still has the link sends that input again.
-    const wasFrozen = now - this.#tickedAt >= SILENCE_MILLIS;
-    this.#tickedAt = now;
     let isAnyDisconnected = false;
-    for (const { transport, mayBeAbandoned } of this.#entries.values()) {
-      if (wasFrozen && mayBeAbandoned) transport.connection?.close("Stale Connection");
+    for (const { transport } of this.#entries.values()) {
       transport.tick(now, this.#load.at(now));
       isAnyDisconnected ||= transport.isDisconnected;
     }
@@ -217,6 +209,7 @@ export class ResumableLinks {
     };
     const transport = new ResumableTransport(id, owner, request.options, clock, events, settings);
     session.resumable!.sent = transport;
+    transport.keepsSilentSocket = request.keepsSilentSocket === true;
     transport.wireBytes = session.egress.wireBytes;
     transport.marks.acknowledged = session.sentMessages;
     const above = new Link(clock, transport);
@@ -224,8 +217,7 @@ export class ResumableLinks {
     above.tlsPolicy = link.tlsPolicy;
     link.session = null;
     const login = request.side === "acceptor" ? (request.login ?? owner) : null;
-    const mayBeAbandoned = request.side === "acceptor" && request.mayBeAbandoned === true;
-    this.#entries.set(id, { transport, session, link: above, login, mayBeAbandoned });
+    this.#entries.set(id, { transport, session, link: above, login });
     driver.bind(above, session);
     session.resumableBegins(clock.now());
     return transport;

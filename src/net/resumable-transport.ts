@@ -62,6 +62,8 @@ export class ResumableTransport implements Transport, Carried {
   #isUnanswered: boolean;
   /** Bytes sent on the wire, including framing, TLS and retransmitted chunks. */
   wireBytes = 0;
+  /** See ResumableRequest. */
+  keepsSilentSocket = false;
   readonly chunkBytes = PLAIN_BYTES_MAX;
 
   constructor(
@@ -246,8 +248,8 @@ export class ResumableTransport implements Transport, Carried {
     // Silence does not count while we are paused: the acknowledgement may be waiting in our socket.
     if (this.#silence.check(isOwed && !this.#resumable.isPaused, this.isDisconnected, now))
       this.events.overdue(this.#silence.isOverdue);
-    // Closing a silent connection only helps if another one can take its place.
-    if (resumeMillisMax > 0 && this.#silence.isBroken(now)) this.#connection?.close("Stale Connection");
+    const mayClose = !this.keepsSilentSocket || this.#isEnding;
+    if (mayClose && this.#silence.isBroken(now)) this.#connection?.close("Stale Connection");
     else if (this.#resumable.owesAcknowledgement && now - this.#acknowledgedAt >= ACKNOWLEDGE_MILLIS) {
       this.#acknowledgedAt = now;
       this.#resumable.acknowledge();

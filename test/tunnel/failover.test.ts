@@ -243,6 +243,23 @@ test("after a failover, the next server does not learn URLs that have left the c
   ).toEqual(urls);
 });
 
+test("a tunnel that dies after a long silence is left at once", () => {
+  const world = new Failing().connect();
+  world.cause("freeze tunnel", 60_000);
+  world.publish(12_000, 1);
+  world.cause("kill tunnel", 60_000);
+  world.pass(1_000);
+  expect([world.history("moved").length, world.dialer.isClosed]).toEqual([1, false]);
+});
+
+test("a paused host is waited for as long as the nats-server's pings allow", () => {
+  const world = new Failing().connect();
+  world.cause("silent host", 70_000);
+  world.publish(72_000, 1);
+  world.pass(1_000);
+  expectAllArrived(world);
+});
+
 test("refused dials do not close a connection that is only silent", () => {
   const world = new Failing().connect();
   world.cause("black hole", 20_000);

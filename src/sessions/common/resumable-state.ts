@@ -35,6 +35,9 @@ export type ResumableRequest = {
   /** Returns what this end holds for a new link; `release` is called when the link is over. Absent for an end
    *  that receives no messages. */
   readonly reserve?: () => Limits & { release?(): void };
+  /** True if the link keeps a socket on which the peer is silent, as TCP does. The session can then tell a
+   *  peer that has died, which resets the socket, from one that is paused. It must end the wait itself. */
+  readonly keepsSilentSocket?: boolean;
 } & (
   | {
       readonly side: "dialer";
@@ -54,7 +57,5 @@ export type ResumableRequest = {
       readonly login?: string;
       /** Whether the login may have this many links, counting the new one. */
       readonly admits?: (links: number) => boolean;
-      /** The peer may go on at another server if this process freezes. */
-      readonly mayBeAbandoned?: boolean;
     }
 );

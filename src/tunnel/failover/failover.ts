@@ -102,8 +102,7 @@ export class TunnelFailover implements SocketFailover {
 
   /** `cause` is shown in the log, and in the -ERR if the connection is closed. */
   on(event: FailoverEvent, now: Millis, cause = CAUSES[event] ?? ""): void {
-    const isReset = event === "Cut" && cause !== CAUSES.Silent;
-    if (isReset || event === "Ended" || event === "stopped") this.#plainGateway.disconnected(now);
+    if (event === "Cut" || event === "Ended" || event === "stopped") this.#plainGateway.disconnected(now);
     const next = FAILOVER[this.state][event];
     if (next === undefined || this.session.closing !== null) return;
     const obstacle = ["Leaving", "Draining", "Gone"].includes(next) ? this.#obstacle(now) : null;
@@ -238,9 +237,9 @@ export class TunnelFailover implements SocketFailover {
     return this.#hasPeerStopped || this.session.core.now() - this.slowAt.server < SILENT_MILLIS;
   }
 
-  /** Whether the socket has failed for another reason than silence. */
+  /** Whether the socket has failed, and the link waits to be resumed. */
   get wasReset(): boolean {
-    return this.state === "Broken" && this.#cause !== CAUSES.Silent;
+    return this.state === "Broken";
   }
 
   /** See Search.failure. */

@@ -180,7 +180,7 @@ export class Search {
     const why = `another process, "${next.peerName}", answers at ${urlKey(next.dial.url)}`;
     // Behind a load balancer the peer may be well, unless it has restarted.
     if (next.peerName === session.peerName) failover.on("Unreachable", now, why);
-    else if (failover.state === "Broken" && !this.#mustWait(now)) this.#missed(now);
+    else if (failover.seeksPeer && failover.mayLeavePeer(now)) this.#missed(now);
   }
 
   /** A load balancer has not led to the peer. */
@@ -189,7 +189,7 @@ export class Search {
     if (++this.#misses === 1) for (let i = 1; i < BALANCED_DIALS; i++) this.#dialOwn(now);
     if (this.#misses !== BALANCED_DIALS) return;
     failover.on("Unreachable", now, `only other processes answer at ${urlKey(session.dial.url)}`);
-    if (failover.state === "Gone") this.#beginRound(now);
+    if (failover.state === "Gone" && session.closing === null) this.#beginRound(now);
   }
 
   #peerAnswered(next: DialedSession, now: Millis): void {

@@ -5,7 +5,7 @@
  * Connected: messages pass.
  * Leaving: they still do, but the remote server is in lame duck mode.
  * Doubted: the peer has been silent for seconds.
- * Broken: the resumable link has no socket.
+ * Broken: the socket of the resumable link was closed or reset.
  * Draining: the remote tunnel finishes, and returns the messages that it has not passed on.
  * Gone: the peer is given up, and there is no other one yet.
  * Joining: the login at another peer is under way.

@@ -259,7 +259,7 @@ class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, Accepte
       login: `gateway ${gateway}`,
       options: () => optionsOf(session.tunnel.options.resumable, gateway),
       admits: (links) => connection.relay?.budget.admitsLinks(links, core.now()) ?? false,
-      mayBeAbandoned: login.purpose === "connect",
+      keepsSilentSocket: true,
       carries: carriedBy(core),
       reserve: () => connection.relay!.budget.reserveLink(),
     });

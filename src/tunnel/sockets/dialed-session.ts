@@ -170,7 +170,8 @@ export class DialedSession extends TunnelSession implements Successor {
   continueLink(earlier: DialedSession | null): void {
     const options = (): ResumableOptions => this.resumableOptions;
     const carries = carriedBy(this.core);
-    this.requestResumable({ side: "dialer", id: makeLinkId(this.core.random), earlier, options, carries });
+    const id = makeLinkId(this.core.random);
+    this.requestResumable({ side: "dialer", id, earlier, options, carries, keepsSilentSocket: true });
   }
 
   get resumableOptions(): ResumableOptions {
