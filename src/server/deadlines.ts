@@ -4,6 +4,7 @@ import { type Millis, NEVER } from "../lib/clock.ts";
 import type { Log } from "../lib/log.ts";
 import { Kind } from "../sessions/common/kind.ts";
 import type { Session } from "../sessions/common/session.ts";
+import { blockedMillisMax } from "../tunnel/common/options.ts";
 import type { CoreOptions } from "./options.ts";
 
 /** Maximum time a write to this connection may block. A resumable link has no limit: it detects a stalled
@@ -12,7 +13,8 @@ function writeDeadlineOf(options: CoreOptions, { kind, resumable }: Session): Mi
   if (resumable !== null) return NEVER;
   const { client, gateway, tunnel, leaf, route } = options;
   if (kind === Kind.Client) return client.writeDeadlineMillis;
-  const block = kind === Kind.Leaf ? leaf : kind === Kind.Route ? route : (gateway ?? tunnel);
+  if (tunnel != null) return blockedMillisMax(tunnel);
+  const block = kind === Kind.Leaf ? leaf : kind === Kind.Route ? route : gateway;
   // Fall back to the clients' deadline if a reload has removed the configuration block.
   return (block ?? client).writeDeadlineMillis;
 }

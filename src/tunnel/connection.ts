@@ -284,8 +284,9 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     const { opposite, closing, lastError, peerError } = first;
     if (this.ready && first.side === "cluster" && this.tunnel.visits !== null)
       this.tunnel.cluster.probeSoon();
+    const isBlocked = closing === "Slow Consumer (Write Deadline)" && peerError === null;
     // A server that has given a reason would give it again, so that connection does not move.
-    const isServerGone = first === dialed && first.ended;
+    const isServerGone = first === dialed && (first.ended || isBlocked);
     if (isServerGone && this.farEnd !== null) return this.farEnd.serverClosed(now);
     this.#closedAt = now;
     this.closedBy = first;

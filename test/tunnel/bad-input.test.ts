@@ -186,7 +186,7 @@ describe("after the login", () => {
     world.pass(1_000);
     expect(reading.acceptor.messages).toEqual(["APP a"]);
     expect(world.log).toContain("Over Budget");
-    world.pass(11_000);
+    world.pass(21_000);
     expect(world.west.tunnel.connectionsOf("east", "inbound").length).toBe(1);
   });
 

@@ -155,12 +155,12 @@ describe.each([...BOTH])("with tunnels: %s", (tunnels) => {
     const sample = { rttMillis: 20, shortestRttMillis: 20, bytesPerSecond: 0, retransmitted: 0 };
     world.session.progress.tcp = { ...sample, isStuck: true, sendBufferBytes: 400_000 };
     world.cause("silent host", 60_000);
-    // At 100 kB/s a gateway's send buffer is full after 4 s, and its write deadline is 10 s.
-    world.publish(14_000);
+    // At 100 kB/s a send buffer is full after 4 s. Without TLS a gateway then survives two write deadlines.
+    world.publish(24_000);
     expect(world.peer).toBe(peer);
     world.publish(5_000);
     expect([world.peer === peer, world.dialer.isClosed]).toEqual([false, false]);
-    expect(world.arrived.at(-1)).toBeGreaterThan(1_800);
+    expect(world.arrived.at(-1)).toBeGreaterThan(2_800);
   });
 
   test("what a peer had not confirmed counts as lost if the connection is closed", () => {
@@ -258,6 +258,24 @@ test("a paused host is waited for as long as the nats-server's pings allow", () 
   world.publish(72_000, 1);
   world.pass(1_000);
   expectAllArrived(world);
+});
+
+test("without TLS, a paused server whose socket is full is kept for two write deadlines", () => {
+  const world = new Failing().connect();
+  world.cause("freeze", 19_000);
+  world.publish(20_000);
+  world.pass(2_000);
+  expectAllArrived(world);
+});
+
+test("the messages that wait for a blocked server in its tunnel go to the next server", () => {
+  const world = new Failing().connect();
+  world.cause("freeze", 60_000);
+  world.publish(25_000);
+  world.pass(2_000);
+  expect(world.history("moved").length).toBe(1);
+  // Only the contents of the simulated sockets are lost, which hold less than a second of these messages.
+  expect(world.sentCount - world.arrived.length).toBeLessThan(200);
 });
 
 test("refused dials do not close a connection that is only silent", () => {
@@ -441,9 +459,9 @@ describe("the interest that consumers deliver to", () => {
 
   test("is withdrawn in a silent outage once a gateway's write deadline would have passed", () => {
     const { world, withdrawn } = withConsumers();
-    world.cause("black hole", 25_000);
+    world.cause("black hole", 29_000);
     world.publish(2_000, 60_000);
-    world.pass(9_000);
+    world.pass(19_000);
     expect(withdrawn()).toEqual([]);
     world.pass(4_000);
     expect(withdrawn()).toEqual(OF_CONSUMERS.slice(0, 2));

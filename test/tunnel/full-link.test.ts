@@ -246,12 +246,13 @@ describe("backpressure", () => {
 test("messages that wait for a nats-server which does not read count as lost when it is closed", () => {
   const world = new Tunneled();
   const { log } = new Incidents(world.west.core);
-  const { dialer, acceptor } = world.connect();
+  // The dialer has no tunnel, so the messages cannot be returned.
+  const { dialer, acceptor } = world.connect({}, "gw.west", 7222);
   dialer.send(message("APP first").repeat(500));
   world.pass(1_000);
   world.path("west", "gw.west").rate = 0.001;
   dialer.send(message("APP second").repeat(1_000));
-  world.pass(15_000);
+  world.pass(25_000);
   const [loss, ...others] = log.all.filter(({ messages }) => messages > 0);
   const missing = 1_500 - acceptor.messages.length;
   expect([loss?.about, others, missing > 900]).toEqual(["east", [], true]);

@@ -24,3 +24,10 @@ export interface TunnelOptions extends GatewayOptions {
   /** Maximum time a write may block before the connection is closed. */
   readonly writeDeadlineMillis: Millis;
 }
+
+/** Returns how long a plain gateway connection survives while the peer reads nothing. With TLS, the first
+ *  write that times out ends it. Without TLS, nats-server tries again if that write has sent anything, and
+ *  closes at the second deadline. Source: handleWriteTimeout in client.go of nats-server. */
+export function blockedMillisMax({ writeDeadlineMillis, identity }: TunnelOptions): Millis {
+  return writeDeadlineMillis * (identity.tlsRequired ? 1 : 2);
+}

@@ -2,6 +2,7 @@
 // must not fail over: a silent peer may only be paused, and would deliver its old messages after newer ones.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
+import { blockedMillisMax } from "../common/options.ts";
 import type { DialedSession } from "../sockets/dialed-session.ts";
 
 /** The most that a sender's and a receiver's socket hold together with the default `tcp_wmem` and `tcp_rmem`
@@ -27,7 +28,7 @@ export class PlainGateway {
   silent(now: Millis): void {
     const { progress, egress, tunnel } = this.session;
     const roomBytes = progress.tcp?.isStuck ? progress.tcp.sendBufferBytes : SOCKET_BYTES_MAX;
-    if (egress.pendingBytes > roomBytes) this.disconnected(now + tunnel.options.writeDeadlineMillis);
+    if (egress.pendingBytes > roomBytes) this.disconnected(now + blockedMillisMax(tunnel.options));
   }
 
   /** Call it when messages pass again. */

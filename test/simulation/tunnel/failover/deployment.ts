@@ -17,9 +17,15 @@ const TRAFFIC_MILLIS: Millis = 9_000;
 const WAIT_MILLIS: Millis = 6_000;
 /** The default of `link.resume.max_time`. */
 const RESUME_MILLIS: Millis = 30_000;
-/** The default of `write_deadline`. */
-const WRITE_DEADLINE_MILLIS: Millis = 10_000;
-const SOCKET_FAULTS: readonly FaultKind[] = ["reset", "partition", "stop tunnel", "kill tunnel"];
+/** Without TLS, a gateway survives twice the default `write_deadline`. */
+const BLOCKED_MILLIS: Millis = 20_000;
+const SOCKET_FAULTS: readonly FaultKind[] = [
+  "reset",
+  "partition",
+  "stop tunnel",
+  "kill tunnel",
+  "close at tunnel",
+];
 const PAUSES: readonly FaultKind[] = ["freeze", "busy", "freeze tunnel", "silent host", "black hole"];
 /** How long the queue groups of a congested region may stay withdrawn after the congestion has ended. */
 const CONGESTED_MILLIS: Millis = 5_000;
@@ -57,7 +63,7 @@ export class FailoverDeployment extends Regions {
   get #wouldGatewayClose(): boolean {
     const { faults } = this.trial;
     const totalMillis = faults.reduce((sum, [, millis]) => sum + millis, 0);
-    return totalMillis >= WRITE_DEADLINE_MILLIS || faults.some(([kind]) => SOCKET_FAULTS.includes(kind));
+    return totalMillis >= BLOCKED_MILLIS || faults.some(([kind]) => SOCKET_FAULTS.includes(kind));
   }
 
   /** `violation` begins with its kind and a colon. */

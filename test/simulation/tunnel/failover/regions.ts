@@ -37,7 +37,8 @@ export interface Layout {
 }
 
 const SERVER_FAULTS = ["lame duck", "stop", "kill", "freeze", "busy"] as const;
-const TUNNEL_FAULTS = ["stop tunnel", "kill tunnel", "freeze tunnel"] as const;
+/** With "close at tunnel", the tunnel ends its links without a notice, as a reload can make it do. */
+const TUNNEL_FAULTS = ["stop tunnel", "kill tunnel", "freeze tunnel", "close at tunnel"] as const;
 /** "reset" ends the WAN's sockets, "partition" also lets no new ones open, and "black hole" lets no byte
  *  pass. */
 export const WAN_FAULTS = ["reset", "partition", "black hole"] as const;
@@ -156,6 +157,12 @@ export class Regions extends World {
   #atTunnel(kind: FaultKind, tunnel: SimulatedTunnel | undefined, millis: Millis): void {
     if (!tunnel?.isUp) return;
     if (kind === "freeze tunnel") return tunnel.process.freeze(millis);
+    if (kind === "close at tunnel")
+      return void tunnel.process.after(0, () => {
+        for (const each of tunnel.tunnel.connectionsOf("east", "inbound"))
+          each.accepted.close("Client Closed");
+        tunnel.driver.turn();
+      });
     const kill = (): void => {
       tunnel.stop(false);
       this.clock.after(millis, () => tunnel.start());

@@ -40,12 +40,13 @@ export const STORIES: readonly Story[] = [
   three(["lame duck", 9_000], ["partition", 9_000, "Draining"]),
   one(["freeze", 5_000]),
   // The far tunnel ends the link at its write deadline.
-  one(["freeze", 14_000]),
-  one(["lame duck", 16_000], ["busy", 14_000, "Leaving"]),
+  one(["freeze", 24_000]),
+  one(["lame duck", 26_000], ["busy", 24_000, "Leaving"]),
+  one(["black hole", 4_000], ["reset", 0, "Doubted"]),
   // The far tunnel gives up waiting for the release.
   one(["partition", 13_000], ["kill", 1_000, 500]),
   one(["lame duck", 1_000]),
-  ...(["black hole", "reset", "freeze"] as const).map((kind) =>
+  ...(["black hole", "reset", "freeze", "close at tunnel"] as const).map((kind) =>
     one(["lame duck", 9_000], [kind, 4_500, "Leaving"]),
   ),
   ...(["black hole", "reset", "kill"] as const).map((kind) => three(["freeze", 9_000], [kind, 4_000, 3_000])),
