@@ -8,7 +8,8 @@ import type { Millis } from "../lib/clock.ts";
 const BUFFER_BYTES_MIN = 512;
 const BUFFER_BYTES_MAX = 256 * 1024;
 
-/** `max_backlog` does not count the unused end of a buffer, so a larger part than this is freed. */
+/** `max_backlog` does not count the unused end of a buffer, so a larger part than this is freed, and a new
+ *  buffer adds at most this part to what waits. */
 const UNUSED_PART = 1 / 8;
 
 /** Number of messages for which the rings have room at first. */
@@ -165,7 +166,8 @@ export class WaitingMessages {
     if (last !== undefined && last.buf.length - last.to >= size) return last;
     if (last !== undefined && last.buf.length - last.to > last.buf.length * UNUSED_PART) shrink(last);
     // Buffers grow with the backlog, so that a short one takes little memory.
-    const wanted = Math.min(Math.max(this.bytes, BUFFER_BYTES_MIN), BUFFER_BYTES_MAX);
+    const part = Math.floor(this.bytes * UNUSED_PART);
+    const wanted = Math.min(Math.max(part, BUFFER_BYTES_MIN), BUFFER_BYTES_MAX);
     const buffer = { buf: new Uint8Array(Math.max(size, wanted)), from: 0, to: 0 };
     this.#buffers.push(buffer);
     return buffer;

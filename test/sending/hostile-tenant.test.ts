@@ -84,6 +84,11 @@ test.each<[string, number, (link: Link, id: number) => void]>([
     (link, id) => link.send("ONE", `i.${seededInteger(50)} $JS.ACK.S.c${seededInteger(2_000)}.1.1.1.1.0`, id),
   ],
   [
+    "many flows that have just begun a new buffer",
+    6_600,
+    (link, id) => link.send("ONE", `i.${id % 100} $JS.ACK.S.c${id % 100}.1.1.1.1.0`, id, 3_900),
+  ],
+  [
     "messages that fill half a buffer",
     100,
     (link, id) => link.send("ONE", "a", id, 131_100 + seededInteger(1_000)),
