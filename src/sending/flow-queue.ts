@@ -165,7 +165,7 @@ export class FlowQueue {
   /** Keeps a message that the peer has sent back, until putBack(). */
   keepReturned(message: Uint8Array): void {
     this.#returned.push(message, this.host.now());
-    this.#hold(message.length + MESSAGE_OVERHEAD_BYTES);
+    this.#hold(memoryOf(message.length, 1));
   }
 
   /** Prepares for a new peer: drops the protocol lines, and puts the returned messages, then `unsent`, and
@@ -192,7 +192,7 @@ export class FlowQueue {
   #takeReturned(): WaitingMessages {
     const returned = this.#returned;
     this.#returned = new WaitingMessages();
-    this.#hold(-(returned.bytes + returned.count * MESSAGE_OVERHEAD_BYTES));
+    this.#hold(-memoryOf(returned.bytes, returned.count));
     return returned;
   }
 
@@ -238,7 +238,7 @@ export class FlowQueue {
     if (this.#messages === 0) this.host.backlogBound.queues.add(this);
     this.#messages += messages;
     this.bytes += bytes;
-    this.#hold(bytes + messages * MESSAGE_OVERHEAD_BYTES);
+    this.#hold(memoryOf(bytes, messages));
     if (this.#messages === 0) this.host.backlogBound.queues.delete(this);
   }
 
@@ -457,14 +457,16 @@ export class FlowQueue {
     this.#removed(flow, this.drops.one(flow, which, cause));
   }
 
-  /** Drops the newest messages of the largest account's largest flow for as long as `isNeeded`. Returns false
-   *  if no message waits. */
+  /** Drops the newest messages of the largest account's largest flow for as long as `isNeeded`. Size is
+   *  measured in memory, as the limit is. Returns false if no message waits. */
   shorten(isNeeded: () => boolean): boolean {
     if (this.accounts.size === 0) return false;
-    const [{ backlogs }] = largestOf(this.accounts.values(), ({ bytes }) => bytes);
+    const [{ backlogs }] = largestOf(this.accounts.values(), ({ bytes, messages }) =>
+      memoryOf(bytes, messages),
+    );
     const flows = [...backlogs.values()].flatMap((backlog) => backlog.flows);
     if (flows.length === 0) return false;
-    const [flow] = largestOf(flows, ({ bytes }) => bytes);
+    const [flow] = largestOf(flows, ({ bytes, count }) => memoryOf(bytes, count));
     while (flow.count > 0 && isNeeded()) this.drop(flow, "newest", "max_pending");
     return true;
   }
@@ -487,6 +489,11 @@ export class FlowQueue {
     this.#lanes = this.#lanes.map((lane) => new Lane(lane.options));
     this.#reset();
   }
+}
+
+/** @hot What `max_backlog` counts for messages of these bytes in total. */
+function memoryOf(bytes: number, messages: number): number {
+  return bytes + messages * MESSAGE_OVERHEAD_BYTES;
 }
 
 /** The options that decide where a message waits. */

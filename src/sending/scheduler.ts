@@ -17,8 +17,9 @@ export interface WaitingAccount {
   /** The lanes that its messages may belong to, in the order of the configuration. */
   readonly lanes: readonly Lane[];
   readonly backlogs: Map<Lane, Backlog>;
-  /** Bytes in all its backlogs. */
+  /** The bytes and the messages in all its backlogs. */
   bytes: number;
+  messages: number;
   /** Full size of its messages that cross in parts now. */
   begunBytes: number;
   /** After one of its messages was refused, further ones are refused while the link holds more than this many

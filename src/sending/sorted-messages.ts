@@ -75,6 +75,7 @@ export class SortedMessages {
     if (backlog.bytes === 0) lane.backlogs.add(backlog);
     backlog.bytes += bytes;
     account.bytes += bytes;
+    account.messages += Math.sign(bytes);
     lane.bytes += bytes;
     lane.messages += Math.sign(bytes);
     if (backlog.bytes === 0) lane.backlogs.delete(backlog);
@@ -91,7 +92,7 @@ export class SortedMessages {
     if (known !== undefined) return known;
     const isExempt = isSystem || name === ALL_ACCOUNTS;
     const lanes = isExempt ? this.lanes.slice(-1) : this.lanes.filter((lane) => lane.takesAccount(name));
-    const counts = { bytes: 0, begunBytes: 0, refusesAbove: Number.POSITIVE_INFINITY };
+    const counts = { bytes: 0, messages: 0, begunBytes: 0, refusesAbove: Number.POSITIVE_INFINITY };
     const account = { name, isSystem, lanes, backlogs: new Map(), ...counts };
     this.accounts.set(name, account);
     return account;

@@ -133,6 +133,19 @@ describe("backpressure", () => {
     expect([...losses.counts()]).toMatchObject([{ account: "FLOOD", cause: "max_pending", messages: lost }]);
   });
 
+  test("the account whose tiny messages take most of the memory loses, although another one has more bytes waiting", () => {
+    const { world, dialer, acceptor } = fullLink({}, { max_backlog: "8MB", write_deadline: "1s" });
+    world.wan.rate = 100;
+    dialer.send(message("PAY report", 10_000).repeat(220));
+    world.pass(4_000);
+    dialer.send(message("FLOOD a", 0).repeat(105_000));
+    world.pass(1_000);
+    world.wan.rate = 10_000;
+    world.pass(2_000);
+    expect(count(acceptor.messages, "PAY")).toBe(220);
+    expect(count(acceptor.messages, "FLOOD")).toBeLessThan(105_000);
+  });
+
   test("a link that sends its backlog within the write deadline pauses the server, and drops nothing", () => {
     const { world, acceptor } = flooded({});
     world.pass(15_000);
