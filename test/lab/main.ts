@@ -17,7 +17,7 @@ const USAGE = `bun run lab SCENARIO [options]
   delivery  causes faults at each hop of a super-cluster, and prints when and how a tunnel names each
   calm      runs tunnels without a fault for an hour, and fails if the view of the estate has an alarm
   quiet     runs sidecars and tunnels without a fault for half an hour, and fails if status shows a problem
-  soak      causes random faults among sidecars, or with --tunnels in a super-cluster, for an hour
+  soak      causes random faults among sidecars for an hour
   machines  boots Debian machines with systemd, one for each argument, until Ctrl-C`;
 
 /** Each returns whether all its checks have passed. */

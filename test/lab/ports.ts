@@ -21,11 +21,6 @@ export function freePort(): number {
   throw new Error(`no free port between ${FIRST} and ${LAST}`);
 }
 
-/** The environment for one of `count` child processes that choose ports at the same time. */
-export function withPortShare(index: number, count: number): NodeJS.ProcessEnv {
-  return { ...process.env, ISTHMUS_TEST_LANE: `${LANE * count + index}/${LANES * count}` };
-}
-
 /** The listeners that a server can have. */
 export type Ports = Readonly<
   Record<"client" | "monitor" | "gateway" | "leaf" | "websocket" | "route", number>

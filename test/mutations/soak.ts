@@ -67,10 +67,4 @@ export const SOAK_MUTATIONS: readonly SoakMutation[] = [
     options: ["--hours=0", "--only=full link"],
     finding: /and the servers counted/,
   },
-  {
-    what: "lost between tunnels: a resumed link skips its first chunk",
-    ...afterResumption("if (!isFirst) this.events.data(plain);"),
-    options: ["--tunnels", "--hours=0.003", "--only=between tunnels is reset"],
-    finding: /messages from .* were lost,/,
-  },
 ];

@@ -1,12 +1,10 @@
-// One round of `bun run lab soak` with sidecars and one with tunnels, so that the command keeps working.
-// docs/develop/soak.md.
+// One round of `bun run lab soak`, so that the command keeps working. docs/develop/soak.md.
 
 import { expect, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { whyNoCertificates } from "../../lab/certificates.ts";
-import { withPortShare } from "../../lab/ports.ts";
 import { describeUnless, whyNoLinux } from "../../lab/skip.ts";
 import { REPO_ROOT, whyMissing } from "../../lab/tools/nats-server.ts";
 
@@ -14,23 +12,18 @@ const TIMEOUT_MILLIS = 180_000;
 const whyNot = whyMissing("2.15") ?? whyNoCertificates() ?? whyNoLinux();
 
 describeUnless(whyNot, "the soak", () => {
-  test.concurrent.each([
-    ["kill: the active server", "sidecars", [], 0],
-    ["kill: a tunnel", "tunnels", ["--tunnels"], 1],
-  ])(
-    "causes %j among %s with TLS, and all promises hold",
-    async (fault, setup, flags, index) => {
+  test(
+    "kills an active server in five regions with TLS, and all promises hold",
+    async () => {
       const out = mkdtempSync(join(tmpdir(), "soak-"));
-      const options = [...flags, "--hours=0", "--seed=7", `--only=${fault}`, `--out=${out}`];
+      const options = ["--hours=0", "--seed=7", "--only=kill: the active", `--out=${out}`];
       const command = [process.execPath, "test/lab/main.ts", "soak", ...options];
-      const env = withPortShare(index, 2);
-      const child = Bun.spawn(command, { cwd: REPO_ROOT, env, timeout: TIMEOUT_MILLIS - 5_000 });
+      const child = Bun.spawn(command, { cwd: REPO_ROOT, timeout: TIMEOUT_MILLIS - 5_000 });
       const [text, code] = await Promise.all([child.stdout.text(), child.exited]);
       rmSync(out, { recursive: true });
       const lost = /: (\d+) lost, gap/.exec(text)?.[1];
       expect(text).toContain(`No promise was broken. Excused: the loss of ${lost} of `);
-      expect(text).toContain(`### With ${setup}`);
-      expect(text).toContain(`| ${fault} | 0 | 1 |`);
+      expect(text).toMatch(/^\| kill: the active server \| 0 \| 1 \|/m);
       expect(code).toBe(0);
     },
     TIMEOUT_MILLIS,

@@ -6,7 +6,7 @@ import { type Delivery, deliveryOf } from "../../traffic/delivery.ts";
 import { Flow } from "../../traffic/flow.ts";
 import { reaches } from "../../traffic/messages.ts";
 import { until } from "../../wait.ts";
-import { ACCOUNTS, FULL_BYTES_PER_SECOND, PLACES, type Place, type Setup } from "./setup.ts";
+import { ACCOUNTS, FULL_BYTES_PER_SECOND, PLACES, type Place, type Topology } from "./topology.ts";
 import { TICK_MILLIS } from "./traffic.ts";
 
 export class BulkOutcome {
@@ -27,7 +27,7 @@ const DROPPED = /^isthmus_(?:gateway|leaf)_lane_dropped_messages_total\{.*lane="
 
 /** `disturb` does something to the link, and restores it. Its `send` offers twice the rate of a full link. */
 export async function withBulk(
-  topology: Setup,
+  topology: Topology,
   from: Place,
   to: Place,
   disturb: (send: (millis: number) => Promise<void>) => Promise<void>,

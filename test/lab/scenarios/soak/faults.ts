@@ -1,5 +1,5 @@
-// The faults of the soak with sidecars, each with what it may do to messages. The servers of west, and north,
-// are never restarted, so that a leak in them has time to show.
+// The faults of the soak, each with what it may do to messages. The servers of west, and north, are never
+// restarted, so that a leak in them has time to show.
 
 import { regionOf } from "../../../../src/lib/region-name.ts";
 import {
@@ -23,40 +23,36 @@ import { inTurn } from "../pair/steps.ts";
 import { withBulk } from "./bulk.ts";
 import { probe } from "./holdings.ts";
 import { type Effect, type Event, GONE_MILLIS, REPORTED_LOSS, SILENT_MILLIS } from "./promises.ts";
-import { FULL_BYTES_PER_SECOND, type Part, type Place, type Setup } from "./setup.ts";
-import type { Topology } from "./topology.ts";
+import { FULL_BYTES_PER_SECOND, type Part, type Place, type Topology } from "./topology.ts";
 import { visit } from "./traffic.ts";
 
-export interface Scene<S extends Setup = Topology> {
-  readonly topology: S;
+export interface Scene {
+  readonly topology: Topology;
   /** A server by its name, or by its role at the beginning of the round, such as "east active". */
   server(role: string): Member;
   /** How long the fault lasts. */
   readonly millis: number;
 }
 
-export interface Fault<S extends Setup = Topology>
-  extends Pick<Event, "parts" | "effect" | "holds" | "switchesOver" | "reportsLoss"> {
+export interface Fault extends Pick<Event, "parts" | "effect" | "holds" | "switchesOver" | "reportsLoss"> {
   /** The same for the same fault at another place. */
   readonly name: string;
   /** The seed chooses one; absent: it takes the time that it needs. */
   readonly seconds?: readonly number[];
   readonly needsTls?: true;
-  /** It affects only the gateway connections that pass the server that it holds. */
-  readonly isOfConnections?: true;
   /** Returns when the fault is over, and throws if a promise is broken. May return a BulkOutcome, or
    *  REPORTED_LOSS. */
-  act(scene: Scene<S>): Promise<unknown>;
+  act(scene: Scene): Promise<unknown>;
 }
 
 const PAIRS = ["east", "west"] as const;
 const ROLES = PAIRS.flatMap((region) => [`${region} active`, `${region} standby`]);
 const GATEWAY_ROLES = [...ROLES, "north"];
 /** Shorter than a write deadline. */
-export const SHORT = [0.3, 1.5, 4, 7];
+const SHORT = [0.3, 1.5, 4, 7];
 /** Long enough for a failover, and some for a write deadline. */
-export const LONG = [4, 7, 12];
-export const DELAY_MILLIS = 80;
+const LONG = [4, 7, 12];
+const DELAY_MILLIS = 80;
 const WAVES = 3;
 const WAVE = 1_000;
 const WAVE_AT_ONCE = 20;
@@ -64,19 +60,18 @@ const WAVE_AT_ONCE = 20;
 const CLOSED_BYTES_MAX = 1_000;
 const WITHIN_MILLIS = 30_000;
 
-/** "east active", "tunnel.east-2" and "east-2" all belong to east. */
-const partOf = (role: string): Part => role.replace(/^tunnel\.|[ -].*/g, "") as Part;
+const partOf = (role: string): Part => role.replace(/ .*/, "") as Part;
 
-export type Act<S extends Setup = Setup> = (server: Member, scene: Scene<S>) => Promise<unknown>;
+type Act = (server: Member, scene: Scene) => Promise<unknown>;
 
 /** A fault of one server, for each of these. */
-export function at<S extends Setup>(
+function at(
   roles: readonly string[],
   name: string,
   effect: Effect,
-  act: Act<S>,
-  more: Partial<Fault<S>> = {},
-): Fault<S>[] {
+  act: Act,
+  more: Partial<Fault> = {},
+): Fault[] {
   return roles.map((role) => ({
     name,
     effect,
@@ -90,8 +85,8 @@ export function at<S extends Setup>(
 const ACTIVE = PAIRS.map((region) => `${region} active`);
 const STANDBY = PAIRS.map((region) => `${region} standby`);
 
-export const killed: Act = (server, { millis }) => during(kill(server), millis);
-export const frozen: Act = (server, { millis }) => during(freeze(server), millis);
+const killed: Act = (server, { millis }) => during(kill(server), millis);
+const frozen: Act = (server, { millis }) => during(freeze(server), millis);
 
 const KILLS: readonly Fault[] = [
   ...at(["east active"], "kill: the active server", GONE_MILLIS, killed, { seconds: SHORT }),
@@ -226,13 +221,13 @@ function full(from: Place, to: Place, narrow: Part, parts: readonly Part[]): Fau
   };
 }
 
-export async function reload(server: Member, change: Parameters<Member["reload"]>[0]): Promise<void> {
+async function reload(server: Member, change: Parameters<Member["reload"]>[0]): Promise<void> {
   const log = await server.reload(change, WITHIN_MILLIS);
   if (log.includes("Reload failed")) throw new Error(`${server.name}: ${log}`);
 }
 
 /** Unlike `Member.restart`, it never kills a server that is still switching over. */
-export async function restart(server: Member): Promise<void> {
+async function restart(server: Member): Promise<void> {
   server.process.signal("SIGTERM");
   await until(`${server.name} has stopped`, () => !server.running, WITHIN_MILLIS);
   await server.start();
@@ -250,14 +245,14 @@ const diskFull: Act = async (server, { millis }) => {
   await reload(server, ({ log_file: _, ...config }) => config);
 };
 
-export const renewed: Act = (server, { topology }) => {
+const renewed: Act = (server, { topology }) => {
   const from = server.log.length;
   topology.certify(server);
   return server.process.logged(/renewed from disk/, WITHIN_MILLIS, from);
 };
 
 /** A fault of any link can make the server refuse. */
-const yielded: Act<Topology> = async (server, { topology }) => {
+const yielded: Act = async (server, { topology }) => {
   const { status, body } = await topology.east.askToYield(server);
   if (status !== 200 && status !== 409) throw new Error(`${status} ${body.error}`);
   return body.message_loss === undefined ? undefined : REPORTED_LOSS;
@@ -304,11 +299,11 @@ const downAndUp: Act = async (server, { millis }) => {
 };
 
 /** A leak shows in each wave. Code that is compiled, or compression that begins, shows in one. */
-const crowded: Act = async (server) => {
+const crowded: Act = async (server, { topology }) => {
   const heaps = [(await probe(server)).heapBytes];
   for (let wave = 0; wave < WAVES; wave++) {
     for (let i = 0; i < WAVE; i += WAVE_AT_ONCE)
-      await Promise.all(Array.from({ length: WAVE_AT_ONCE }, (_, j) => visit(server, i + j)));
+      await Promise.all(Array.from({ length: WAVE_AT_ONCE }, (_, j) => visit(topology, i + j)));
     heaps.push((await probe(server)).heapBytes);
   }
   const kept = Math.round(Math.min(...heaps.slice(1).map((bytes, i) => bytes - heaps[i]!)) / WAVE);

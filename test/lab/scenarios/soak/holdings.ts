@@ -3,25 +3,18 @@
 import { join } from "node:path";
 import type { Member } from "../../member.ts";
 import { descriptorsOf } from "../../sockets.ts";
+import { socketOf } from "../../topology/sidecars.ts";
 import { memoryOf } from "../../usage.ts";
 import { until } from "../../wait.ts";
-import type { Setup } from "./setup.ts";
+import type { Topology } from "./topology.ts";
 
 export interface Holding {
-  /** Without the two sockets of each connection that passes a tunnel: faults move these between tunnels. Also
-   *  without those on which tunnels ask each other, which come and go: at most two for each other tunnel. */
   readonly descriptors: number;
-  /** Without those that a tunnel needs: JetStream's interest changes with its leaders. */
   readonly rows: number;
   readonly timers: number;
   /** After a full garbage collection. Without WebAssembly memory, which only counts as resident. */
   readonly heapBytes: number;
   readonly residentBytes: number;
-}
-
-/** Of /-/state. */
-interface State extends Record<"connections" | "inbound_gateways" | "outbound_gateways", number> {
-  readonly interest: { readonly rows: number };
 }
 
 const MIB = 2 ** 20;
@@ -51,7 +44,7 @@ export class Holdings {
   /** An active server holds more than its standby. */
   readonly byRole: Record<string, readonly [first: Holding, last: Holding]> = {};
 
-  constructor(private readonly topology: Setup) {}
+  constructor(private readonly topology: Topology) {}
 
   /** The first call finds out where the servers are. Returns a sentence for all that has not returned. */
   async check(): Promise<string[]> {
@@ -73,9 +66,10 @@ export class Holdings {
     const look = async () => {
       await topology.whole(REST_MILLIS);
       const logs = topology.isthmuses.map((server) => server.logFromNow());
+      await Bun.sleep(FORGET_MILLIS);
       const servers = [...topology.roles()].filter(([, { kind }]) => kind === "isthmus");
       const all = await Promise.all(
-        servers.map(async ([role, one]) => [role, await lowestHoldingOf(one, topology)] as const),
+        servers.map(async ([role, one]) => [role, await holdingOf(one)] as const),
       );
       return logs.every((read) => !/connection|is active/i.test(read())) && all;
     };
@@ -91,33 +85,16 @@ export async function probe(server: Member): Promise<Pick<Holding, "heapBytes" |
   return { heapBytes: Number(heapBytes), timers: Number(timers) };
 }
 
-/** The last sample is taken after FORGET_MILLIS. */
-async function lowestHoldingOf(server: Member, topology: Setup): Promise<Holding> {
-  const samples: Holding[] = [];
-  while (samples.length < topology.samples) {
-    await Bun.sleep(FORGET_MILLIS / topology.samples);
-    samples.push(await holdingOf(server, topology));
-  }
-  const lowest = (of: keyof Holding) => [of, Math.min(...samples.map((sample) => sample[of]))];
-  return Object.fromEntries((Object.keys(GROWTH_MAX) as (keyof Holding)[]).map(lowest));
-}
-
-async function holdingOf(server: Member, topology: Setup): Promise<Holding> {
+async function holdingOf(server: Member): Promise<Holding> {
   const probed = await probe(server);
   // The runtime reads its own files in /proc now and then, and closes them at once.
-  const open = descriptorsOf(server).filter((name) => !name.startsWith("/proc/"));
-  const descriptors = open.length - 2 * (topology.connectionsAt?.(server).length ?? 0);
-  const answer = await fetch("http://isthmus/-/state", {
-    unix: server.config["admin"] as string,
-    keepalive: false,
-  });
-  const state = (await answer.json()) as State;
-  const others = state.connections - 2 * (state.inbound_gateways + state.outbound_gateways);
-  const asking = topology.connectionsAt ? Math.min(others, 2 * (topology.isthmuses.length - 1)) : 0;
+  const descriptors = descriptorsOf(server).filter((name) => !name.startsWith("/proc/")).length;
+  const answer = await fetch("http://isthmus/-/state", { unix: socketOf(server.name), keepalive: false });
+  const { interest } = (await answer.json()) as { interest: { rows: number } };
   return {
     ...probed,
-    descriptors: descriptors - asking,
-    rows: Math.max(0, state.interest.rows - ((await topology.rowsNeededBy?.(server)) ?? 0)),
+    descriptors,
+    rows: interest.rows,
     residentBytes: memoryOf(server.process.pid).resident,
   };
 }

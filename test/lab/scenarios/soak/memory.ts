@@ -2,7 +2,9 @@
 
 import { spread } from "../../../../bench/lib/stats.ts";
 import { memoryOf } from "../../usage.ts";
-import type { Setup } from "./setup.ts";
+import type { Topology } from "./topology.ts";
+
+export const LASTING = ["west/1", "west/2", "north"];
 
 /** In a shorter run, the JIT is still at work and the bounded tables are still filling. */
 export const PLATEAU_SECONDS_MIN = 3_600;
@@ -16,13 +18,9 @@ export interface MemorySample {
   readonly residentBytes: Readonly<Record<string, number>>;
 }
 
-export function sampleMemory({ lasting, world }: Setup, seconds: number): MemorySample {
-  const sizes = lasting.map((name) => [name, memoryOf(world.member(name).process.pid).resident]);
+export function sampleMemory(topology: Topology, seconds: number): MemorySample {
+  const sizes = LASTING.map((name) => [name, memoryOf(topology.server(name).process.pid).resident]);
   return { seconds, residentBytes: Object.fromEntries(sizes) };
-}
-
-export function serversIn(samples: readonly MemorySample[]): string[] {
-  return Object.keys(samples[0]?.residentBytes ?? {});
 }
 
 /** The median in bytes for each of `count` equal periods of the run; null for a period without a sample. */
@@ -38,7 +36,7 @@ export function mediansOf(samples: readonly MemorySample[], name: string, count:
 /** Returns a sentence for each server whose memory still grows at the end of a run that is long enough. */
 export function growingIn(samples: readonly MemorySample[]): string[] {
   if ((samples.at(-1)?.seconds ?? 0) < PLATEAU_SECONDS_MIN) return [];
-  return serversIn(samples).flatMap((name) => {
+  return LASTING.flatMap((name) => {
     const [, , third, fourth] = mediansOf(samples, name, 4);
     if (third == null || fourth == null || fourth <= third * GROWTH_MAX) return [];
     const [from, to] = [third, fourth].map((bytes) => Math.round(bytes / 2 ** 20));

@@ -2,29 +2,18 @@
 
 import { below, SeededRandom } from "../../../../src/lib/random.ts";
 import { FAULTS, type Fault } from "./faults.ts";
-import type { Setup, SetupName } from "./setup.ts";
-import { TUNNEL_FAULTS } from "./tunnel-faults.ts";
 
 export interface Planned {
-  readonly fault: Fault<Setup>;
+  readonly fault: Fault;
   /** From the beginning of the round. */
   readonly afterMillis: number;
   readonly millis: number;
 }
 
-const FAULTS_OF: Readonly<Record<SetupName, readonly Fault<Setup>[]>> = {
-  sidecars: FAULTS,
-  tunnels: TUNNEL_FAULTS,
-};
-
 /** Half of the rounds have one fault: only for these do the guides name a gap. */
 const COUNTS = [1, 1, 1, 2, 2, 3];
 const QUIET_MILLIS = 1_500;
 const SPREAD_MILLIS = 3_000;
-
-export function faultNamesOf(setup: SetupName): string[] {
-  return [...new Set(FAULTS_OF[setup].map(({ name }) => name))];
-}
 
 /** All rounds of a run are alike in this. */
 export function hasTls(seed: number): boolean {
@@ -32,10 +21,10 @@ export function hasTls(seed: number): boolean {
 }
 
 /** `only`: a pattern for the names of faults. Throws if none matches. */
-export function planOf(setup: SetupName, seed: number, only: string): { planned: Planned[]; next: number } {
+export function planOf(seed: number, only: string): { planned: Planned[]; next: number } {
   const random = new SeededRandom(seed);
   const one = <T>(all: readonly T[]): T => all[below(random, all.length)]!;
-  const named = FAULTS_OF[setup].filter(({ name }) => RegExp(only).test(name));
+  const named = FAULTS.filter(({ name }) => RegExp(only).test(name));
   if (named.length === 0) throw new Error(`--only: no fault matches "${only}"; --help lists them`);
   let free = named.filter(({ needsTls }) => hasTls(seed) || !needsTls);
   if (free.length === 0) throw new Error(`--only: "${only}" needs TLS; give an odd --seed`);

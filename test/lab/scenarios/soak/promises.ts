@@ -12,15 +12,12 @@ import {
 } from "../../traffic/delivery.ts";
 import type { FlowKind } from "../../traffic/flow.ts";
 import { REORDERED_MILLIS_MAX } from "../pair/outcome.ts";
-import type { Part } from "./setup.ts";
+import type { Part } from "./topology.ts";
 
 /** A crashed server is replaced at once. Source: high-availability.md, which has gaps of up to 151 ms. */
 export const GONE_MILLIS = 500;
 /** A silent one after 2 seconds, and one that misses a region after 1. The gaps there are up to 2.8 s. */
 export const SILENT_MILLIS = 3_000;
-/** When a far server or tunnel is killed, its connections lose at most a round trip of messages. When it
- *  falls silent, they deliver again within 5 seconds. Source: tunnel.md. */
-export const CONTINUED_MILLIS = { killed: 100, silent: 5_000 } as const;
 /** From the end of a fault until all has recovered. */
 export const RECOVERY_MILLIS = 5_000;
 /** Without a fault, a message takes less than this. */
@@ -35,8 +32,7 @@ const SLOW_MILLIS = 1_000;
  * - "nothing", also beside other faults.
  * - "lossless": nothing, as long as no other fault has one of its parts.
  * - "delay": by SLOW_MILLIS.
- * - "wait": any delay. What depends on new interest may be lost, and without tunnels also a request or a
- *   message for a queue group. With tunnels, a fault of a link excuses that only if plain gateways lose too.
+ * - "wait": any delay, and what depends on interest or on a response may be lost.
  * - "loss".
  * - A number: a loss, for so many milliseconds from its beginning.
  */
@@ -55,8 +51,6 @@ export interface Event {
   readonly switchesOver?: true;
   /** The server says if it may have lost messages, so a fault of a link beside it is no further excuse. */
   readonly reportsLoss?: true;
-  /** The gateway connections that passed its server when the round began. It affects no others. */
-  readonly connections?: readonly string[] | undefined;
   readonly from: number;
   readonly to: number;
 }
@@ -67,8 +61,6 @@ export interface Path {
   readonly parts: readonly Part[];
   /** A nats-server chooses among the gateways of a pair, and may stay with one that is silent. */
   readonly followsDistance?: boolean;
-  /** With tunnels: the gateway connections that its messages may take. */
-  readonly connections?: readonly string[];
 }
 
 export interface Circumstances {
@@ -79,8 +71,6 @@ export interface Circumstances {
   readonly changed: readonly Part[];
   /** What the machine may have added to each time. */
   readonly machineMillis: number;
-  /** With tunnels: how many messages of this flow plain gateways have lost in the same round. */
-  readonly gatewaysLost?: number | undefined;
 }
 
 type Span = readonly [from: number, to: number];
@@ -119,8 +109,7 @@ export function judge(
       // written the message already.
       const isBrief = lags[i]! < REORDERED_MILLIS_MAX + machineMillis;
       const wasUnderWay = gaps.some(([from]) => sentAt <= from + machineMillis && from <= undelayedAt);
-      const isExcused = isSwitchedOver && (isBrief || wasUnderWay || dueAt > undelayedAt);
-      if (!isExcused) note("were reordered", fate);
+      if (!isSwitchedOver || !(isBrief || wasUnderWay || dueAt > undelayedAt)) note("were reordered", fate);
     }
   }
   const second = ({ sentAt }: Fate): string => ((sentAt - begunAt) / 1_000).toFixed(2);
@@ -165,30 +154,26 @@ function noticeableAt(event: Event, path: Path, events: readonly Event[]): numbe
   const sender = path.parts[path.parts.indexOf(event.parts[0]!) - 1];
   const freeze = events.find(({ effect, parts }) => effect === "wait" && parts.join() === sender);
   const isMissed = freeze !== undefined && freeze.from <= event.from + SILENT_MILLIS;
-  return isMissed && event.connections === undefined ? Math.max(event.from, freeze.to) : event.from;
+  return isMissed ? Math.max(event.from, freeze.to) : event.from;
 }
 
 /** When messages of the path may be delayed, and lost. Delays are in the order in which they begin. */
 function exceptionsOf(
   path: Path,
-  { events, machineMillis, gatewaysLost }: Circumstances,
+  { events, machineMillis }: Circumstances,
 ): { delays: Delay[]; losses: Span[] } {
   const [delays, losses]: [Delay[], Span[]] = [[], []];
   const recovered = (at: number): number => at + RECOVERY_MILLIS + machineMillis;
   for (const event of events.toSorted((a, b) => a.from - b.from)) {
-    if (!isOnPath(event, path)) continue;
-    const { effect, from, to } = combined(event, path, events);
+    const { parts, effect, from, to } = event;
+    if (!parts.every((part) => path.parts.includes(part))) continue;
     if (typeof effect === "number")
       losses.push([from, noticeableAt(event, path, events) + effect + heldUp(event, events) + machineMillis]);
     if (effect === "delay") delays.push([from, recovered(to), SLOW_MILLIS]);
     if (effect === "wait") delays.push([from, recovered(to), Number.POSITIVE_INFINITY]);
     const isMisled = effect === SILENT_MILLIS && path.followsDistance === true;
-    const gatewaysDeliver = event.connections === undefined && gatewaysLost === 0;
-    const canWait =
-      path.connections === undefined
-        ? path.kind === "messages"
-        : path.kind !== "new subscriptions" || gatewaysDeliver;
-    if (effect === "loss" || isMisled || (effect === "wait" && !canWait)) losses.push([from, recovered(to)]);
+    if (effect === "loss" || isMisled || (effect === "wait" && path.kind !== "messages"))
+      losses.push([from, recovered(to)]);
   }
   for (const part of path.parts) {
     const all = disturbing(part, events).filter(({ effect }) => effect !== "delay");
@@ -198,22 +183,4 @@ function exceptionsOf(
     if (all.length > 1 && isElecting) losses.push([from, recovered(to)]);
   }
   return { delays, losses };
-}
-
-function isOnPath({ parts, connections }: Event, path: Path): boolean {
-  if (connections === undefined) return parts.every((part) => path.parts.includes(part));
-  return connections.some((connection) => path.connections?.includes(connection));
-}
-
-/** What a fault of a tunnel's connections may do together with the other faults of the path's regions. */
-function combined(event: Event, path: Path, events: readonly Event[]): Event {
-  if (event.connections === undefined) return event;
-  const all = path.parts.flatMap((part) => disturbing(part, events));
-  // After a cut, a tunnel that does not answer while another one does is given up (src/tunnel/README.md).
-  const isCut = all.some(
-    (other) => other.effect === "wait" && other.connections === undefined && isOnPath(other, path),
-  );
-  const isUnchanged = event.effect === "wait" ? !isCut : all.every((other) => other === event);
-  // Any other fault can hold up the move to another server, or hit the new server too.
-  return isUnchanged ? event : { ...event, effect: "loss", to: Math.max(...all.map(({ to }) => to)) };
 }

@@ -3,9 +3,10 @@
 import { grouped } from "../../../../bench/lib/table.ts";
 import { sum, totalOf } from "../../traffic/delivery.ts";
 import { timeText } from "../pair/outcome.ts";
+import { FAULTS } from "./faults.ts";
 import type { Holding } from "./holdings.ts";
-import { growingIn, mediansOf, PLATEAU_SECONDS_MIN, serversIn } from "./memory.ts";
-import { faultNamesOf, hasTls } from "./plan.ts";
+import { growingIn, LASTING, mediansOf, PLATEAU_SECONDS_MIN } from "./memory.ts";
+import { hasTls } from "./plan.ts";
 import type { Round } from "./round.ts";
 import type { Run } from "./soak.ts";
 
@@ -32,23 +33,14 @@ export function brokenIn({ seed, rounds, broken, memory }: Run): string[] {
   ];
 }
 
-/** One section for the runs with sidecars, and one for those with tunnels. */
 export function reportOf(runs: readonly Run[]): string {
-  const sections = Array.from(
-    Map.groupBy(runs, ({ setup }) => setup),
-    ([setup, some]) => `### With ${setup}\n\n${sectionOf(some)}`,
-  );
-  return sections.sort().join("\n\n");
-}
-
-function sectionOf(runs: readonly Run[]): string {
   const rounds = runs.flatMap((run) => run.rounds);
   const bulk = (of: "lost" | "counted"): string => grouped(sum(rounds.map((round) => round.bulk[of])));
   const broken = runs.flatMap(brokenIn);
   const longest = runs.reduce((one, other) => (other.seconds > one.seconds ? other : one));
   return [
     runsTable(runs),
-    faultsTable(faultNamesOf(longest.setup), rounds),
+    faultsTable(rounds),
     `Full links, and links that were disconnected for too long, lost ${bulk("lost")} bulk messages, and the servers counted ${bulk("counted")}.`,
     holdingsTable(longest),
     memoryTable(longest),
@@ -98,7 +90,7 @@ function runsTable(runs: readonly Run[]): string {
   return markdown(head, rows);
 }
 
-function faultsTable(names: readonly string[], rounds: readonly Round[]): string {
+function faultsTable(rounds: readonly Round[]): string {
   const [alone, together] = [
     rounds.filter(({ faults }) => faults.length === 1),
     rounds.filter(({ faults }) => faults.length > 1),
@@ -118,6 +110,7 @@ function faultsTable(names: readonly string[], rounds: readonly Round[]): string
       timeText(Math.max(...some.map(({ recoveryMillis }) => recoveryMillis))),
     ];
   };
+  const names = [...new Set(FAULTS.map(({ name }) => name))];
   const rows = [
     ...names.map((name) => [
       name,
@@ -169,7 +162,7 @@ function memoryTable({ seconds, memory }: Run): string {
   const periods = Math.min(PERIODS, memory.length);
   const minutes = Array.from({ length: periods }, (_, at) => ((at + 1) * seconds) / periods / 60);
   const cellOf = (bytes: number | null) => (bytes === null ? "–" : bytes / 2 ** 20);
-  const rows = serversIn(memory).map((name) => [name, ...mediansOf(memory, name, periods).map(cellOf)]);
+  const rows = LASTING.map((name) => [name, ...mediansOf(memory, name, periods).map(cellOf)]);
   const table = markdown(["resident MiB, until minute", ...minutes], rows);
   return seconds >= PLATEAU_SECONDS_MIN ? table : `${table}\n\nThe run is too short to judge the plateau.`;
 }

@@ -10,7 +10,7 @@ import { LOOP } from "../pair/pair.ts";
 import { BulkOutcome } from "./bulk.ts";
 import type { Planned } from "./plan.ts";
 import { disturbing, type Event, isEntangled, judge, RECOVERY_MILLIS, REPORTED_LOSS } from "./promises.ts";
-import { ACCOUNTS, type Setup } from "./setup.ts";
+import { ACCOUNTS, type Topology } from "./topology.ts";
 import type { Traffic } from "./traffic.ts";
 
 export interface Round extends Delivery {
@@ -30,13 +30,6 @@ export interface Round extends Delivery {
   readonly isStuck: boolean;
 }
 
-/** The messages that plain gateways have lost in a round. */
-export interface GatewayLosses {
-  /** In the order of the flows. */
-  readonly flows: readonly number[];
-  readonly bulk: number;
-}
-
 interface Acted extends Event {
   readonly name: string;
   /** What the fault has returned or thrown. */
@@ -51,42 +44,38 @@ const COPIES_MILLIS = 200;
 const PAIRS = ["east", "west"] as const;
 const INTERNAL_ERROR = /^.*(?:unexpected|internal) error.*$/gim;
 
-/** `story`: what was done when, and what the servers have logged. `reference`: the same round with
- *  plain gateways, which has just begun. */
+/** `story`: what was done when, and what the servers have logged. */
 export async function runRound(
-  topology: Setup,
+  topology: Topology,
   traffic: Traffic,
   planned: readonly Planned[],
-  reference?: Promise<GatewayLosses>,
 ): Promise<[Round, story: string]> {
   const members = topology.world.members();
   const logs = members.map((member) => ({ name: member.name, read: member.logFromNow() }));
   const [begunAt, date] = [performance.now(), new Date()];
   using delay = new MachineDelay(members);
   traffic.start();
-  const acted = actAll(topology, planned);
-  const recovered = acted.then((all) => recover(topology, traffic, Math.max(...all.map(({ to }) => to))));
-  const [events, [recoveryMillis, stuck], gateways] = await Promise.all([acted, recovered, reference]);
+  const events = await actAll(topology, planned);
+  const [recoveryMillis, stuck] = await recover(topology, traffic, Math.max(...events.map(({ to }) => to)));
   const machineMillis = delay.millis;
   const log = logs.flatMap(({ name, read }) => read().replace(/^(?=.)/gm, `${name} `)).join("");
   const changed = PAIRS.filter((region) => activationsIn(region, log) > 0);
   const shaken = PAIRS.filter((region) => activationsIn(region, log) > disturbing(region, events).length);
   const isBusy = machineMillis >= DOUBT_MILLIS;
-  const verdicts = traffic.flows.map(([path, flow], i) => {
+  const verdicts = traffic.flows.map(([path, flow]) => {
     const { fates, strays } = flow.take();
-    const round = { begunAt, events, changed, machineMillis, gatewaysLost: gateways?.flows[i] };
-    const [delivery, broken, excused] = judge(path, fates, round);
+    const [delivery, broken, excused] = judge(path, fates, { begunAt, events, changed, machineMillis });
     if (strays > 0) broken.push(`${path.name}: ${strays} arrived changed, or from an earlier round`);
     // A pause of this length is one more fault for an election, and a new subscription is no older.
     const isAffected = path.kind === "new subscriptions" || shaken.some((part) => path.parts.includes(part));
     return { delivery, broken, excused, isExplained: isBusy && isAffected && delivery.duplicated === 0 };
   });
   const alone = events.filter((event) => event.effect === "nothing" || !isEntangled(event, events));
-  const [bulk, brokenByBulk] = judgeBulk(events, alone, gateways);
-  const redialed = (await topology.redialed?.()) ?? [];
+  const { lost = 0, reordered = 0 } = bulkOf(alone)?.delivery ?? {};
+  const counted = bulkOf(alone)?.counted ?? 0;
+  const { duplicated = 0 } = bulkOf(events)?.delivery ?? {};
   const broken = [
     ...stuck,
-    ...(mayClose(events) ? [] : redialed.map((connection) => `${connection} was closed`)),
     ...verdicts.flatMap(({ broken, isExplained }) => (isExplained ? [] : broken)),
     ...alone.flatMap(({ name, result }) =>
       result instanceof Error ? [`${name}: ${result.message.split("\n")[0]}`] : [],
@@ -102,58 +91,30 @@ export async function runRound(
     );
   for (const region of changed.filter((part) => disturbing(part, events).length === 0))
     (isBusy ? explained : broken).push(`the active server of ${region} changed without a fault`);
-  broken.push(...brokenByBulk);
+  if (lost !== counted) broken.push(`${lost} bulk messages were lost, and the servers counted ${counted}`);
+  if (duplicated + reordered > 0)
+    broken.push(`${duplicated} bulk messages were duplicated, ${reordered} reordered`);
   const round: Round = {
     ...totalOf(verdicts.map(({ delivery }) => delivery)),
     faults: planned.map(({ fault }) => fault.name),
     recoveryMillis,
     machineMillis,
-    bulk,
+    bulk: { lost, counted },
     excused: {
       byFaults: sum(verdicts.map(({ excused }) => excused)),
       byMachine: sum(verdicts.map((one) => (one.isExplained ? one.delivery.lost - one.excused : 0))),
-      bulk: (bulkOf(events)?.delivery.lost ?? 0) - bulk.lost,
+      bulk: (bulkOf(events)?.delivery.lost ?? 0) - lost,
     },
     broken,
     explained,
     isStuck: stuck.length > 0,
   };
   const second = (at: number): string => ((at - begunAt) / 1_000).toFixed(2);
-  const acts = events.map(
-    ({ name, from, to, connections }) =>
-      `${second(from)} to ${second(to)} s: ${[name, ...(connections ?? [])].join(", ")}\n`,
-  );
-  if (gateways !== undefined) acts.push(`Plain gateways have lost ${JSON.stringify(gateways)}\n`);
+  const acts = events.map(({ name, from, to }) => `${second(from)} to ${second(to)} s: ${name}\n`);
   return [round, `Begun at ${date.toISOString()}\n${acts.join("")}${log}`];
 }
 
-/** Whether a server has failed while a second fault may have left no other one of its region in reach. */
-function mayClose(events: readonly Event[]): boolean {
-  const severe = events.filter(({ effect }) => effect !== "delay");
-  return severe.some((event) => event.connections !== undefined && isEntangled(event, severe));
-}
-
-/** `alone`: the events whose link had no second fault. */
-function judgeBulk(
-  events: readonly Acted[],
-  alone: readonly Acted[],
-  gateways: GatewayLosses | undefined,
-): [Round["bulk"], broken: string[]] {
-  const [all, checked] = [bulkOf(events)?.delivery, bulkOf(alone)];
-  const [lost, counted] = [checked?.delivery.lost ?? 0, checked?.counted ?? 0];
-  const duplicated = all?.duplicated ?? 0;
-  // A switchover of sidecars may reorder them; nothing may between tunnels.
-  const reordered = (gateways === undefined ? checked?.delivery : all)?.reordered ?? 0;
-  const broken: string[] = [];
-  if (lost !== counted) broken.push(`${lost} bulk messages were lost, and the servers counted ${counted}`);
-  if (duplicated + reordered > 0)
-    broken.push(`${duplicated} bulk messages were duplicated, ${reordered} reordered`);
-  if (gateways?.bulk === 0 && (all?.lost ?? 0) > 0 && events.every(({ connections }) => !connections))
-    broken.push(`${all!.lost} bulk messages were lost, and none with plain gateways`);
-  return [{ lost, counted }, broken];
-}
-
-export function bulkOf(events: readonly Acted[]): BulkOutcome | undefined {
+function bulkOf(events: readonly Acted[]): BulkOutcome | undefined {
   return events.map(({ result }) => result).find((result) => result instanceof BulkOutcome);
 }
 
@@ -163,35 +124,24 @@ function activationsIn(region: string, log: string): number {
   return log.match(line)?.length ?? 0;
 }
 
-export function actAll(topology: Setup, planned: readonly Planned[]): Promise<Acted[]> {
+function actAll(topology: Topology, planned: readonly Planned[]): Promise<Acted[]> {
   const roles = topology.roles();
   const server = (role: string): Member => roles.get(role)!;
   const act = async ({ fault, afterMillis, millis }: Planned): Promise<Acted> => {
-    const connections = fault.isOfConnections && topology.connectionsAt?.(server(fault.holds[0]!));
     await Bun.sleep(afterMillis);
     const from = performance.now();
     const result = await fault.act({ topology, server, millis }).catch((error: unknown) => error);
     const name = `${fault.name} (${fault.holds.map((held) => roles.get(held)?.name ?? held).join(", ")})`;
     const to = result instanceof BulkOutcome ? result.overAt : performance.now();
-    const effect = result === REPORTED_LOSS ? "loss" : fault.effect;
-    return { ...fault, effect, connections, name, from, to, result };
+    return { ...fault, effect: result === REPORTED_LOSS ? "loss" : fault.effect, name, from, to, result };
   };
   return Promise.all(planned.map(act));
-}
-
-/** Lets all flows deliver before the first round. Throws if they do not. */
-export async function warmUp(topology: Setup, traffic: Traffic): Promise<void> {
-  traffic.start();
-  const [, stuck] = await recover(topology, traffic);
-  if (stuck.length > 0) throw new Error(stuck.join("\n"));
-  for (const [, flow] of traffic.flows) flow.take();
-  await topology.redialed?.();
 }
 
 /** Waits under traffic until all has recovered, all flows deliver, and the damping of switchovers has ended.
  *  Then stops the traffic, so that each message can be judged. `stuck`: why it has given up. */
 export async function recover(
-  topology: Pick<Setup, "whole">,
+  topology: Pick<Topology, "whole">,
   traffic: Pick<Traffic, "flows" | "stop">,
   overAt = performance.now(),
 ): Promise<[recoveryMillis: number, stuck: string[]]> {

@@ -2,8 +2,9 @@
 
 import { expect, test } from "bun:test";
 import type { Fate } from "../../traffic/delivery.ts";
+import { FAULTS } from "./faults.ts";
 import { growingIn } from "./memory.ts";
-import { faultNamesOf, hasTls, planOf } from "./plan.ts";
+import { hasTls, planOf } from "./plan.ts";
 import { type Circumstances, type Effect, type Event, judge, type Path } from "./promises.ts";
 import { recover } from "./round.ts";
 
@@ -52,7 +53,8 @@ test("a lost message counts as excused only if it breaks no promise", () => {
 
 test("the traffic goes on until the damping of switchovers has ended", async () => {
   const steps: string[] = [];
-  const whole = async (_: number, isCalm = false) => void steps.push(isCalm ? "undamped" : "recovered");
+  const whole = async (_: number, isUndamped = false) =>
+    void steps.push(isUndamped ? "undamped" : "recovered");
   await recover({ whole }, { flows: [], stop: () => void steps.push("stop") });
   expect(steps).toEqual(["recovered", "undamped", "stop"]);
 });
@@ -110,74 +112,19 @@ test("a message may be reordered only briefly, when the active server changes", 
   expect(broken(4, { arrivedAt: 4_900 }, { changed: ["east"] })).toBe("were reordered");
 });
 
-const TUNNELED = { connections: ["east-1 to west"] };
-
-/** A tunnel of east is killed, through which this connection passes. */
-const killed = (connection: string): Event => ({
-  ...fault(2_000),
-  holds: ["tunnel.east-2"],
-  connections: [connection],
+test("a seed decides its faults and the next seed, and a run comes to each fault", () => {
+  const seen = new Set<string>();
+  for (let seed = 1, round = 0; round < 500; round++) {
+    const { planned, next } = planOf(seed, "");
+    expect(planOf(seed, "")).toEqual({ planned, next });
+    expect(hasTls(next)).toBe(true);
+    const held = planned.flatMap(({ fault }) => fault.holds);
+    expect(new Set(held).size).toBe(held.length);
+    for (const { fault } of planned) seen.add(fault.name);
+    seed = next;
+  }
+  expect(seen).toEqual(new Set(FAULTS.map(({ name }) => name)));
 });
-
-test("a tunnel that stops excuses a loss only on its own connections, and only for its time", () => {
-  const own = { events: [killed("east-1 to west")] };
-  expect(broken(3, LOST, own, TUNNELED)).toBe("");
-  expect(broken(5, LOST, own, TUNNELED)).toBe("were lost after the promised time");
-  expect(broken(3, LOST, { events: [killed("east-2 to west")] }, TUNNELED)).toBe("were lost");
-  expect(broken(3, { copies: 2 }, own, TUNNELED)).toBe("arrived twice");
-});
-
-test("a second fault can hold up a closed connection, and excuses no loss on the others", () => {
-  expect(broken(7, LOST, { events: [killed("east-1 to west"), fault("wait")] }, TUNNELED)).toBe("");
-  expect(broken(14, LOST, { events: [killed("east-1 to west"), fault("wait")] }, TUNNELED)).not.toBe("");
-  expect(broken(7, LOST, { events: [killed("east-2 to west"), fault("wait")] }, TUNNELED)).toBe("were lost");
-});
-
-test("a frozen tunnel delays only its own connections, and loses messages only beside a cut", () => {
-  const frozen = (connection: string): Event => ({ ...killed(connection), effect: "wait" });
-  const [own, other] = [frozen("east-1 to west"), frozen("east-2 to west")];
-  expect(broken(3, { arrivedAt: 7_000 }, { events: [own] }, TUNNELED)).not.toContain("arrived late");
-  expect(broken(3, { arrivedAt: 7_000 }, { events: [other] }, TUNNELED)).toContain("arrived late");
-  expect(broken(3, LOST, { events: [own, fault("delay")] }, TUNNELED)).toBe("were lost");
-  expect(broken(3, LOST, { events: [own, fault("wait")] }, TUNNELED)).toBe("");
-});
-
-test("a cut between tunnels excuses no lost request or job, and no other order", () => {
-  const cut = { events: [fault("wait")] };
-  expect(broken(4, LOST, cut, { kind: "requests" })).toBe("");
-  expect(broken(4, LOST, cut, { ...TUNNELED, kind: "requests" })).toBe("were lost");
-  expect(broken(4, LOST, cut, { ...TUNNELED, kind: "queue group" })).toBe("were lost");
-  expect(broken(4, { arrivedAt: 4_150 }, cut, TUNNELED)).toBe("were reordered");
-});
-
-test("with tunnels, no fault excuses another order", () => {
-  expect(broken(3, { arrivedAt: 3_150 }, { events: [killed("east-1 to west")] }, TUNNELED)).toBe(
-    "were reordered",
-  );
-});
-
-test("a cut between tunnels excuses a loss only if plain gateways have one in the same round", () => {
-  const path = { ...TUNNELED, kind: "new subscriptions" } as const;
-  expect(broken(4, LOST, { events: [fault("wait")], gatewaysLost: 3 }, path)).toBe("");
-  expect(broken(4, LOST, { events: [fault("wait")], gatewaysLost: 0 }, path)).toBe("were lost");
-});
-
-test.each(["sidecars", "tunnels"] as const)(
-  "a seed decides its faults and the next seed, and a run with %s comes to each fault",
-  (setup) => {
-    const seen = new Set<string>();
-    for (let seed = 1, round = 0; round < 500; round++) {
-      const { planned, next } = planOf(setup, seed, "");
-      expect(planOf(setup, seed, "")).toEqual({ planned, next });
-      expect(hasTls(next)).toBe(true);
-      const held = planned.flatMap(({ fault }) => fault.holds);
-      expect(new Set(held).size).toBe(held.length);
-      for (const { fault } of planned) seen.add(fault.name);
-      seed = next;
-    }
-    expect(seen).toEqual(new Set(faultNamesOf(setup)));
-  },
-);
 
 test("memory must reach a plateau within an hour, and a peak is no growth", () => {
   const findings = (minutes: number, mibAt: (minute: number) => number): string[] =>

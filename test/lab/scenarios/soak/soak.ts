@@ -7,16 +7,12 @@ import { compileForTests } from "../../../runner/executable.ts";
 import { type Holding, Holdings, withProbe } from "./holdings.ts";
 import { type MemorySample, sampleMemory } from "./memory.ts";
 import { hasTls, planOf } from "./plan.ts";
-import { Reference } from "./reference.ts";
 import { roundLine } from "./report.ts";
-import { type Round, runRound, warmUp } from "./round.ts";
-import type { Setup, SetupName } from "./setup.ts";
+import { type Round, recover, runRound } from "./round.ts";
 import { Topology } from "./topology.ts";
 import { Traffic } from "./traffic.ts";
-import { Tunnels } from "./tunnels.ts";
 
 export interface SoakOptions {
-  readonly setup: SetupName;
   readonly seed: number;
   /** No round begins after this time, except for the first. */
   readonly hours: number;
@@ -27,7 +23,6 @@ export interface SoakOptions {
 }
 
 export interface Run {
-  readonly setup: SetupName;
   readonly seed: number;
   seconds: number;
   /** The part of `seconds` in which messages were sent. */
@@ -43,18 +38,16 @@ export interface Run {
   readonly memory: MemorySample[];
 }
 
-const SETUPS = { sidecars: Topology, tunnels: Tunnels };
 const ROUNDS_A_LOOK = 10;
 
 /** Prints a line for each round, and saves the result after each. */
 export async function soak(options: SoakOptions, print: (line: string) => void): Promise<Run> {
-  const { setup, hours, only, out } = options;
+  const { hours, only, out } = options;
   let { seed } = options;
   const counts = { seconds: 0, trafficSeconds: 0, mirrored: 0 };
-  const run: Run = { setup, seed, ...counts, rounds: [], broken: [], holdings: {}, memory: [] };
-  const first = planOf(setup, seed, only).planned.map(({ fault }) => fault.name);
-  const flags = `${setup === "tunnels" ? " --tunnels" : ""}${only === "" ? "" : ` --only '${only}'`}`;
-  print(`To replay a round: bun run lab soak --hours 0${flags} --seed SEED`);
+  const run: Run = { seed, ...counts, rounds: [], broken: [], holdings: {}, memory: [] };
+  const first = planOf(seed, only).planned.map(({ fault }) => fault.name);
+  print(`To replay a round: bun run lab soak --hours 0${only === "" ? "" : ` --only '${only}'`} --seed SEED`);
   print(`Building and starting the servers. The first round has: ${first.join(" + ")}`);
   mkdirSync(out, { recursive: true });
   const scratch = mkdtempSync(join(tmpdir(), "isthmus-soak-"));
@@ -63,7 +56,7 @@ export async function soak(options: SoakOptions, print: (line: string) => void):
   process.on("exit", () => rmSync(scratch, { recursive: true }));
   const executable = process.env["ISTHMUS_TEST_EXECUTABLE"] ?? join(scratch, "isthmus");
   if (!existsSync(executable)) await compileForTests(executable);
-  await using topology: Setup = await SETUPS[setup].start(withProbe(executable), hasTls(seed));
+  await using topology = await Topology.start(withProbe(executable), hasTls(seed));
   using traffic = await Traffic.connect(topology);
   const holdings = new Holdings(topology);
   const look = async (): Promise<void> => {
@@ -78,23 +71,25 @@ export async function soak(options: SoakOptions, print: (line: string) => void):
     run.broken.push(...broken);
     for (const text of broken) print(`  BROKEN ${text}`);
   };
-  await using reference = setup === "tunnels" ? await Reference.start(hasTls(seed)) : null;
-  await warmUp(topology, traffic);
+  traffic.start();
+  const [, stuck] = await recover(topology, traffic);
+  if (stuck.length > 0) throw new Error(stuck.join("\n"));
+  for (const [, flow] of traffic.flows) flow.take();
   await look();
   const [begunAt, secondsBefore] = [performance.now(), traffic.seconds];
   for (let isOver = false; !isOver; ) {
-    const { planned, next } = planOf(setup, seed, only);
-    const [round, story] = await runRound(topology, traffic, planned, reference?.run(planned));
+    const { planned, next } = planOf(seed, only);
+    const [round, story] = await runRound(topology, traffic, planned);
     run.rounds.push({ ...round, seed });
     print(roundLine(seed, round));
     if (round.broken.length + round.explained.length > 0 || hours === 0)
-      writeFileSync(join(out, `${setup}-${seed}.log`), story);
+      writeFileSync(join(out, `${seed}.log`), story);
     run.seconds = Math.round((performance.now() - begunAt) / 1_000);
     run.trafficSeconds = Math.round(traffic.seconds - secondsBefore);
     run.memory.push(sampleMemory(topology, run.seconds));
     isOver = round.isStuck || run.seconds >= hours * 3_600;
     if (!round.isStuck && (isOver || run.rounds.length % ROUNDS_A_LOOK === 0)) await look();
-    writeFileSync(join(out, `${setup}-${run.seed}.json`), JSON.stringify(run));
+    writeFileSync(join(out, `${run.seed}.json`), JSON.stringify(run));
     seed = next;
   }
   return run;

@@ -1,5 +1,4 @@
-// The servers of the soak with sidecars. Names in capitals are nats-servers; all connections of Isthmus pass
-// taps.
+// The servers of the soak. Names in capitals are nats-servers; all connections of Isthmus pass taps.
 //
 //   EAST1, EAST2 ── leaf nodes ── east/1, east/2 ══╗    ╔══ SOUTH
 //           WEST ── leaf nodes ── west/1, west/2 ══╩════╩══ north ─┬─ leaf node ── edge
@@ -19,53 +18,42 @@ import { descriptionOf, FACING, type Layout, socketOf } from "../../topology/sid
 import { World } from "../../topology/world.ts";
 import { until } from "../../wait.ts";
 import { Pair } from "../pair/pair.ts";
-import {
-  ACCOUNTS,
-  bothWays,
-  FULL_BYTES_PER_SECOND,
-  IGNORED_PROBLEMS,
-  LANES,
-  type Part,
-  type Place,
-  type Route,
-  type Setup,
-  START_MILLIS,
-} from "./setup.ts";
 
-const ROUTES: readonly Route[] = [
-  ...bothWays("EAST", "WEST"),
-  ...bothWays("EAST", "SOUTH"),
-  ...bothWays("WEST", "edge"),
-  ...bothWays("north", "EAST"),
-  ...bothWays("SOUTH", "DEPOT"),
-  ["queue group", "SOUTH", "EAST", "EAST"],
-  ["queue group", "EAST", "WEST", "edge"],
-  ["queue group", "north", "WEST", "WEST"],
-  ["requests", "EAST", "WEST"],
-  ["requests", "SOUTH", "EAST"],
-  ["requests", "WEST", "SOUTH"],
-  ["requests", "edge", "WEST"],
-  ["new subscriptions", "WEST", "EAST"],
-  ["new subscriptions", "EAST", "DEPOT"],
-  ["new subscriptions", "WEST", "edge"],
-];
+/** The clusters that have clients, each with the parts through which its messages reach the gateways. */
+export const PLACES = {
+  EAST: ["east"],
+  WEST: ["west"],
+  SOUTH: ["SOUTH"],
+  north: ["north"],
+  edge: ["edge", "north"],
+  DEPOT: ["DEPOT", "north"],
+} as const;
+
+export type Place = keyof typeof PLACES;
+export type Part = (typeof PLACES)[Place][number];
+
+/** The second one has the messages that fill a link. */
+export const ACCOUNTS = ["APP", "BULK"] as const;
+/** The rate of a full link. */
+export const FULL_BYTES_PER_SECOND = 200_000;
 
 const GATEWAYS = ["east/1", "east/2", "west/1", "west/2", "north", "SOUTH"];
 const LAYOUT: Layout = { ...FACING, accounts: ACCOUNTS, cabled: false };
+const LANES = [{ name: "bulk", subjects: ["bulk.>"], priority: -10, max_age: "1s" }];
 /** A nats-server cannot change its password, so SOUTH has a login of its own. */
 const SOUTH_LOGIN = { user: "south", password: "south-pass" };
+const START_MILLIS = 90_000;
+/** Problems that do not count against a recovery. A link is listed as too slow for ten seconds after its last
+ *  loss. The soak pauses its traffic between rounds, which after a new rule looks like that rule's effect;
+ *  messages that a rule really stops are found as lost. */
+const IGNORED_PROBLEMS = ["link too slow", "rule stops traffic"];
 
-export class Topology implements Setup {
+export class Topology {
   readonly east: Pair;
   readonly west: Pair;
   readonly isthmuses: readonly Member[];
   /** Those of them that have gateways. */
   readonly gateways: readonly Member[];
-  readonly lasting = ["west/1", "west/2", "north"];
-  readonly samples = 1;
-  readonly routes = ROUTES;
-  readonly mirror = { from: "WEST", to: "EAST", api: "$JS.west.API" } as const;
-  readonly visited: Member;
   /** The password of their gateways. */
   password = "first";
   readonly #authority: Authority | null;
@@ -78,7 +66,6 @@ export class Topology implements Setup {
     this.west = this.east.facing!;
     this.isthmuses = world.members().filter(({ kind }) => kind === "isthmus");
     this.gateways = this.isthmuses.filter(({ name }) => GATEWAYS.includes(name));
-    this.visited = world.member("north");
     this.#authority = hasTls ? new Authority(world.dir, "soak") : null;
   }
 
@@ -110,10 +97,6 @@ export class Topology implements Setup {
     await this.whole(START_MILLIS);
   }
 
-  detailsOf([kind, from]: Route): { followsDistance: boolean } {
-    return { followsDistance: kind === "queue group" && from === "SOUTH" };
-  }
-
   /** The servers of the pairs by their roles when all was last whole, such as "east active", and all others
    *  by their names. */
   roles(): Map<string, Member> {
@@ -129,15 +112,19 @@ export class Topology implements Setup {
     return this.world.members().filter(({ name }) => regionOf(name) === part);
   }
 
+  server(name: string): Member {
+    return this.world.members().find((member) => member.name === name)!;
+  }
+
   client(place: Place, account: string = ACCOUNTS[0]): Promise<NatsConnection> {
     const caFile = this.world.member(place).kind === "isthmus" ? this.#authority?.certificate : undefined;
     return this.world.client(place, { account, more: caFile === undefined ? {} : { tls: { caFile } } });
   }
 
   /** Waits until each pair has an active server and a standby, and no Isthmus server misses a connection.
-   *  `isCalm`: and no switchover would have to wait. */
-  async whole(withinMillis: number, isCalm = false): Promise<void> {
-    const ignored = isCalm ? IGNORED_PROBLEMS : [...IGNORED_PROBLEMS, "switchovers damped"];
+   *  `isUndamped`: and no switchover would have to wait. */
+  async whole(withinMillis: number, isUndamped = false): Promise<void> {
+    const ignored = isUndamped ? IGNORED_PROBLEMS : [...IGNORED_PROBLEMS, "switchovers damped"];
     const isRecovered = async (): Promise<boolean> => {
       for (const server of this.isthmuses) {
         const problems = await problemsAt(server);

@@ -1,14 +1,13 @@
 // All clients of the soak: flows between the places, visitors, and a stream with its mirror.
 
-import { jetstreamManager, type StreamConfig } from "@nats-io/jetstream";
+import { jetstreamManager } from "@nats-io/jetstream";
 import type { NatsConnection } from "@nats-io/transport-node";
-import type { Member } from "../../member.ts";
 import { connectRaw } from "../../raw/raw-client.ts";
 import { loginOf } from "../../topology/description.ts";
 import { Flow, type FlowKind } from "../../traffic/flow.ts";
 import { until } from "../../wait.ts";
 import type { Path } from "./promises.ts";
-import { ACCOUNTS, PLACES, type Place, type Setup } from "./setup.ts";
+import { ACCOUNTS, PLACES, type Place, type Topology } from "./topology.ts";
 
 /** All flows publish in the same moment, so that the servers wake once for many messages. */
 export const TICK_MILLIS = 100;
@@ -21,8 +20,32 @@ const TICKS: Readonly<Record<FlowKind, number>> = {
 };
 const VISIT_TICKS = 2;
 
+type Route = readonly [FlowKind, from: Place, ...to: Place[]];
+
+const bothWays = (one: Place, other: Place): Route[] => [
+  ["messages", one, other],
+  ["messages", other, one],
+];
+
+const ROUTES: readonly Route[] = [
+  ...bothWays("EAST", "WEST"),
+  ...bothWays("EAST", "SOUTH"),
+  ...bothWays("WEST", "edge"),
+  ...bothWays("north", "EAST"),
+  ...bothWays("SOUTH", "DEPOT"),
+  ["queue group", "SOUTH", "EAST", "EAST"],
+  ["queue group", "EAST", "WEST", "edge"],
+  ["queue group", "north", "WEST", "WEST"],
+  ["requests", "EAST", "WEST"],
+  ["requests", "SOUTH", "EAST"],
+  ["requests", "WEST", "SOUTH"],
+  ["requests", "edge", "WEST"],
+  ["new subscriptions", "WEST", "EAST"],
+  ["new subscriptions", "EAST", "DEPOT"],
+  ["new subscriptions", "WEST", "edge"],
+];
+
 const STREAM = { name: "LOG", max_msgs: 100_000 };
-const MIRROR_NAME = "LOG_MIRROR";
 const STREAM_TICKS = 2;
 /** The guide names no time. A nats-server waits for up to half a minute before it asks again. */
 const MIRROR_MILLIS = 120_000;
@@ -32,37 +55,25 @@ export class Traffic {
   #ticks = 0;
 
   private constructor(
-    private readonly topology: Setup,
+    private readonly topology: Topology,
     private readonly clients: Readonly<Record<Place, NatsConnection>>,
     readonly flows: readonly (readonly [Path, Flow])[],
   ) {}
 
-  static async connect(topology: Setup): Promise<Traffic> {
+  static async connect(topology: Topology): Promise<Traffic> {
     const clients = {} as Record<Place, NatsConnection>;
-    for (const place of new Set(topology.routes.flatMap(([, ...places]) => places)))
-      clients[place] = await topology.client(place);
-    const flows = topology.routes.map((route, i): [Path, Flow] => {
-      const [kind, from, ...to] = route;
+    for (const place of Object.keys(PLACES) as Place[]) clients[place] = await topology.client(place);
+    const flows = ROUTES.map(([kind, from, ...to], i): [Path, Flow] => {
       const name = `${kind} from ${from} to ${[...new Set(to)].join(" and ")}`;
       const receivers = to.map((place) => clients[place]);
       const parts = [from, ...to].flatMap((place) => PLACES[place]);
-      const path = { name, kind, parts, ...topology.detailsOf(route) };
+      const path = { name, kind, parts, followsDistance: kind === "queue group" && from === "SOUTH" };
       return [path, new Flow(clients[from], receivers, { kind, subject: `flow.${i}` })];
     });
     const traffic = new Traffic(topology, clients, flows);
-    const { from, to, api, isTagged } = topology.mirror;
-    // A stream is placed in the cluster of the client that creates it.
-    const placed = (place: Place) =>
-      isTagged ? { placement: { cluster: PLACES[place][0], tags: [place] } } : {};
-    const add = (place: Place, config: Partial<StreamConfig> & { name: string }) =>
-      until(
-        `${place} has ${config.name}`,
-        async () => (await traffic.#streams(place)).add({ ...config, ...placed(place) }),
-        MIRROR_MILLIS,
-      );
-    await add(from, { ...STREAM, subjects: ["log"] });
-    const external = api === undefined ? {} : { external: { api } };
-    await add(to, { ...STREAM, name: MIRROR_NAME, mirror: { name: STREAM.name, ...external } });
+    await (await traffic.#streams("WEST")).add({ ...STREAM, subjects: ["log"] });
+    const mirror = { ...STREAM, mirror: { name: STREAM.name, external: { api: "$JS.west.API" } } };
+    await until("EAST has a mirror", async () => (await traffic.#streams("EAST")).add(mirror), MIRROR_MILLIS);
     return traffic;
   }
 
@@ -80,26 +91,21 @@ export class Traffic {
   }
 
   #tick(): void {
-    const { mirror, visited } = this.topology;
     const ticks = this.#ticks++;
     for (const [{ kind }, flow] of this.flows) if (ticks % TICKS[kind] === 0) flow.send();
-    if (ticks % STREAM_TICKS === 0) this.clients[mirror.from].publish("log", String(ticks));
+    if (ticks % STREAM_TICKS === 0) this.clients.WEST.publish("log", String(ticks));
     // A visitor of a frozen server gives up.
-    if (ticks % VISIT_TICKS === 0 && visited !== undefined) visit(visited, ticks).catch(() => {});
+    if (ticks % VISIT_TICKS === 0) visit(this.topology, ticks).catch(() => {});
   }
 
   /** Waits until the mirror has what its stream has, and returns the number of the last message. */
   mirrored(): Promise<number> {
-    const { from, to } = this.topology.mirror;
-    const contentAt = async (
-      place: Place,
-      name: string,
-    ): Promise<[last: number, count: number, bytes: number]> => {
-      const { state } = await (await this.#streams(place)).info(name);
+    const contentAt = async (place: Place): Promise<[last: number, count: number, bytes: number]> => {
+      const { state } = await (await this.#streams(place)).info(STREAM.name);
       return [state.last_seq, state.messages, state.bytes];
     };
     const equal = async (): Promise<number> => {
-      const [stream, mirror] = [await contentAt(from, STREAM.name), await contentAt(to, MIRROR_NAME)];
+      const [stream, mirror] = [await contentAt("WEST"), await contentAt("EAST")];
       if (`${stream}` !== `${mirror}`) throw new Error(`last, count, bytes: ${mirror} instead of ${stream}`);
       return stream[0];
     };
@@ -115,10 +121,10 @@ export class Traffic {
   }
 }
 
-/** A client connects, subscribes and leaves. It gets no message: cached receivers keep some thousand
- *  closed connections, which would hide a leak. */
-export async function visit(server: Member, number: number): Promise<void> {
-  const { link } = await connectRaw(server.ports.client, loginOf(ACCOUNTS[0]));
+/** A client connects to north, subscribes and leaves. It gets no message: cached receivers keep some
+ *  thousand closed connections, which would hide a leak. */
+export async function visit(topology: Topology, number: number): Promise<void> {
+  const { link } = await connectRaw(topology.server("north").ports.client, loginOf(ACCOUNTS[0]));
   try {
     link.send(`SUB visit.${number} 1\r\nPING\r\n`);
     await link.next("PONG");
