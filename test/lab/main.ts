@@ -2,6 +2,7 @@
 
 import { styleText } from "node:util";
 import { busyCommand } from "./scenarios/busy/command.ts";
+import { compareCommand } from "./scenarios/compare/command.ts";
 import { calmCommand } from "./scenarios/delivery/calm.ts";
 import { deliveryCommand } from "./scenarios/delivery/command.ts";
 import { failuresCommand } from "./scenarios/failures/command.ts";
@@ -17,6 +18,7 @@ const USAGE = `bun run lab SCENARIO [options]
   delivery  causes faults at each hop of a super-cluster, and prints when and how a tunnel names each
   calm      runs tunnels without a fault for an hour, and fails if the view of the estate has an alarm
   quiet     runs sidecars and tunnels without a fault for half an hour, and fails if status shows a problem
+  compare   runs random applications and faults with plain gateways and with tunnels, and compares them
   soak      causes random faults among sidecars for an hour
   machines  boots Debian machines with systemd, one for each argument, until Ctrl-C`;
 
@@ -28,6 +30,7 @@ const SCENARIOS = new Map<string, (args: string[]) => Promise<boolean>>([
   ["delivery", deliveryCommand],
   ["calm", calmCommand],
   ["quiet", quietCommand],
+  ["compare", compareCommand],
   ["soak", soakCommand],
   ["machines", machinesCommand],
 ]);

@@ -10,6 +10,7 @@ export interface GatewayConnection {
   readonly ip: string;
   readonly port: number;
   readonly name?: string;
+  readonly start: string;
   readonly rtt?: string;
   readonly in_msgs: number;
   readonly out_msgs: number;

@@ -1,0 +1,212 @@
+// One application in one system: its clients, and what becomes of each message that it sends.
+
+import {
+  AckPolicy,
+  type ConsumerMessages,
+  type JsMsg,
+  jetstream,
+  jetstreamManager,
+} from "@nats-io/jetstream";
+import { type Msg, type NatsConnection, nanos, TimeoutError } from "@nats-io/transport-node";
+import { monitor } from "../../monitoring/endpoints.ts";
+import { seededBytes } from "../../seed.ts";
+import { until } from "../../wait.ts";
+import { isReader, type PlannedApplication } from "./plan.ts";
+import { type ComparedSystem, STEP_MILLIS } from "./system.ts";
+import { PULL_EXPIRES_MILLIS, type TrackedMessage } from "./verdict.ts";
+
+/** The default of JetStream clients. Core requests use it too. */
+const REQUEST_TIMEOUT_MILLIS = 5_000;
+const STREAM_POLL_MILLIS = 200;
+const STREAM_READ_MILLIS = 2_000;
+const TEXT = '{"order":4711,"status":"shipped","region":"eu-west"}';
+
+/** Markers take the path of an application's messages, but are not counted. They show that the path works
+ *  before the first message, and that nothing is still on its way after the last one. */
+export const MARKERS = { start: -1, end: -2 } as const;
+type Marker = (typeof MARKERS)[keyof typeof MARKERS];
+
+export class RunningApplication {
+  /** In the order of sending. A payload begins with its index in this array. */
+  readonly messages: TrackedMessage[] = [];
+  readonly #markers = new Set<number>();
+  #openRequests = 0;
+  #consuming: ConsumerMessages | undefined;
+  #isStopped = false;
+
+  private constructor(
+    readonly plan: PlannedApplication,
+    private readonly system: ComparedSystem,
+    private readonly sender: NatsConnection,
+    private readonly receivers: readonly NatsConnection[],
+  ) {}
+
+  /** Connects the clients, and creates the stream with its backlog and its durable consumer. */
+  static async prepare(plan: PlannedApplication, system: ComparedSystem): Promise<RunningApplication> {
+    const clients = [plan.from, ...plan.to].map((region) => system.client(region, plan.account));
+    const [sender, ...receivers] = await Promise.all(clients);
+    const application = new RunningApplication(plan, system, sender!, receivers);
+    if (isReader(plan)) await application.#prepareStream();
+    if (plan.kind === "stream publisher")
+      await application.#addStream(plan.to[0]!, { subjects: [plan.name] });
+    return application;
+  }
+
+  get label(): string {
+    return `${this.plan.name} with ${this.system.name}`;
+  }
+
+  /** Starts to receive. A reader with a backlog begins to catch up. */
+  async receive(): Promise<void> {
+    const { name, kind, to } = this.plan;
+    const arrive = (_: unknown, { data }: Msg): void => this.#arrive(data);
+    switch (kind) {
+      case "publisher":
+        return void this.receivers[0]!.subscribe(name, { callback: arrive });
+      case "queue group":
+        for (const member of this.receivers) member.subscribe(name, { queue: "workers", callback: arrive });
+        return;
+      case "requests":
+        return void this.receivers[0]!.subscribe(name, {
+          callback: (_, request) => void request.respond(request.data.subarray(0, 4)),
+        });
+      case "stream publisher":
+        return void this.#watchStream(name);
+      case "mirror":
+        await this.#addStream(to[0]!, { name: `${name}-mirror`, mirror: { name } });
+        return void this.#watchStream(`${name}-mirror`);
+      default:
+        this.#consuming = await until(`${name} consumes`, () => this.#consume(), STEP_MILLIS);
+    }
+  }
+
+  /** Sends the next message. */
+  send(): void {
+    const message = this.#track();
+    const payload = this.#payload(this.messages.length - 1);
+    const { kind, name } = this.plan;
+    if (kind === "publisher" || kind === "queue group") return this.sender.publish(name, payload);
+    this.#openRequests++;
+    void this.#request(payload)
+      .catch((error: unknown) => {
+        if (isReader(this.plan)) message.failure = "not stored";
+        else if (error instanceof TimeoutError) message.failure = "timeout";
+      })
+      .finally(() => this.#openRequests--);
+  }
+
+  /** Whether the marker has arrived. If not, sends it again, because it can be lost like any message. */
+  hasPassed(marker: Marker): boolean {
+    if (this.#markers.has(marker)) return true;
+    const payload = Buffer.alloc(4);
+    payload.writeInt32LE(marker);
+    if (this.plan.kind === "requests") this.#request(payload).catch(() => {});
+    else this.sender.publish(this.plan.name, payload);
+    return false;
+  }
+
+  /** Whether no more messages can arrive. Call it only after the last one was sent. */
+  async hasSettled(): Promise<boolean> {
+    if (!this.hasPassed(MARKERS.end) || this.#openRequests > 0) return false;
+    if (this.plan.acks === undefined || this.messages.every(({ copies }) => copies > 0)) return true;
+    // A consumer may still redeliver the missing messages.
+    type Stream = { name: string; consumer_detail?: { num_ack_pending: number }[] };
+    type Jsz = { account_details: { stream_detail: Stream[] }[] };
+    const jsz = await monitor<Jsz>(this.system.first(this.plan.from), "jsz?consumers=true");
+    const streams = jsz.account_details.flatMap(({ stream_detail = [] }) => stream_detail);
+    return streams.find(({ name }) => name === this.plan.name)?.consumer_detail?.[0]?.num_ack_pending === 0;
+  }
+
+  [Symbol.dispose](): void {
+    this.#isStopped = true;
+    this.#consuming?.stop();
+  }
+
+  async #prepareStream(): Promise<void> {
+    const { name, kind, from, acks, backlog = 0 } = this.plan;
+    await this.#addStream(from, { subjects: [name] });
+    // The stream drops messages if too many wait for it, so the publisher pauses for some acknowledgements.
+    for (let index = 0; index < backlog; index++) {
+      this.#track();
+      if ((backlog - index) % 500 === 1) await this.#request(this.#payload(index));
+      else this.sender.publish(name, this.#payload(index));
+    }
+    if (acks === undefined) return;
+    const { consumers } = await jetstreamManager(this.sender, { checkAPI: false });
+    const config = {
+      durable_name: name,
+      ack_policy: AckPolicy.Explicit,
+      ack_wait: nanos(acks.waitSeconds * 1_000),
+      max_deliver: acks.maxDeliver,
+      max_ack_pending: acks.maxPending,
+      ...(kind === "push consumer" ? { deliver_subject: `deliver.${name}` } : {}),
+    };
+    await until(`${name} has its consumer`, () => consumers.add(name, config), STEP_MILLIS);
+  }
+
+  async #addStream(region: string, more: { name?: string; subjects?: string[]; mirror?: { name: string } }) {
+    const { streams } = await jetstreamManager(this.sender, { checkAPI: false });
+    const placement = { cluster: region, tags: [`${region}-1`] };
+    const config = { name: this.plan.name, placement, allow_direct: true, ...more };
+    await until(`${region} has the stream ${config.name}`, () => streams.add(config), STEP_MILLIS);
+  }
+
+  async #consume(): Promise<ConsumerMessages> {
+    const { name, kind, acks } = this.plan;
+    const { consumers } = jetstream(this.receivers[0]!);
+    const callback = (message: JsMsg): void => {
+      this.#arrive(message.data);
+      if (acks !== undefined) message.ack();
+    };
+    if (kind === "push consumer") return (await consumers.getPushConsumer(name, name)).consume({ callback });
+    const consumer = await consumers.get(name, kind === "pull consumer" ? name : undefined);
+    return consumer.consume({ callback, expires: PULL_EXPIRES_MILLIS });
+  }
+
+  /** A message arrives when it is found in this stream, so the order is the stream's. Direct gets at the
+   *  stream's own server need neither the WAN nor a meta leader. */
+  async #watchStream(stream: string): Promise<void> {
+    const options = { strategy: "sentinel", maxWait: STREAM_READ_MILLIS } as const;
+    let next = 1;
+    const read = async (): Promise<void> => {
+      const request = JSON.stringify({ seq: next, batch: 1_000 });
+      const batch = await this.receivers[0]!.requestMany(`$JS.API.DIRECT.GET.${stream}`, request, options);
+      for await (const { data, headers } of batch) {
+        if (data.length === 0 || Number(headers?.get("Nats-Sequence")) !== next) continue;
+        next++;
+        this.#arrive(data);
+      }
+    };
+    // A read fails while the stream's server is down.
+    for (; !this.#isStopped; await Bun.sleep(STREAM_POLL_MILLIS)) await read().catch(() => {});
+  }
+
+  /** A request to the responder, or a publication that a stream acknowledges. */
+  async #request(payload: Uint8Array): Promise<void> {
+    const { name, kind } = this.plan;
+    const options = { timeout: REQUEST_TIMEOUT_MILLIS };
+    if (kind === "requests") this.#arrive((await this.sender.request(name, payload, options)).data);
+    else await jetstream(this.sender).publish(name, payload, options);
+  }
+
+  #track(): TrackedMessage {
+    const now = performance.now();
+    const message = { since: now, sentAt: now, arrivedAt: Number.POSITIVE_INFINITY, copies: 0 };
+    this.messages.push(message);
+    return message;
+  }
+
+  #payload(index: number): Buffer {
+    const { payloadBytes, isCompressible } = this.plan;
+    const payload = isCompressible ? Buffer.alloc(payloadBytes, TEXT) : seededBytes(payloadBytes);
+    payload.writeInt32LE(index);
+    return payload;
+  }
+
+  #arrive(payload: Uint8Array): void {
+    const index = new DataView(payload.buffer, payload.byteOffset).getInt32(0, true);
+    if (index < 0) return void this.#markers.add(index);
+    const message = this.messages[index]!;
+    if (message.copies++ === 0) message.arrivedAt = performance.now();
+  }
+}

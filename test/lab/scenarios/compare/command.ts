@@ -1,0 +1,197 @@
+// `bun run lab compare`: see docs/develop/compare.md.
+
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { parseArgs } from "node:util";
+import { compileForTests } from "../../../runner/executable.ts";
+import { whyNoCertificates } from "../../certificates.ts";
+import { seededInteger } from "../../seed.ts";
+import { REPO_ROOT, whyMissing } from "../../tools/nats-server.ts";
+import { whyNoWan } from "../../wan/wan.ts";
+import { type ComparisonPlan, describePlan, planFor, serverNamesOf } from "./plan.ts";
+import { runPlan } from "./run.ts";
+import { tradeOffFor } from "./trade-offs.ts";
+import { COUNTS, type Comparison, compareAll, requireEvidence, TIMES } from "./verdict.ts";
+
+const HELP = `bun run lab compare [options]
+
+Runs random applications and faults through plain gateways and through tunnels, and reports each application
+that is worse off with tunnels. The exit code is 1 if a run fails, or if a difference appears again in every
+replay and is not a deliberate trade-off. It needs root.
+
+options
+  --seeds N     the number of seeds (default 1); they are random unless --first is given
+  --first S     runs the seeds S, S+1, …
+  --seed S…     runs these seeds
+  --replays N   how often a seed with a difference is replayed (default 1)
+  --stretch F   multiplies the length of each fault (default 1)
+  --control     uses plain gateways in both systems, so that every difference is noise
+  --plan        only prints the plans
+  --verbose     prints the plan and the table of every run, and keeps its logs
+  --out FOLDER  for the logs of runs with a difference or an error (default bench/out/compare)
+
+$ISTHMUS_TEST_EXECUTABLE names the executable to test. Without it, the sources are compiled.`;
+
+const OPTIONS = {
+  seeds: { type: "string", default: "1" },
+  first: { type: "string" },
+  seed: { type: "string", multiple: true },
+  replays: { type: "string", default: "1" },
+  stretch: { type: "string", default: "1" },
+  control: { type: "boolean" },
+  plan: { type: "boolean" },
+  verbose: { type: "boolean", default: false },
+  out: { type: "string", default: join(REPO_ROOT, "bench/out/compare") },
+  help: { type: "boolean" },
+} as const;
+
+const SEED_LIMIT = 2 ** 31;
+
+interface Settings {
+  readonly executable: string;
+  readonly replays: number;
+  readonly stretch: number;
+  readonly verbose: boolean;
+  readonly out: string;
+}
+
+/** A comparison in which the tunnels are worse has the name of the trade-off that explains it, if any. */
+type Judged = Comparison & { readonly tradeOff: string | undefined };
+type SeedResult = "same" | "trade-off" | "not repeatable" | "WORSE" | "ERROR";
+
+export async function compareCommand(args: string[]): Promise<boolean> {
+  const { values, positionals } = parseArgs({ args, options: OPTIONS, allowPositionals: true });
+  if (values.help) {
+    console.log(HELP);
+    return true;
+  }
+  if (positionals.length > 0 && values.seed === undefined) throw new Error(`unexpected "${positionals[0]}"`);
+  const first = values.first === undefined ? undefined : integerOf("first", values.first, 0);
+  const seeds =
+    values.seed?.concat(positionals).map((text) => integerOf("seed", text, 0)) ??
+    Array.from({ length: integerOf("seeds", values.seeds, 1) }, (_, index) =>
+      first === undefined ? seededInteger(SEED_LIMIT) : first + index,
+    );
+  const [replays, stretch] = [
+    integerOf("replays", values.replays, 0),
+    integerOf("stretch", values.stretch, 1),
+  ];
+  const plans = seeds
+    .map((seed) => planFor(seed, stretch))
+    .map((plan) => (values.control ? { ...plan, withoutTunnel: serverNamesOf(plan.regions) } : plan));
+  if (values.plan) {
+    console.log(plans.map(describePlan).join("\n"));
+    return true;
+  }
+  const missing = whyNoWan() ?? whyNoCertificates() ?? whyMissing("2.15");
+  if (missing !== undefined) throw new Error(missing);
+
+  const settings = { ...values, replays, stretch, executable: await executableToTest() };
+  const results: SeedResult[] = [];
+  for (const plan of plans) results.push(await compareSeed(plan, settings));
+  const totals = [...Map.groupBy(results, (result) => result)].map(([name, all]) => `${all.length} ${name}`);
+  console.log(`\nIn total: ${totals.join(", ")}`);
+  return !results.includes("WORSE") && !results.includes("ERROR");
+}
+
+/** Runs a seed, replays it while unexplained differences remain, and prints its summary. */
+async function compareSeed(plan: ComparisonPlan, settings: Settings): Promise<SeedResult> {
+  const startedAt = performance.now();
+  const summarize = (result: SeedResult, details: readonly string[]): SeedResult => {
+    const seconds = Math.round((performance.now() - startedAt) / 1_000);
+    const faults = plan.faults.map(({ kind, seconds }) => `${kind} ${seconds} s`).join(", ") || "no fault";
+    const summary = `seed ${plan.seed} (${plan.applications.length} applications, ${faults}; took ${seconds} s)`;
+    console.log([`${summary}: ${result}`, ...new Set(details)].join("; "));
+    return result;
+  };
+  const keyOf = ({ application, measure }: Comparison): string => `${application.name} ${measure}`;
+  try {
+    const judged = await runOnce(plan, settings, 0);
+    const found = judged.filter(isUnexplained).map(keyOf);
+    let repeated = found;
+    for (let replay = 1; replay <= settings.replays && repeated.length > 0; replay++) {
+      const again = (await runOnce(plan, settings, replay)).filter(isUnexplained).map(keyOf);
+      repeated = repeated.filter((key) => again.includes(key));
+    }
+    if (repeated.length > 0) return summarize("WORSE", repeated);
+    if (found.length > 0) return summarize("not repeatable", found);
+    const tradeOffs = judged.flatMap(({ tradeOff }) => tradeOff ?? []);
+    return summarize(tradeOffs.length > 0 ? "trade-off" : "same", tradeOffs);
+  } catch (error) {
+    return summarize("ERROR", [(error as Error).message]);
+  }
+}
+
+/** Prints the details and keeps the logs if the run has an unexplained difference or throws. */
+async function runOnce(plan: ComparisonPlan, settings: Settings, replay: number): Promise<Judged[]> {
+  const report = [replay === 0 ? describePlan(plan) : `seed ${plan.seed}, replay ${replay}:`];
+  const log: string[] = [];
+  let isNotable = true;
+  try {
+    const observed = await runPlan(plan, [settings.executable], (text) => log.push(text));
+    const judged = compareAll(plan, observed).map((each) => ({
+      ...each,
+      tradeOff: each.isWorse ? tradeOffFor(each, plan, observed) : undefined,
+    }));
+    const sent = observed.gateways.map(({ length }) => length);
+    report.push(
+      tableOf(judged, sent),
+      `  The test's own timers were up to ${observed.machineDelayMillis} ms late.`,
+    );
+    requireEvidence(plan, observed);
+    isNotable = settings.verbose || replay > 0 || judged.some(isUnexplained);
+    return judged;
+  } finally {
+    if (isNotable) {
+      const file = join(settings.out, `${plan.seed}-${replay}.log`);
+      mkdirSync(settings.out, { recursive: true });
+      writeFileSync(file, [...report, ...log].join("\n"));
+      const stretch = settings.stretch === 1 ? "" : ` --stretch ${settings.stretch}`;
+      report.push(`  Logs: ${file}`, `  Replay: bun run lab compare --seed ${plan.seed}${stretch}`);
+      console.log(`\n${report.join("\n")}`);
+    }
+  }
+}
+
+function isUnexplained({ isWorse, tradeOff }: Judged): boolean {
+  return isWorse && tradeOff === undefined;
+}
+
+/** A row for each application, and a column for each measure. */
+function tableOf(judged: readonly Judged[], sent: readonly number[]): string {
+  const cellOf = (each: Judged): string => {
+    const isTime = TIMES.some((time) => time === each.measure);
+    const figures = [each.gateways, each.tunnels].map((value) =>
+      isTime ? (value / 1_000).toFixed(2) : value,
+    );
+    return `${figures.join(" / ")}${isUnexplained(each) ? " !" : each.isWorse ? " ~" : ""}`;
+  };
+  const rows = [
+    ["gateways / tunnels", "sent", ...COUNTS, ...TIMES.map((time) => `${time} (s)`)],
+    ...[...Map.groupBy(judged, ({ application }) => application)].map(([{ name, kind }, cells], index) => [
+      `${name} ${kind}`,
+      String(sent[index]),
+      ...cells.map(cellOf),
+    ]),
+  ];
+  const widths = rows[0]!.map((_, column) => Math.max(...rows.map((row) => row[column]!.length)));
+  const lines = rows.map((row) => row.map((cell, column) => cell.padEnd(widths[column]!)).join("  "));
+  return [...lines, "! is worse with tunnels, ~ is a deliberate trade-off."]
+    .map((line) => `  ${line.trimEnd()}`)
+    .join("\n");
+}
+
+async function executableToTest(): Promise<string> {
+  const given = process.env["ISTHMUS_TEST_EXECUTABLE"];
+  if (given !== undefined) return given;
+  const folder = mkdtempSync(join(tmpdir(), "isthmus-compare-"));
+  process.on("exit", () => rmSync(folder, { recursive: true }));
+  await compileForTests(join(folder, "isthmus"));
+  return join(folder, "isthmus");
+}
+
+function integerOf(option: string, text: string, min: number): number {
+  if (/^\d+$/.test(text) && Number(text) >= min && Number(text) < SEED_LIMIT) return Number(text);
+  throw new Error(`--${option}: expected a whole number from ${min} to ${SEED_LIMIT - 1}, got "${text}"`);
+}

@@ -1,0 +1,128 @@
+// Runs one plan with plain gateways and with tunnels. Both systems run at the same time and in step, so that
+// they send the same messages, have faults of the same length, and share the noise of the machine.
+
+import { MachineDelay } from "../../machine-delay.ts";
+import { until } from "../../wait.ts";
+import { MARKERS, RunningApplication } from "./application.ts";
+import { type ComparisonPlan, describeFault, type PlannedApplication } from "./plan.ts";
+import { ComparedSystem, STEP_MILLIS, settleAll } from "./system.ts";
+import type { Observations, Period } from "./verdict.ts";
+
+const TICK_MILLIS = 50;
+const POLL_MILLIS = 250;
+/** The applications go on for this long after they have recovered, and listen for this long at the end. */
+const TAIL_MILLIS = 2_000;
+const LINGER_MILLIS = 500;
+/** The limit for the recovery after the last fault, and again for draining. What has not arrived by then
+ *  counts as lost. A mirror whose request for a consumer was lost waits for 40 s before it asks again. */
+const GIVE_UP_MILLIS = 60_000;
+
+/** Throws if a system cannot be set up, or if one of its processes ends by itself. In any case, `log` gets
+ *  the timeline of the run and the logs of all processes. */
+export async function runPlan(
+  plan: ComparisonPlan,
+  tunnelCommand: readonly string[],
+  log: (text: string) => void,
+): Promise<Observations> {
+  const note = (text: string): void => log(`${new Date().toISOString()} ${text}`);
+  await using stack = new AsyncDisposableStack();
+  const gateways = stack.use(await ComparedSystem.open(plan, null));
+  const tunnels = stack.use(await ComparedSystem.open(plan, tunnelCommand));
+  const systems = [gateways, tunnels];
+  const inBoth = <T>(step: (system: ComparedSystem) => Promise<T>) => settleAll(systems.map(step));
+  stack.defer(() => log(systems.map(({ name, logs }) => `\n=== ${name}\n${logs}`).join("")));
+
+  note("starting the servers");
+  await inBoth((system) => system.start());
+  await gateways.connectLike(tunnels);
+  note("waiting for JetStream");
+  await inBoth((system) => system.electMetaLeader());
+  await inBoth((system) => system.verify());
+
+  note("preparing the applications");
+  const [withGateways, withTunnels] = await inBoth((system) =>
+    settleAll(
+      plan.applications.map(async (each) => stack.use(await RunningApplication.prepare(each, system))),
+    ),
+  );
+  const all = [...withGateways!, ...withTunnels!];
+  const live = all.filter(({ plan }) => plan.backlog === undefined);
+  await settleAll(live.map((application) => application.receive()));
+  const silent = await stragglers(live, (application) => application.hasPassed(MARKERS.start), STEP_MILLIS);
+  if (silent.length > 0) throw new Error(`nothing arrives for ${silent.join(", ")}`);
+
+  note("starting the traffic");
+  const machine = stack.use(new MachineDelay([]));
+  const startedAt = performance.now();
+  const ticker = setInterval(() => sendDue(live, performance.now() - startedAt), TICK_MILLIS);
+  stack.defer(() => clearInterval(ticker));
+  await settleAll(all.filter((each) => !live.includes(each)).map((application) => application.receive()));
+  const faults = await injectFaults(plan, systems, note);
+
+  const repairedAt = faults.at(-1)?.to ?? startedAt;
+  const hasRecovered = ({ messages }: RunningApplication): boolean =>
+    messages.some(({ sentAt, copies }) => sentAt > repairedAt && copies > 0);
+  const steady = live.filter(({ plan }) => plan.flood === undefined);
+  note(`not recovered: ${(await stragglers(steady, hasRecovered, GIVE_UP_MILLIS)).join(", ") || "none"}`);
+  await Bun.sleep(Math.max(TAIL_MILLIS, startedAt + plan.seconds * 1_000 - performance.now()));
+  clearInterval(ticker);
+
+  note("draining");
+  const unsettled = await stragglers(all, (application) => application.hasSettled(), GIVE_UP_MILLIS);
+  note(`not settled: ${unsettled.join(", ") || "none"}`);
+  await Bun.sleep(LINGER_MILLIS);
+  const endedAt = performance.now();
+  const messagesOf = (applications: readonly RunningApplication[]) =>
+    applications.map(({ messages }) =>
+      // A backlog was stored during the setup, but is due only from the start.
+      messages.map((message) => ({ ...message, sentAt: Math.max(message.sentAt, startedAt) })),
+    );
+  const observed = { gateways: messagesOf(withGateways!), tunnels: messagesOf(withTunnels!) };
+  await inBoth((system) => system.verify());
+  return { ...observed, faults, endedAt, machineDelayMillis: machine.millis };
+}
+
+async function injectFaults(
+  plan: ComparisonPlan,
+  systems: readonly ComparedSystem[],
+  note: (text: string) => void,
+): Promise<Period[]> {
+  const periods: Period[] = [];
+  for (const fault of plan.faults) {
+    await Bun.sleep(fault.afterSeconds * 1_000);
+    const targets = await settleAll(systems.map((system) => system.targetsOf(fault)));
+    const names = systems.map(({ name }, at) => `${targets[at]!.map((server) => server.name)} with ${name}`);
+    note(`${describeFault(fault, plan)}: ${names.join("; ")}`);
+    const from = performance.now();
+    const repairs = await settleAll(systems.map((system, at) => system.inject(fault, targets[at]!)));
+    await Bun.sleep(fault.seconds * 1_000);
+    await settleAll(repairs.map(async (repair) => repair()));
+    periods.push({ from, to: performance.now() });
+    note("repaired");
+  }
+  return periods;
+}
+
+/** A late timer sends all messages that have become due, so the rates hold on a busy machine. */
+function sendDue(applications: readonly RunningApplication[], elapsedMillis: number): void {
+  const dueBy = ({ perSecond, flood }: PlannedApplication, seconds: number): number =>
+    perSecond * (flood === undefined ? seconds : Math.min(flood.seconds, seconds - flood.afterSeconds));
+  for (const application of applications)
+    while (application.messages.length < dueBy(application.plan, elapsedMillis / 1_000)) application.send();
+}
+
+/** Waits until each application has met the condition once. Returns the names of those that have not. */
+async function stragglers(
+  applications: readonly RunningApplication[],
+  condition: (application: RunningApplication) => boolean | Promise<boolean>,
+  withinMillis: number,
+): Promise<string[]> {
+  const waiting = new Set(applications);
+  const haveAllMet = async (): Promise<boolean> => {
+    await Bun.sleep(POLL_MILLIS);
+    for (const application of waiting) if (await condition(application)) waiting.delete(application);
+    return waiting.size === 0;
+  };
+  await until("all applications are ready", haveAllMet, withinMillis).catch(() => {});
+  return [...waiting].map(({ label }) => label);
+}

@@ -1,0 +1,168 @@
+// Measures what each application has experienced in both systems, and finds where it was worse off with
+// tunnels. All tolerances for noise are in `toleranceOf`.
+
+import { ageMillis, deliveryOf, type Fate, longest, sum } from "../../traffic/delivery.ts";
+import {
+  bulkBytesOf,
+  type ComparisonPlan,
+  describeFault,
+  isPause,
+  type PlannedApplication,
+  victimOf,
+} from "./plan.ts";
+
+export interface TrackedMessage extends Fate {
+  /** "timeout": a request or a publication to a remote stream got no answer in time. "not stored": the
+   *  stream of a reader did not acknowledge the message, so the reader cannot be expected to get it. */
+  failure?: "timeout" | "not stored";
+}
+
+/** All times are those of `performance.now()`. */
+export interface Period {
+  readonly from: number;
+  readonly to: number;
+}
+
+export interface Observations {
+  /** The messages of each application, in the order of the plan. */
+  readonly gateways: readonly (readonly TrackedMessage[])[];
+  readonly tunnels: readonly (readonly TrackedMessage[])[];
+  /** When each fault of the plan began, and when it was repaired. */
+  readonly faults: readonly Period[];
+  readonly endedAt: number;
+  readonly machineDelayMillis: number;
+}
+
+export const COUNTS = ["lost", "duplicated", "reordered", "timeouts"] as const;
+/** In milliseconds. */
+export const TIMES = ["mean delay", "p99 delay", "recovery"] as const;
+export type Measure = (typeof COUNTS | typeof TIMES)[number];
+
+export interface Comparison {
+  readonly application: PlannedApplication;
+  readonly measure: Measure;
+  readonly gateways: number;
+  readonly tunnels: number;
+  /** Whether the tunnels' figure exceeds the gateways' by more than the tolerance. */
+  readonly isWorse: boolean;
+}
+
+/** How long the pull requests of all consumers last. The client asks again after two missed heartbeats,
+ *  which takes up to one and a half times as long. */
+export const PULL_EXPIRES_MILLIS = 5_000;
+
+/** A gateway redials after 1 s plus jitter, and then once per second, so two recoveries from the same fault
+ *  differ by up to 2 s. The handshake takes a few round trips more. Source: gateway.go. */
+const REDIAL_MILLIS = 2_500;
+/** With the default settings, a gateway connection survives a pause that is shorter than this. */
+const WRITE_DEADLINE_SECONDS = 10;
+/** A new consumer needs a meta leader, whose election begins after a random 4 to 9 s. Source: raft.go. */
+const ELECTION_MILLIS = 9_000;
+/** A mirror checks its consumer every 10 s (stream.go). The client of an ordered consumer waits for 5 s for a
+ *  new one, and then pauses for up to 5 s more. */
+const NEW_CONSUMER_MILLIS = 10_000;
+/** TCP does not divide a congested link in the same way twice. */
+const RELATIVE_NOISE = { congested: 0.25, otherwise: 0.05 };
+/** For the scheduling of some twenty processes on a few cores, and for streams that are only polled. */
+const MEAN_NOISE_MILLIS = 300;
+const PEAK_NOISE_MILLIS = 1_000;
+
+/** By how much the tunnels' figure may exceed the gateways' before it counts as a difference. */
+function toleranceOf(
+  measure: Measure,
+  application: PlannedApplication,
+  plan: ComparisonPlan,
+  gateways: number,
+) {
+  const { kind, acks, perSecond } = application;
+  const messagesIn = (millis: number): number => (perSecond * millis) / 1_000;
+  const faults = plan.faults.length;
+  const breaks = plan.faults.filter(
+    (fault) => !isPause(fault.kind) || plan.hasShortPings || fault.seconds >= WRITE_DEADLINE_SECONDS,
+  ).length;
+  const relative = gateways * RELATIVE_NOISE[bulkBytesOf(plan) > 0 ? "congested" : "otherwise"];
+  // After a broken connection, a reader also waits for timers whose phase is a matter of chance.
+  const retryMillis =
+    (acks === undefined ? 0 : acks.waitSeconds * 1_000) +
+    (kind === "pull consumer" ? 1.5 * PULL_EXPIRES_MILLIS : 0) +
+    (kind === "mirror" || kind === "ordered consumer" ? ELECTION_MILLIS + NEW_CONSUMER_MILLIS : 0);
+  const recoveryMillis = breaks === 0 ? 0 : REDIAL_MILLIS + retryMillis;
+  switch (measure) {
+    case "lost":
+      if (gateways > 0) return relative + faults * messagesIn(REDIAL_MILLIS);
+      // Gateways may have been lucky that no message was in flight when their connection broke.
+      return breaks * Math.ceil(messagesIn(plan.roundTripMillis));
+    case "timeouts":
+      return relative + faults * messagesIn(REDIAL_MILLIS);
+    case "duplicated":
+    case "reordered":
+      // The members of a queue group have no common order. Otherwise, only redeliveries may cause either.
+      if (kind === "queue group" && measure === "reordered") return Number.POSITIVE_INFINITY;
+      if (acks === undefined) return relative;
+      return relative + faults * (perSecond === 0 ? acks.maxPending : messagesIn(REDIAL_MILLIS));
+    case "mean delay":
+      return relative + MEAN_NOISE_MILLIS + recoveryMillis / 2;
+    case "p99 delay":
+    case "recovery":
+      // A flood may end before the link is back, and then has no recovery time.
+      if (measure === "recovery" && application.flood !== undefined) return Number.POSITIVE_INFINITY;
+      return relative + PEAK_NOISE_MILLIS + recoveryMillis;
+  }
+}
+
+/** One comparison for each measure of each application. */
+export function compareAll(plan: ComparisonPlan, observed: Observations): Comparison[] {
+  return plan.applications.flatMap((application, index) => {
+    const gateways = figuresOf(observed.gateways[index]!, observed);
+    const tunnels = figuresOf(observed.tunnels[index]!, observed);
+    return [...COUNTS, ...TIMES].map((measure) => {
+      const tolerance = toleranceOf(measure, application, plan, gateways[measure]);
+      const isWorse = tunnels[measure] > gateways[measure] + tolerance;
+      return { application, measure, gateways: gateways[measure], tunnels: tunnels[measure], isWorse };
+    });
+  });
+}
+
+function figuresOf(all: readonly TrackedMessage[], observed: Observations): Record<Measure, number> {
+  const messages = all.filter(({ failure, copies }) => failure !== "not stored" || copies > 0);
+  const { lost, duplicated, reordered } = deliveryOf(messages);
+  const delays = messages.flatMap(({ copies, sentAt, arrivedAt }) =>
+    copies > 0 ? [arrivedAt - sentAt] : [],
+  );
+  // From the repair until the first message arrives that was sent after it.
+  const recoveryFrom = ({ to }: Period): number => {
+    const later = all.filter(({ sentAt }) => sentAt >= to);
+    const firstAt = later.reduce((first, { arrivedAt }) => Math.min(first, arrivedAt), observed.endedAt);
+    return later.length === 0 ? 0 : firstAt - to;
+  };
+  return {
+    lost,
+    duplicated,
+    reordered,
+    timeouts: messages.filter(({ failure }) => failure === "timeout").length,
+    "mean delay": sum(delays) / Math.max(1, delays.length),
+    "p99 delay": ageMillis(messages, 99) ?? 0,
+    recovery: longest(observed.faults.map(recoveryFrom)),
+  };
+}
+
+/** Every fault stops a gateway connection for at least a second, so some message waits for half of that. */
+const DISTURBED_MILLIS = 500;
+
+/** Throws if the run cannot show a difference, because with plain gateways an application received nothing
+ *  or a fault had no effect. */
+export function requireEvidence(plan: ComparisonPlan, { gateways, faults }: Observations): void {
+  // A short flood may fall entirely into an outage, so it only has to be sent.
+  for (const [index, { name, flood }] of plan.applications.entries())
+    if (!gateways[index]!.some(({ copies }) => copies > 0 || flood !== undefined))
+      throw new Error(`${name} received nothing with plain gateways`);
+  for (const [index, fault] of plan.faults.entries()) {
+    const { from, to } = faults[index]!;
+    const isDisturbed = ({ sentAt, arrivedAt }: Fate): boolean =>
+      sentAt >= from && sentAt <= to && arrivedAt - sentAt > DISTURBED_MILLIS;
+    if (!gateways[plan.applications.indexOf(victimOf(fault, plan))]!.some(isDisturbed))
+      throw new Error(
+        `${fault.victim} did not notice this with plain gateways: ${describeFault(fault, plan)}`,
+      );
+  }
+}
