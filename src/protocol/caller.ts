@@ -13,10 +13,20 @@ const FIELD_VALUE = /^"acc":("(?:[^"\\]|\\.)*")/;
 /** Maximum bytes that are read of the account's name. */
 const NAME_BYTES_MAX = 1_024;
 
+export interface Caller {
+  /** "" if the headers do not mention `Nats-Request-Info`, and null if they are ambiguous. */
+  readonly name: string | null;
+  /** Whether another header follows the one with the name. A nats-server writes its own last, unless it then
+   *  adds one for message tracing. After that step, the name may be a client's text. */
+  readonly isFollowed: boolean;
+}
+
+const NO_CALLER: Caller = { name: "", isFollowed: false };
+const AMBIGUOUS: Caller = { name: null, isFollowed: false };
+
 /**
- * Returns the account that the headers buf[from, to) name as the caller, "" if they do not mention the
- * header, and null if they are ambiguous. It takes time in proportion to their size. Any client can write
- * this header, so the name alone proves nothing.
+ * Returns the account that the headers buf[from, to) name as the caller. It takes time in proportion to their
+ * size. Any client can write this header, so the name alone proves nothing.
  *
  * A nats-server removes the client's own header of this name and appends a new one, but malformed headers
  * defeat both steps. Its search can miss the client's header after an earlier mention of the name. And if the
@@ -24,22 +34,22 @@ const NAME_BYTES_MAX = 1_024;
  * it. So the first mention of the name must begin a line, and that line must hold the only account from there
  * on. Source: setHeader and getHeaderKeyIndex in client.go of nats-server.
  */
-export function callerOf(buf: Uint8Array, from: number, to: number): string | null {
+export function callerOf(buf: Uint8Array, from: number, to: number): Caller {
   const nameAt = find(buf, from, to, NAME);
-  if (nameAt < 0) return "";
+  if (nameAt < 0) return NO_CALLER;
   const lineAt = nameAt - "\r\n".length;
-  if (lineAt < from || !startsWith(buf, lineAt, to, LINE_START)) return null;
+  if (lineAt < from || !startsWith(buf, lineAt, to, LINE_START)) return AMBIGUOUS;
   const fieldAt = find(buf, lineAt, to, FIELD);
-  if (fieldAt < 0 || find(buf, fieldAt + 1, to, FIELD) >= 0) return null;
+  if (fieldAt < 0 || find(buf, fieldAt + 1, to, FIELD) >= 0) return AMBIGUOUS;
   let lineEnd = lineAt + LINE_START.length;
   while (lineEnd < to && buf[lineEnd] !== CR && buf[lineEnd] !== LF) lineEnd++;
-  if (fieldAt > lineEnd) return null;
+  if (fieldAt > lineEnd) return AMBIGUOUS;
   const field = textOf(buf, fieldAt, Math.min(lineEnd, fieldAt + NAME_BYTES_MAX));
   const [, quoted = "null"] = FIELD_VALUE.exec(field) ?? [];
   try {
-    return JSON.parse(quoted);
+    return { name: JSON.parse(quoted), isFollowed: to - lineEnd > "\r\n\r\n".length };
   } catch {
-    return null;
+    return AMBIGUOUS;
   }
 }
 

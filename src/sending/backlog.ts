@@ -124,8 +124,8 @@ export class Backlog {
     if (this.bytes === 0 && this.account.begunBytes === 0) this.#forgetSentSubjects();
   }
 
-  /** The last message of `clients` has no reply, and names the account of `caller`. It is that account's call
-   *  of an imported service, or one of our own clients has written the header: the two look the same. So it
+  /** The last message of `clients` names the account of `caller` without proof. It is that account's call
+   *  of an imported service, or another account's client has written the header: the two look the same. So it
    *  stays in this account's flow and share, and passes none of the caller's messages. The caller's later
    *  messages wait for it only if that costs them little, or else a forged header could hold them up. */
   claim(caller: Backlog, number: number): void {
@@ -142,7 +142,7 @@ export class Backlog {
   }
 
   /** A proven call by the account of `caller` waits there. That account does import a service of this one, so
-   *  the call must not pass earlier calls without a reply. */
+   *  the call must not pass its earlier unproven ones. */
   confirmClaims(caller: Backlog): void {
     const last = this.#claims.get(caller);
     if (last !== undefined) caller.clients.follow(this.clients, last);

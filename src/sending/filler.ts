@@ -7,6 +7,7 @@ import { behindPrefixes } from "../protocol/subject/reserved.ts";
 import type { Flow } from "./flow.ts";
 import type { FlowQueue } from "./flow-queue.ts";
 import { largestOf } from "./lane.ts";
+import { UNKNOWN_ACCOUNT } from "./publisher.ts";
 import { WrittenLine } from "./written-line.ts";
 
 /** The busiest subject is estimated from this many places in a flow, with this many messages at each. */
@@ -58,7 +59,8 @@ export function fillerOf(queues: readonly FlowQueue[]): Filler | null {
 }
 
 function busiestSubjectOf(flow: Flow): string | null {
-  if (flow !== flow.backlog.clients || flow.backlog.account.isSystem) return null;
+  const { clients, account } = flow.backlog;
+  if (flow !== clients || account.isSystem || account.name === UNKNOWN_ACCOUNT) return null;
   const line = new WrittenLine();
   const bytesByPattern = new Map<string, number>();
   let sampledBytes = 0;

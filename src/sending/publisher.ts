@@ -5,6 +5,7 @@
 //   what clients publish, request and acknowledge      their own    one for all: they cannot be told apart
 //   a call of JetStream's API or an imported service   the caller   that of its clients
 //   a call that names no known account                 nobody's     one for each name
+//   a call whose caller is not proven                  exporter's   that of its clients; nobody's for the API
 //   a delivery of a consumer, a mirror or a source     its own      that consumer
 //   a consumer's heartbeat or end of a batch           its own      behind the deliveries to its subject
 //   Raft; the messages for a replica that catches up   on the wire  that subject
@@ -95,7 +96,8 @@ export class Publisher {
   isSystemOnWire = false;
   /** An account that the headers name as the caller, without proof; "" for none. */
   claimedCaller = "";
-  /** Whether the message may be a call by `claimedCaller` all the same: one that wants no response. */
+  /** Whether the message may be a call by `claimedCaller` all the same: one that wants no response, or a
+   *  traced one. */
   mayBeCall = false;
   kind: FlowKind = FlowKind.Clients;
   /** Identifies the flow within its account. Flows whose keys collide become one, which keeps their order. */
@@ -179,34 +181,34 @@ export class Publisher {
   }
 
   /** Any client can write the header that names a caller. It is proven only where a nats-server must have
-   *  written it: in the system account, and beside a reply `_R_.`, which servers refuse from clients. */
+   *  written it: as the last header, either in the system account or beside a reply `_R_.`, which servers
+   *  refuse from clients. */
   #readCaller(buf: Uint8Array, line: WrittenLine, hasServiceReply: boolean): void {
     // A service may copy the headers of a request into its response.
     if (isServiceReply(buf, this.subjectFrom, line.subjectTo)) return;
-    const caller = callerOf(buf, line.headersFrom, line.headersTo);
-    if (caller === this.account) return;
+    const { name: caller, isFollowed } = callerOf(buf, line.headersFrom, line.headersTo);
+    if (caller === this.account && !(this.isSystem && isFollowed)) return;
     const id = caller ? this.host.accounts.idOf(caller) : 0;
-    if (this.isSystem && id === 0) {
-      const isCall =
-        caller !== "" || hasServiceReply || isJetStreamApi(buf, this.subjectFrom, line.subjectTo);
-      if (!isCall) return;
-      // Invented names must not get shares of their own, and malformed calls not that of the system account.
-      this.account = UNKNOWN_ACCOUNT;
-      this.isSystem = false;
-      this.kind = FlowKind.UnknownCaller;
-      this.flowKey = callerKeyOf(caller ?? "");
-      return;
-    }
-    if (!caller) return;
     // An unknown name is invented, or is that of an account on a leaf node. It gets no share.
     const isTenant = id !== 0 && !this.host.isSystem(id);
-    if (this.isSystem || (hasServiceReply && isTenant)) {
+    if (caller && isTenant && !isFollowed && (this.isSystem || hasServiceReply)) {
       this.account = caller;
       this.isSystem = false;
       return;
     }
-    this.claimedCaller = caller;
-    this.mayBeCall = line.replyFrom === 0 && isTenant;
+    if (caller && (isTenant || !this.isSystem)) {
+      this.claimedCaller = caller;
+      this.mayBeCall = isTenant && (this.isSystem || hasServiceReply || line.replyFrom === 0);
+    }
+    if (!this.isSystem) return;
+    const isCall = caller !== "" || hasServiceReply || isJetStreamApi(buf, this.subjectFrom, line.subjectTo);
+    if (!isCall) return;
+    // Invented names must not get shares of their own, and malformed calls not that of the system account.
+    this.account = UNKNOWN_ACCOUNT;
+    this.isSystem = false;
+    this.kind = isTenant ? FlowKind.Clients : FlowKind.UnknownCaller;
+    // An account follows the flow with its key, so an unproven name must not select that flow.
+    this.flowKey = callerKeyOf(isFollowed ? "" : (caller ?? ""));
   }
 
   /** Reads the oldest message of a flow again, for describe(). Monitoring does this several times per second,

@@ -51,11 +51,11 @@ export class SortedMessages {
 
   /** Some of what clients cause waits outside their flow. This keeps it in order with that flow. */
   #keepOrderOfClients(publisher: Publisher, buf: Uint8Array, backlog: Backlog, number: number): void {
-    if (publisher.isSystemOnWire) return this.#holdMetaLog(publisher, buf, backlog);
+    const claimed = publisher.claimedCaller === "" ? null : this.#claim(publisher, backlog, number);
+    if (publisher.isSystemOnWire) return this.#holdMetaLog(publisher, buf, claimed ?? backlog);
     backlog.lastPublished = number;
     if (isJetStreamAck(buf, publisher.subjectFrom, publisher.subjectTo)) backlog.lastAcknowledged = number;
-    if (publisher.claimedCaller !== "") this.#claim(publisher, backlog, number);
-    else if (publisher.wireAccount !== publisher.account)
+    if (publisher.wireAccount !== publisher.account)
       this.accounts.get(publisher.wireAccount)?.backlogs.get(backlog.lane)?.confirmClaims(backlog);
   }
 
@@ -81,10 +81,13 @@ export class SortedMessages {
     if (backlog.bytes === 0) lane.backlogs.delete(backlog);
   }
 
-  #claim({ account, claimedCaller, mayBeCall }: Publisher, backlog: Backlog, number: number): void {
+  /** Returns the backlog of the claimed caller; null if the message cannot be its call. */
+  #claim({ account, claimedCaller, mayBeCall }: Publisher, backlog: Backlog, number: number): Backlog | null {
     this.warn("claim", () => unprovenCaller(account, claimedCaller));
-    if (mayBeCall)
-      backlog.claim(this.#backlogOf(this.#accountOf(claimedCaller, false), backlog.lane), number);
+    if (!mayBeCall) return null;
+    const caller = this.#backlogOf(this.#accountOf(claimedCaller, false), backlog.lane);
+    backlog.claim(caller, number);
+    return caller;
   }
 
   #accountOf(name: string, isSystem: boolean): WaitingAccount {

@@ -33,5 +33,5 @@ test.each([
   ["no such header", "A: b\r\n", ""],
 ])("with %s", (_, lines, caller) => {
   const headers = `NATS/1.0\r\n${lines}\r\n`;
-  expect(callerOf(bytes(`\n${headers}${FORGED}`), 1, 1 + headers.length)).toBe(caller);
+  expect(callerOf(bytes(`\n${headers}${FORGED}`), 1, 1 + headers.length).name).toBe(caller);
 });

@@ -26,6 +26,12 @@ type Form = readonly [account: string, words: string, headers?: string];
 const API_CALL: Form = ["SYS", "$JS.API.STREAM.PURGE.ORDERS _R_.abcdef.1", caller("ONE")];
 const SERVICE_CALL: Form = ["TWO", "pay _GR_.abcdef.ghijkl._R_.abcdef.1", caller("ONE")];
 const CALL_WITHOUT_REPLY: Form = ["TWO", "pay", caller("ONE")];
+/** Message tracing adds its header after the one that names the caller. */
+const traced = ([account, words, headers]: Form): Form => [
+  account,
+  words,
+  `${headers}\r\nNats-Trace-Dest: trace disabled`,
+];
 const EVENT: Form = ["ONE", "orders.eu"];
 const DELIVERY: Form = ["ONE", `inbox.1 ${ack("worker")}`];
 const OLD_DELIVERY: Form = ["ONE", `inbox.1 ${ackBehind("worker")}`];
@@ -53,6 +59,9 @@ describe("one publisher's messages keep their order", () => {
     ["an event, then a call of an imported service", EVENT, SERVICE_CALL],
     ["a call of an imported service, then an event", SERVICE_CALL, EVENT],
     ["an event, then a call without a reply", EVENT, CALL_WITHOUT_REPLY],
+    ["an event, then a traced call of JetStream's API", EVENT, traced(API_CALL)],
+    ["an event, then a traced call of an imported service", EVENT, traced(SERVICE_CALL)],
+    ["a traced call of an imported service, then another call", traced(SERVICE_CALL), SERVICE_CALL],
     ["a call without a reply, then one with a reply", CALL_WITHOUT_REPLY, SERVICE_CALL],
     ["an event, then one with a copied header", ["TWO", "paid"], CALL_WITHOUT_REPLY],
     ["one with a copied header, then an event", CALL_WITHOUT_REPLY, ["TWO", "paid"]],
@@ -120,10 +129,13 @@ describe("one publisher's messages keep their order", () => {
     expect(link.ids).toEqual(range(102));
   });
 
-  test("calls without a reply between events, while the service's account has a backlog too", () => {
+  test.each([
+    ["calls without a reply", CALL_WITHOUT_REPLY],
+    ["traced calls of JetStream's API", traced(API_CALL)],
+  ])("%s between events, while the service's account has a backlog too", (_, call) => {
     const link = slowLink();
     send(link, EVENT, range(100));
-    for (const id of range(1_000, 100)) send(link, id % 2 === 0 ? CALL_WITHOUT_REPLY : EVENT, [id]);
+    for (const id of range(1_000, 100)) send(link, id % 2 === 0 ? call : EVENT, [id]);
     link.takeAll();
     expect(link.ids).toEqual(range(1_100));
   });
@@ -397,6 +409,19 @@ describe("bad input", () => {
     link.takeBytes(300 * KB);
     expect(link.ids).toContain(0);
     expect(link.warnings).toEqual([expect.stringMatching(/"TWO" .* names "ONE" without proof/)]);
+  });
+
+  test.each<[string, Form, Form]>([
+    ["the API", API_CALL, EVENT],
+    ["a service", SERVICE_CALL, EVENT],
+    ["the API by the system account", ["SYS", API_CALL[1], caller("SYS")], ["SYS", "$SYS.SERVER.A.STATSZ"]],
+  ])("a flood of traced calls of %s neither delays the named account nor counts for it", (_, call, own) => {
+    const link = slowLink();
+    send(link, traced(call), range(4_000, 1));
+    expect(link.queue.accounts.get(own[0])?.bytes ?? 0).toBe(0);
+    send(link, own, [0]);
+    link.takeBytes(300 * KB);
+    expect(link.ids).toContain(0);
   });
 
   // The server's own header was appended to the client's last line, and removed with it.

@@ -89,8 +89,8 @@ export class LineOwners {
     if (this.#isSystemLine) return line.isMessage ? systemOwnerOf(buf, line) : NOBODY;
     if (!line.isMessage || line.headersFrom === line.headersTo) return this.#account;
     // A call never gets the caller's own context, because any client can write the header.
-    const caller = callerOf(buf, line.headersFrom, line.headersTo);
-    if (caller === null) return NOBODY;
+    const { name: caller, isFollowed } = callerOf(buf, line.headersFrom, line.headersTo);
+    if (caller === null || isFollowed) return NOBODY;
     return caller === "" ? this.#account : `${this.#account} ${caller}`;
   }
 }

@@ -55,6 +55,7 @@ test.each([
   ["calls of one service", from("S", "a", "A"), from("S", "a", "B")],
   ["a call and the service's own messages", from("S"), from("S", "a", "B")],
   ["an ambiguous caller and the service's own messages", from("S"), from("S", "a", 'B","acc":"C')],
+  ["a caller that another header follows", from("S", "a", "A"), from("S", "a", 'A"}\r\nNats-Trace-Dest: {"')],
   ["a forged caller", from("A"), from("B", "a", "A")],
   ["API requests", from("$SYS", "$JS.API.INFO", "A"), from("$SYS", "$JS.API.INFO", "A")],
   ["API responses", from("$SYS", "_R_.x.y"), from("$SYS", "_R_.x.y")],
