@@ -1,6 +1,7 @@
 // The figures that decide when a message is sent, in the order of the steps in README.md.
 
 import type { Millis } from "../lib/clock.ts";
+import { GATEWAY_PING_MILLIS_MAX } from "../lib/limits.ts";
 
 // ---- 1. When output is flushed (output-budget.ts) ----
 
@@ -95,6 +96,10 @@ export const SUBJECTS_MAX = 4_096;
 export const CLAIMED_BYTES_MAX = 256 * 1024;
 /** The most flows that are visited to add up what is ahead. */
 export const CLAIM_STEPS_MAX = 256;
+/** The meta group's log does not wait for a backlog that is older than this. A gateway would have closed the
+ *  connection and lost that backlog, because by default it allows two unanswered PINGs. Source:
+ *  processPingTimer in client.go of nats-server. */
+export const META_HOLD_MILLIS_MAX: Millis = 2 * GATEWAY_PING_MILLIS_MAX;
 
 // ---- 5. When the sender is paused, or a message dropped (backlog-bound.ts, link-limit.ts) ----
 

@@ -341,6 +341,7 @@ export class FlowQueue {
   }
 
   #takeMessages(from: number): number {
+    this.#sorted.releaseMetaLog(this.#movedAt);
     let to = from;
     while (this.#hasSorted && this.#leftOver.length === 0) {
       const flow = this.#sorted.scheduler.next();

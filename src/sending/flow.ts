@@ -87,6 +87,12 @@ export class Flow extends WaitingMessages {
     for (const leader of this.#leaders?.keys() ?? []) this.#unfollow(leader);
   }
 
+  /** Stops following the flows whose oldest message arrived before `time`. */
+  forgetLeadersOlderThan(time: Millis): void {
+    for (const leader of this.#leaders?.keys() ?? [])
+      if (leader.isEmpty || (leader.begun?.since ?? leader.nextSince) < time) this.#unfollow(leader);
+  }
+
   #unfollow(leader: Flow): void {
     this.#leaders!.delete(leader);
     this.backlog.tables.bytes -= TABLE_BYTES.entry;

@@ -7,7 +7,7 @@ import { printableName } from "../lib/printable.ts";
 import { isJetStreamAck } from "../protocol/subject/reserved.ts";
 import { Backlog } from "./backlog.ts";
 import type { Tables } from "./backlog-bound.ts";
-import { FLOWS_MAX } from "./constants.ts";
+import { FLOWS_MAX, META_HOLD_MILLIS_MAX } from "./constants.ts";
 import type { Flow } from "./flow.ts";
 import type { Lane } from "./lane.ts";
 import type { LinkOptions } from "./options.ts";
@@ -24,6 +24,8 @@ export class SortedMessages {
   readonly accounts = new Map<string, WaitingAccount>();
   readonly scheduler: Scheduler;
   readonly tables: Tables = { bytes: 0 };
+  /** The meta group's log, once it has followed a caller. */
+  #heldMetaLog: Flow | null = null;
 
   constructor(
     options: LinkOptions,
@@ -67,6 +69,13 @@ export class SortedMessages {
     if (!is(CONSUMER_DELETE) && !STREAM_CHANGES.some(is)) return;
     const { metaLog } = this.#backlogOf(this.#accountOf(wireAccount, true), this.lanes.at(-1)!);
     metaLog.follow(caller.clients, is(CONSUMER_DELETE) ? caller.lastAcknowledged : caller.lastPublished);
+    this.#heldMetaLog = metaLog;
+  }
+
+  /** Call it before messages are sent. The limit applies to the age of a caller's backlog, not to that of its
+   *  call, so further calls cannot renew the wait. */
+  releaseMetaLog(now: Millis): void {
+    this.#heldMetaLog?.forgetLeadersOlderThan(now - META_HOLD_MILLIS_MAX);
   }
 
   /** Counts a message of this size that enters the backlog; a negative size for one that leaves it. */

@@ -111,6 +111,24 @@ describe("one publisher's messages keep their order", () => {
     expect(link.ids.indexOf(201) > link.ids.indexOf(199)).toBe(waits);
   });
 
+  // With its default pings, a gateway survives a delay of 30 s and no more.
+  test.each([
+    [29_000, true],
+    [31_000, false],
+  ])("with a backlog that is %d ms old, repeated deletions hold the meta group's log: %p", (age, waits) => {
+    const link = slowLink();
+    const deleteStream = (entry: number): void => {
+      send(link, ["SYS", "$JS.API.STREAM.DELETE.ORDERS _R_.abcdef.1", caller("ONE")], [-1]);
+      send(link, ["SYS", "$NRG.AE._meta_ $NRG.R.a"], [entry]);
+      link.takeBytes(SOON);
+    };
+    send(link, EVENT, range(1_000, 3));
+    deleteStream(1);
+    link.now += age;
+    deleteStream(2);
+    expect(link.ids.filter((id) => id < 3)).toEqual(waits ? [] : [1, 2]);
+  });
+
   test("calls before the name of their account is known, then an event", () => {
     const link = slowLink();
     send(link, ["SYS", API_CALL[1], caller("NEW")], range(100));
