@@ -109,9 +109,11 @@ export const META_HOLD_MILLIS_MAX: Millis = 2 * GATEWAY_PING_MILLIS_MAX;
 export const FREE_MULTIPLE = 4;
 /** A link may always hold this much, so that an ordinary burst passes while other links are full. */
 export const LINK_BYTES_MIN = 256 * 1024;
-/** What a nats-server buffers for a gateway before it slows its publishers down as far as it can: its default
- *  `max_pending`. If a link cannot send this much within the server's write deadline, pausing the server ends
- *  in a closed connection. Source: stalledWait and flushOutbound in client.go of nats-server. */
+/** A tunnel pauses its nats-server only if the link sends this much within that server's write deadline,
+ *  which is 6.7 MB per second by default. A paused server still reads up to 64 KB from each publisher every
+ *  10 ms, so on a slower link even one publisher makes its buffer grow until its PINGs or a write time out.
+ *  This is also the most that it writes under one deadline: 1,024 buffers, which hold far less if messages
+ *  are small. Source: stalledWait and flushOutbound in client.go of nats-server. */
 export const SERVER_PENDING_BYTES = 64 * 1024 * 1024;
 /** The rate of a link is an average over about the first of these times, and is known after the second. */
 export const DRAIN_AVERAGE_MILLIS: Millis = 10_000;

@@ -438,7 +438,8 @@ export class FlowQueue {
   }
 
   /** Whether the link drops messages at its part of `max_backlog`, because it is too slow for a pause. That
-   *  would hold up all accounts until the nats-server's write deadline, and then lose all their backlogs. */
+   *  would hold up all accounts while the nats-server's buffer grows, and lose all their backlogs when its
+   *  PINGs or a write time out. */
   get sheds(): boolean {
     const { sourceDeadlineMillis } = this.options;
     if (sourceDeadlineMillis === undefined || !this.isFair || this.isSorting) return false;
