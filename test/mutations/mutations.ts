@@ -189,8 +189,8 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     what: "a tunnel changes one byte of each large message",
     file: "src/tunnel/lines/copy.ts",
-    from: "egress.to = at;",
-    to: "egress.to = at; if (frame.size > 500_000) target[at - 9]!++;",
+    from: "egress.to = to;",
+    to: "egress.to = to; if (frame.size > 500_000) egress.buf[to - 9]!++;",
     tests: [SAME_BYTES, "large messages"],
   },
   {
@@ -208,10 +208,10 @@ export const MUTATIONS: readonly Mutation[] = [
     tests: [SAME_BYTES, "handshake"],
   },
   {
-    what: "returned messages are sent again in the wrong order",
+    what: "returned messages are not sent again",
     file: "src/tunnel/failover/sent-messages.ts",
-    from: "[...this.#returned, ",
-    to: "[...this.#returned.reverse(), ",
+    from: "egress.queue!.keepReturned(copyOfMessage(frame));",
+    to: "",
     tests: [FAILOVER, "in seed [1-7]$"],
   },
   {
@@ -232,7 +232,7 @@ export const MUTATIONS: readonly Mutation[] = [
     {
       what: "a call waits in the account on the wire instead of the caller's, and passes its client's messages",
       file: "src/sending/publisher.ts",
-      from: "if (caller === this.account) return;",
+      from: "if (caller === this.account && !(this.isSystem && isFollowed)) return;",
       to: "return;",
     },
     "acknowledges its jobs",
