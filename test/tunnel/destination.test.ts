@@ -3,6 +3,7 @@
 import { expect, spyOn, test } from "bun:test";
 import { infoLine } from "../lab/raw/raw-gateway.ts";
 import { GATEWAY_PORT } from "../simulation/server.ts";
+import { Failing } from "./failing.ts";
 import { Peer, TUNNEL_PORT, Tunneled } from "./tunneled.ts";
 
 test("a server that has refused a dial while it restarted gets connections as soon as it is back", () => {
@@ -30,4 +31,13 @@ test("a peer on the same host that has the local port of a dial is not taken for
     false,
     true,
   ]);
+});
+
+test("a region that has restarted is found well before the nats-server's next dial", () => {
+  for (const downMillis of [5_000, 5_300, 5_600]) {
+    const world = new Failing({ tunnels: "none", servers: 1 }).connect();
+    world.cause("kill", downMillis);
+    world.pass(downMillis + 400);
+    expect(world.near.tunnel.regions.get("west")!.state).toBe("connected");
+  }
 });

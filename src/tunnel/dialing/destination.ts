@@ -30,10 +30,11 @@ const AVOIDED_RANK = 2 ** 32;
 const REFUSED_MILLIS: Millis = 500;
 
 /** The nats-server of this host is probed at this interval while it is down, so that it is found in the
- *  second before its first dial; see visits.ts. */
-const OWN_SERVER_MILLIS: Millis = 200;
+ *  second before its first dial; see visits.ts. So is a region, early in its outage: until the tunnel knows
+ *  that it is back, each dial of that nats-server fails and costs a second. */
+const PROBE_MILLIS: Millis = 200;
 
-/** Its absence is logged once a minute. */
+/** The number of such probes in a minute. The absence of our nats-server is logged at that interval. */
 const ABSENT_ATTEMPTS = 300;
 
 const HOST_NAME = /^[\w.-]{1,253}$/;
@@ -289,7 +290,9 @@ export class Destination extends ResumableRemote<never> {
       this.history.pushOver({ at: now, what: "dial failed", why: this.lastError });
     // Retry more slowly: a wrong gateway name usually lasts until a configuration changes.
     const slower = reason === "Wrong Gateway" ? pauseFactor(this.outage.attempts) : 1;
-    this.enter("waiting", now + (isOnHop ? OWN_SERVER_MILLIS : REDIAL_MILLIS) * slower);
+    const isAwaited =
+      this.tunnel.visits !== null && reason === "Dial Failed" && this.outage.attempts < ABSENT_ATTEMPTS;
+    this.enter("waiting", now + (isOnHop || isAwaited ? PROBE_MILLIS : REDIAL_MILLIS) * slower);
     this.tunnel.reviewPort(this);
   }
 
