@@ -202,6 +202,18 @@ describe("the trade-offs", () => {
     expect(p99(held(10, 30), { fault: "reset", application: { kind: "pull consumer" } })).toBe("p99 delay");
   });
 
+  test("let redeliveries wait out a silent outage, but not a reset", () => {
+    const application = {
+      kind: "push consumer",
+      acks: { waitSeconds: 2, maxDeliver: 5, maxPending: 200 },
+    } as const;
+    const redelivered = between(10, 30, { copies: 3 });
+    expect(worse(usual, redelivered, { application, fault: "silence" })).toEqual([
+      "duplicated: Waiting out an outage",
+    ]);
+    expect(worse(usual, redelivered, { application, fault: "reset" })).toEqual(["duplicated"]);
+  });
+
   test("let a reader catch up more slowly, but not more slowly than the rest of the link allows", () => {
     const application = { kind: "mirror", perSecond: 0, backlog: 600, payloadBytes: 4_000 } as const;
     const caughtUpAt = (second: number) => () => ({ sentAt: 0, arrivedAt: second * 1_000 });

@@ -30,12 +30,14 @@ export const TRADE_OFFS: readonly TradeOff[] = [
   {
     name: "Own backlog",
     sentence:
-      "An account that publishes more than the link carries waits behind its own backlog, where gateways would slow down the publisher or drop messages.",
+      "An account that publishes more than the link carries waits behind its own backlog, where gateways would slow down the publisher or drop messages. Beyond `max_backlog`, it loses its newest messages.",
     explains(difference, plan, observed) {
       const { account, from, to } = difference.application;
       const index = plan.applications.findIndex((each) => each.flood && each.account === account);
       const flood = plan.applications[index];
-      if (flood === undefined || !isWaiting(difference)) return false;
+      const isShed =
+        difference.measure === "lost" && plan.maxBacklog !== null && !isReader(difference.application);
+      if (flood === undefined || !(isWaiting(difference) || isShed)) return false;
       if (from !== flood.from && (isOneWay(difference) || !to.includes(flood.from))) return false;
       const messages = observed.tunnels[index]!;
       const lastAt = messages.findLast(({ copies }) => copies > 0)?.arrivedAt ?? 0;
@@ -47,9 +49,11 @@ export const TRADE_OFFS: readonly TradeOff[] = [
   {
     name: "Waiting out an outage",
     sentence:
-      "During a network outage, with the default ping settings, core messages and requests wait for the link instead of being lost or answered with *no responders*.",
+      "During a network outage, with the default ping settings, core messages and requests wait for the link instead of being lost or answered with *no responders*. In a silent outage, so do a consumer's redeliveries, which then arrive as duplicates.",
     explains(difference, plan, observed) {
-      if (plan.hasShortPings || isReader(difference.application) || !isWaiting(difference)) return false;
+      const isRedelivery = difference.measure === "duplicated" && difference.application.acks !== undefined;
+      const isCore = !isReader(difference.application) && isWaiting(difference);
+      if (plan.hasShortPings || !(isCore || isRedelivery)) return false;
       const { from, to } = difference.application;
       const messages = observed.tunnels[plan.applications.indexOf(difference.application)]!;
       const outages = observed.faults.filter((outage, index) => {
@@ -58,7 +62,11 @@ export const TRADE_OFFS: readonly TradeOff[] = [
         const hasWaited = messages.some(
           ({ sentAt, arrivedAt, copies }) => copies > 0 && sentAt < outage.to && arrivedAt >= outage.to,
         );
-        return isNetworkFault(kind) && [from, ...to].includes(region) && (hasWaited || !isOneWay(difference));
+        return (
+          (isCore ? isNetworkFault(kind) : kind === "silence") &&
+          [from, ...to].includes(region) &&
+          (hasWaited || !isOneWay(difference))
+        );
       });
       const periods = outages.map(({ from, to }) => withDraining({ from, to: to + RESUME_MILLIS }, plan));
       return isConfinedTo(periods, difference, plan, observed);
@@ -66,9 +74,12 @@ export const TRADE_OFFS: readonly TradeOff[] = [
   },
   {
     name: "Live traffic first",
-    sentence: "Consumers and mirrors that catch up yield to live traffic, and get the rest of the link.",
+    sentence:
+      "Consumers and mirrors that catch up, also after a fault, yield to live traffic and share the rest of the link.",
     explains({ application, measure, tunnels }, plan, { faults }) {
-      if (application.backlog === undefined || !TIMES.some((time) => time === measure)) return false;
+      const hasFallenBehind = isReader(application) && faults.length > 0 && bulkBytesOf(plan) > 0;
+      const isCatchingUp = application.backlog !== undefined || hasFallenBehind;
+      if (!isCatchingUp || !TIMES.some((time) => time === measure)) return false;
       const faultMillis = sum(faults.map(({ from, to }) => withDraining({ from, to }, plan).to - from));
       return tunnels <= faultMillis + (1_000 * bulkBytesOf(plan)) / spareBytesPerSecond(plan);
     },
