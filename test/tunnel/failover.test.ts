@@ -260,6 +260,14 @@ test("a paused host is waited for as long as the nats-server's pings allow", () 
   expectAllArrived(world);
 });
 
+test.each(["silent host", "freeze tunnel"] as const)("without link.resume, %p loses nothing", (kind) => {
+  const world = new Failing({ gateway: { link: { resume: false, compression: 1 } } }).connect();
+  world.cause(kind, 15_000);
+  world.publish(16_000, 10);
+  world.pass(1_000);
+  expectAllArrived(world);
+});
+
 test("without TLS, a paused server whose socket is full is kept for two write deadlines", () => {
   const world = new Failing().connect();
   world.cause("freeze", 19_000);

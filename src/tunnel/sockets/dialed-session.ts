@@ -67,7 +67,7 @@ export class DialedSession extends TunnelSession implements Successor {
   isOpen = false;
   /** True once the peer has accepted the login, which it shows by sending any line other than -ERR. */
   confirmed = false;
-  /** The CONNECT that asks the peer to resume the link on a new socket; null without such a link. */
+  /** The CONNECT that asks the peer to resume the link on a new socket; null if it cannot be resumed. */
   resumeLine: string | null = null;
   /** If set, it gets the peer's further lines, and nothing is passed on. */
   listener: ((op: Op, now: Millis) => void) | null = null;
@@ -161,7 +161,9 @@ export class DialedSession extends TunnelSession implements Successor {
         ...resumableField(isResumable),
       });
     this.egress.text(lineFor("connect"));
-    this.resumeLine = isResumable ? lineFor("resume") : null;
+    // A link that only compresses ends with its socket, which the peer would close for a resumption.
+    const mayResume = isResumable && this.resumableOptions.resumeMillisMax > 0;
+    this.resumeLine = mayResume ? lineFor("resume") : null;
     if (isResumable) this.continueLink(null);
     else this.#handshake.on("Open", now);
   }
