@@ -207,6 +207,19 @@ test("a congested region gets its queue group back as soon as the other region l
   expect(hasGroup()).toEqual([true, false]);
 });
 
+test.each([15, 30, 45])("a queue group is restored before its replacement closes (at %d ms)", (at) => {
+  const group = "APP jobs workers";
+  const world = new Failing({ rate: 200 });
+  for (const region of [world.west, world.north]) region.toggle(group);
+  world.connect().publish(2_000, 8_000);
+  world.pass(at);
+  expect(world.dialer.interest).not.toContain(group);
+  const toNorth = world.toNorth.current;
+  world.north.servers[0]!.kill();
+  while (!toNorth.isClosed) world.pass(1);
+  expect(world.dialer.interest).toContain(group);
+});
+
 test.each([1, 2, 3])(
   "a failover skips URLs from gossip if the region has its own password (seed %d)",
   (seed) => {

@@ -72,6 +72,13 @@ export class TunnelInterestCache {
     for (const other of others) this.owners.get(store.rowOwner(other))?.reviewRow(account, other);
   }
 
+  /** Reviews the queue groups of all connections without waiting for the regular tick. A connection that has
+   *  failed may close before that tick, and no region would then have the groups that it has replaced. */
+  healthChanged(): void {
+    this.haveGroupsChanged = true;
+    this.host.world.wakeIn?.(1);
+  }
+
   /** Runs the first slice at once, and the others in later ticks. The task yields after each subject. */
   run(task: Iterator<void>): void {
     this.#tasks.add(task);

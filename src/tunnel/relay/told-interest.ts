@@ -182,7 +182,7 @@ export class ToldInterest implements InterestOwner {
   setHealth(health: ConnectionHealth): void {
     if (health === this.#health) return;
     this.#health = health;
-    this.cache.haveGroupsChanged = true;
+    this.cache.healthChanged();
     this.#review(GROUPS);
   }
 
