@@ -265,6 +265,20 @@ test("a tunnel that dies after a long silence is left at once", () => {
   expect([world.history("moved").length, world.dialer.isClosed]).toEqual([1, false]);
 });
 
+test.each([
+  ["stop", 1],
+  ["lame duck", 0],
+] as const)("a host that falls silent during a %s causes %d failovers", (kind, moves) => {
+  const world = new Failing().connect();
+  const at = world.current;
+  world.cause(kind, 60_000);
+  while (world.connection.failover!.state !== "Draining") world.pass(1);
+  world.pass(1);
+  world.cause("silent host", 60_000, at);
+  world.pass(8_000);
+  expect([world.history("moved").length, world.dialer.isClosed]).toEqual([moves, false]);
+});
+
 test("a paused host is waited for as long as the nats-server's pings allow", () => {
   const world = new Failing().connect();
   world.cause("silent host", 70_000);

@@ -102,7 +102,10 @@ export class TunnelFailover implements SocketFailover {
 
   /** `cause` is shown in the log, and in the -ERR if the connection is closed. */
   on(event: FailoverEvent, now: Millis, cause = CAUSES[event] ?? ""): void {
-    if (event === "Cut" || event === "Ended" || event === "stopped") this.#plainGateway.disconnected(now);
+    // While we drain a connection, `stopped` only answers our release, and the server is still running.
+    const hasStopped = event === "stopped" && this.state !== "Draining";
+    if (event === "Cut" || event === "Ended" || hasStopped) this.#plainGateway.disconnected(now);
+    if (event === "Silent" && this.state === "Draining" && !this.mayLeavePeer(now)) return;
     const next = FAILOVER[this.state][event];
     if (next === undefined || this.session.closing !== null) return;
     const obstacle = ["Leaving", "Draining", "Gone"].includes(next) ? this.#obstacle(now) : null;

@@ -42,7 +42,8 @@ const WORKING = { Silent: "Doubted", Cut: "Broken", Ended: "Gone", stopped: "Dra
  * elsewhere is closed instead of Draining or Gone, and stays Connected instead of Leaving.
  *
  * Doubted and Draining have no time limit, because the remote server may only be paused and may still deliver
- * what it was sent. The local nats-server ends such a wait when its PINGs stay unanswered.
+ * what it was sent. The local nats-server ends such a wait when its PINGs stay unanswered. For the same
+ * reason, silence ends Draining only if the remote server or tunnel has stopped.
  */
 export const FAILOVER: Readonly<
   Record<FailoverState, Partial<Record<FailoverEvent, FailoverState | "Closed">>>
@@ -51,7 +52,7 @@ export const FAILOVER: Readonly<
   Leaving: { ...WORKING, Found: "Draining" },
   Doubted: { Heard: "Connected", Cut: "Broken", Unreachable: "Gone", Ended: "Gone" },
   Broken: { Heard: "Connected", Unreachable: "Gone", Ended: "Gone", Down: "Closed", Late: "Closed" },
-  Draining: { Ended: "Gone", Cut: "Gone" },
+  Draining: { Ended: "Gone", Cut: "Gone", Silent: "Gone" },
   Gone: { Found: "Gone", Moved: "Joining", Down: "Closed", Late: "Closed" },
   Joining: { Confirmed: "Settling", Ended: "Gone", Cut: "Gone", Silent: "Gone", Late: "Closed" },
   Settling: { Late: "Connected", Ended: "Gone", Cut: "Gone" },
