@@ -54,6 +54,9 @@ describeWith("a pair of sidecars with interest that is costly to match", ["2.15"
   let pair: Pair;
   let active: Member;
   let other: NatsConnection;
+  /** They log in before the attacks, because a nats-server that is busy with those lets logins time out. */
+  let east: NatsConnection;
+  let west: NatsConnection;
   /** The connections on which `us` sends messages. */
   let senders: RawLink[];
   let messages = 0;
@@ -73,6 +76,8 @@ describeWith("a pair of sidecars with interest that is costly to match", ["2.15"
     active = pair.active;
     senders = await Promise.all(Array.from({ length: 50 }, (_, i) => dial(active, i + 2)));
     other = await connect({ servers: at(active.ports.client), ...loginOf("OTHER") });
+    east = await pair.world.client("EAST", { account: "APP" });
+    west = await pair.world.client("WEST", { account: "APP" });
   });
   afterAll(async () => {
     await other?.close();
@@ -104,10 +109,9 @@ describeWith("a pair of sidecars with interest that is costly to match", ["2.15"
 
   /** New wildcards of both clusters work, and the same server is active. */
   async function expectHonestTraffic(): Promise<void> {
-    const [east, west] = await pair.world.clients(["EAST", "WEST"], { account: "APP" });
     for (const [from, to] of [
-      [west!, east!],
-      [east!, west!],
+      [west, east],
+      [east, west],
     ] as const) {
       const subject = `honest.${messages++}`;
       const subscription = to.subscribe(`${subject}.*.*`, { queue: "workers", callback() {} });
@@ -144,8 +148,7 @@ describeWith("a pair of sidecars with interest that is costly to match", ["2.15"
     const login = JSON.stringify({ verbose: false, ...loginOf("APP") });
     await sendAll(tenant, `CONNECT ${login}\r\n${subscriptions.join("")}`);
     // The sidecar has read the tenant's interest when a later subscription works.
-    const [west, east] = await pair.world.clients(["WEST", "EAST"], { account: "APP" });
-    await reaches(west!, east!, WITHIN_MILLIS);
+    await reaches(west, east, WITHIN_MILLIS);
     expect(await delayOfOtherAccount()).toBeLessThan(DELAY_MILLIS_MAX);
     await expectRefusalOf("account APP");
     await sendAll(tenant, subscriptions.map((_, i) => `UNSUB ${i}\r\n`).join(""));
