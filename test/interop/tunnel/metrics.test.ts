@@ -80,7 +80,10 @@ describeUnless(SKIP, "the metrics of tunnels", () => {
       regions: ["east", "west", "north"],
       servers: (region) => (region === "east" ? 2 : 1),
       tunnels: "beside",
-      entry: (region) => ({ link: region === "east" ? { ...LINK, price_per_gb: PRICES.east } : {} }),
+      // Without a price, the default compresses only if the measured round trip is long.
+      entry: (region) => ({
+        link: region === "east" ? { ...LINK, price_per_gb: PRICES.east } : { compression: 1 },
+      }),
     });
     const hosts = [...cluster.hosts("east"), ...cluster.hosts("west")];
     await Promise.all([...hosts.map((host) => host.enable()), cluster.servers("north")[0]!.start()]);
