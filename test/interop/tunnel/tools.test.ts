@@ -22,7 +22,12 @@ import { until } from "../../lab/wait.ts";
 setDefaultTimeout(90_000);
 guardProcesses();
 
-const LINK = { max_rate: "500KB", lanes: [{ name: "bulk", subjects: ["bulk.>"], max_age: "2s" }] };
+/** The default would compress only while the measured round trip is long, and one test expects savings. */
+const LINK = {
+  compression: 1,
+  max_rate: "500KB",
+  lanes: [{ name: "bulk", subjects: ["bulk.>"], max_age: "2s" }],
+};
 const ORDER = JSON.stringify({ item: "tea", note: "the same in each order ".repeat(10) });
 
 let cluster: SuperCluster;
