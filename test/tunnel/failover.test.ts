@@ -459,7 +459,7 @@ describe("the interest that consumers deliver to", () => {
   test("is withdrawn while the connection is reset, and no other", () => {
     const { world, deliver, withdrawn } = withConsumers();
     world.cause("partition", 20_000);
-    world.pass(1_200);
+    world.pass(30);
     expect(withdrawn()).toEqual(OF_CONSUMERS.slice(0, 2));
     deliver("push.new");
     world.pass(10);
@@ -479,18 +479,14 @@ describe("the interest that consumers deliver to", () => {
   });
 
   test.each([
-    ["reset", 0],
-    ["kill", 60_000],
     ["black hole", 20_000],
-  ] as const)(
-    "stays during a %s, which a gateway would not notice or the tunnel repairs at once",
-    (kind, ms) => {
-      const { world } = withConsumers();
-      world.cause(kind, ms);
-      world.pass(25_000);
-      expect(world.dialer.got("RS-")).toEqual([]);
-    },
-  );
+    ["freeze", 20_000],
+  ] as const)("stays during a %s, in which a gateway would stay connected", (kind, millis) => {
+    const { world } = withConsumers();
+    world.cause(kind, millis);
+    world.pass(25_000);
+    expect(world.dialer.got("RS-")).toEqual([]);
+  });
 
   test("is withdrawn in a silent outage once a gateway's write deadline would have passed", () => {
     const { world, withdrawn } = withConsumers();

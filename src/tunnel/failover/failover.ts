@@ -5,7 +5,6 @@
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { flag, number } from "../../protocol/documents.ts";
 import type { CloseReason, DialFailure } from "../../sessions/common/close.ts";
-import { UNREACHABLE_MILLIS } from "../../wan/resumable/options.ts";
 import { DOUBT_MILLIS } from "../../wan/resumable/timeouts.ts";
 import { SILENT_MILLIS } from "../delays/round-trips.ts";
 import type { Destination, LastFailover } from "../dialing/destination.ts";
@@ -115,6 +114,7 @@ export class TunnelFailover implements SocketFailover {
     if (next === "Closed") this.#close(this.#lateText);
     else if (obstacle !== null) this.#close(`${CANNOT_CONTINUE}: ${obstacle}`);
     else this.#enter(next, now);
+    if (now >= this.#unreachableAt) this.#stopConsumers();
   }
 
   /** Returns why the connection cannot continue at another server; null if it can. */
@@ -294,11 +294,10 @@ export class TunnelFailover implements SocketFailover {
     const outcome = this.#search?.outcome ?? "open";
     const isDown = this.state === "Gone" ? outcome !== "open" : this.wasReset && outcome === "refused";
     if (isDown) this.on("Down", now);
-    else if (outcome !== "open" && this.mayLeavePeer(now)) this.#stopConsumers();
   }
 
   /** A plain gateway would have closed the connection, which stops the JetStream consumers that deliver to
-   *  the region. We stop them as soon as it is clear that the outage is more than a reconnect. */
+   *  the region. Waiting to see if a reconnect succeeds would cost their messages delivery attempts. */
   #stopConsumers(): void {
     this.#isUnreachable = true;
     if (!this.relay.interest.setUnreachable()) this.giveUp();
@@ -341,7 +340,7 @@ export class TunnelFailover implements SocketFailover {
   }
 
   get #unreachableAt(): Millis {
-    return this.#isUnreachable ? NEVER : this.#plainGateway.closesAt + UNREACHABLE_MILLIS;
+    return this.#isUnreachable ? NEVER : this.#plainGateway.closesAt;
   }
 
   get #lateAt(): Millis {
