@@ -279,6 +279,18 @@ test.each([
   expect([world.history("moved").length, world.dialer.isClosed]).toEqual([moves, false]);
 });
 
+test("a failover does not wait for a dial that is open at our end only", () => {
+  const world = new Failing({ tunnels: "none", servers: 2 }).connect();
+  const next = world.others[0]!;
+  next.kill();
+  world.network.listen(next.name, 7222, () => {});
+  world.cause("kill", 60_000);
+  world.pass(500);
+  next.start();
+  world.pass(1_500);
+  expect([world.history("moved").length, world.dialer.isClosed]).toEqual([1, false]);
+});
+
 test("a paused host is waited for as long as the nats-server's pings allow", () => {
   const world = new Failing().connect();
   world.cause("silent host", 70_000);

@@ -19,6 +19,10 @@ import type { FailoverState } from "./states.ts";
 const ROUND_MILLIS = { urgent: 250, slow: 2_000 } as const;
 const URGENT_MILLIS: Millis = 5_000;
 
+/** A URL is dialed again if its last dial has had no result for this long. A connection whose handshake has
+ *  lost a packet can be open at our end only, and would hold up the search until its timeout. */
+const PENDING_MILLIS: Millis = 1_000;
+
 /** How many other URLs a round dials, and how many dials to the peer may be pending. */
 const OTHERS_PER_ROUND = 2;
 const OWN_DIALS_MAX = 4;
@@ -55,7 +59,8 @@ export class Search {
   /** Whether another peer has answered, which shows that the network works. */
   hasOtherAnswered = false;
   readonly #ownDials = new Set<Dial>();
-  readonly #otherDials = new Set<Dial>();
+  /** The pending dials to other URLs, each with the time at which it began. */
+  readonly #otherDials = new Map<Dial, Millis>();
   /** By `urlKey`: how many dials in a row have failed other than by a timeout, and how the last one
    *  failed. */
   readonly #failedDials = new Map<string, { readonly count: number; readonly isRefused: boolean }>();
@@ -87,7 +92,7 @@ export class Search {
   }
 
   stop(): void {
-    for (const dial of [...this.#ownDials, ...this.#otherDials]) dial.cancel();
+    for (const dial of [...this.#ownDials, ...this.#otherDials.keys()]) dial.cancel();
     this.#ownDials.clear();
     this.#otherDials.clear();
     this.#candidate?.session.reset("Client Closed");
@@ -127,7 +132,8 @@ export class Search {
   }
 
   #dialUntried(count: number, now: Millis): void {
-    const pending = new Set(Array.from(this.#otherDials, ({ url }) => urlKey(url)));
+    const recent = [...this.#otherDials].filter(([, dialedAt]) => now - dialedAt < PENDING_MILLIS);
+    const pending = new Set(recent.map(([{ url }]) => urlKey(url)));
     for (const url of this.#untried.splice(0, count))
       if (!pending.has(urlKey(url))) this.#dialOther(url, now);
   }
@@ -219,7 +225,7 @@ export class Search {
       this.#dialFailed(url, failure, now);
     };
     const dial = new Dial(this.destination, url, { greeted, failed });
-    this.#otherDials.add(dial);
+    this.#otherDials.set(dial, dialedAt);
   }
 
   #dialFailed(url: ServerUrl, failure: DialFailure, now: Millis): void {
