@@ -6,7 +6,12 @@ import { FREE_MULTIPLE, LINK_BYTES_MIN } from "./constants.ts";
 import { largestOf } from "./lane.ts";
 
 /** Memory for a waiting message beside its bytes: size, number and time, in rings that are half used. */
-export const MESSAGE_OVERHEAD_BYTES = 40;
+const MESSAGE_OVERHEAD_BYTES = 40;
+
+/** @hot Returns the memory that `max_backlog` counts for this many messages with this total size. */
+export function memoryOf(bytes: number, messages: number): number {
+  return bytes + messages * MESSAGE_OVERHEAD_BYTES;
+}
 
 /** Memory for the entries of the queue's tables: an account's backlog in one lane, a further flow with its
  *  first buffer, and a tracked subject, a claim, or a flow that another one follows. */

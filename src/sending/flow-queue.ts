@@ -6,7 +6,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Millis } from "../lib/clock.ts";
 import { INPUT_PAUSE_MILLIS } from "../lib/limits.ts";
-import { MESSAGE_OVERHEAD_BYTES } from "./backlog-bound.ts";
+import { memoryOf } from "./backlog-bound.ts";
 import { BegunMessages } from "./begun-messages.ts";
 import {
   SERVER_PENDING_BYTES,
@@ -491,11 +491,6 @@ export class FlowQueue {
     this.#lanes = this.#lanes.map((lane) => new Lane(lane.options));
     this.#reset();
   }
-}
-
-/** @hot What `max_backlog` counts for messages of these bytes in total. */
-function memoryOf(bytes: number, messages: number): number {
-  return bytes + messages * MESSAGE_OVERHEAD_BYTES;
 }
 
 /** The options that decide where a message waits. */

@@ -2,7 +2,7 @@
 // certainly were not delivered go back into the queue, and those in doubt are counted as lost.
 
 import type { Frame } from "../../protocol/frame.ts";
-import { MESSAGE_OVERHEAD_BYTES } from "../../sending/backlog-bound.ts";
+import { memoryOf } from "../../sending/backlog-bound.ts";
 import { copyOfMessage, takeUnsentMessages } from "../lines/copy.ts";
 import type { DialedSession } from "../sockets/dialed-session.ts";
 
@@ -48,8 +48,7 @@ export class SentMessages {
     const isTooMany = this.#returnedMessages >= sentMessages - this.#confirmed;
     const isTooMuch = this.#returnedBytes > egress.sentBytes - this.#confirmedBytes;
     if (isTooMany || isTooMuch) return false;
-    const heldBytes = this.#returnedBytes + this.#returnedMessages * MESSAGE_OVERHEAD_BYTES;
-    this.#hasRoom = heldBytes <= RETURNED_BYTES_MAX;
+    this.#hasRoom = memoryOf(this.#returnedBytes, this.#returnedMessages) <= RETURNED_BYTES_MAX;
     if (!this.#hasRoom) return true;
     this.#returnedMessages++;
     egress.queue!.keepReturned(copyOfMessage(frame));
