@@ -141,7 +141,7 @@ export class Core extends CoreMemory implements PeerContext, RoutingHost {
     this.leafs!.dialFailed(request, failure, now);
   }
 
-  /** An outbound gateway connection failed; `why` is a readable reason. */
+  /** Call it when the dial for an outbound gateway connection has failed. */
   dialFailed(request: DialRequest, failure: DialFailure, now: Millis): void {
     this.gateways?.dialFailed(request, failure, now);
   }

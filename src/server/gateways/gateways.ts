@@ -129,7 +129,6 @@ export class Gateways implements GatewayHost {
     return session;
   }
 
-  /** `why` is a readable reason. */
   dialFailed(request: DialRequest, failure: DialFailure, now: Millis): void {
     this.core.world.log.debug(`Error trying to connect to gateway "${request.remote}": ${failure.why}`);
     const remote = this.remotes.all.get(request.remote);
