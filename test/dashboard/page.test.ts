@@ -16,6 +16,7 @@ import {
 } from "../lab/tools/browser.ts";
 import { dialing, MonitoredInstance } from "../monitoring/support.ts";
 import { REFUSED_DIAL } from "../support/dial-failure.ts";
+import { processorMillis } from "../support/processor-time.ts";
 
 setDefaultTimeout(60_000);
 
@@ -424,15 +425,14 @@ test("one refresh with 10,000 accounts and 1,000 leaf nodes takes at most a fift
   const times: number[] = [];
   try {
     for (let round = 0; round < 7; round++) {
-      const began = process.cpuUsage();
+      const began = processorMillis();
       for (const path of refresh) {
         const answer = await fetch(`${base}${path}`);
         await answer.arrayBuffer();
         expect(`${path} ${answer.status}`).toBe(`${path} 200`);
       }
       // Processor time, because answers are made in slices with pauses for messages.
-      const { user, system } = process.cpuUsage(began);
-      times.push((user + system) / 1_000);
+      times.push(processorMillis() - began);
     }
   } finally {
     await server?.stop();

@@ -3,6 +3,7 @@ import { InterestStore, MatchList } from "../../src/interest/store.ts";
 import { bytesOf } from "../../src/lib/bytes.ts";
 import { below, SeededRandom } from "../../src/lib/random.ts";
 import { rowOf } from "../support/interest-row.ts";
+import { leastProcessorMillis } from "../support/processor-time.ts";
 import { naiveMatch } from "./naive-store.ts";
 import { ONE_HASH } from "./one-hash.ts";
 
@@ -194,18 +195,15 @@ test("an entry with a literal subject of twenty bytes and one row uses at most e
 
 test("thousands of pattern shapes that do not match cost a subject little time", () => {
   const length = 12;
-  /** CPU time in microseconds for a thousand subjects with 4,096 patterns: the minimum of several runs. */
+  /** The processor time for a thousand subjects with 4,096 patterns. */
   const cost = (patternOf: (i: number) => string): number => {
     const store = new InterestStore(1);
     for (let i = 0; i < 1 << length; i++) add(store, patternOf(i));
     const list = new MatchList();
     const subjects = Array.from({ length: 1_000 }, (_, i) => bytesOf(Array(length).fill(`a${i}`).join(".")));
-    const all = Array.from({ length: 5 }, () => {
-      const before = process.cpuUsage();
+    return leastProcessorMillis(() => {
       for (const subject of subjects) store.match(1, subject, 0, subject.length, list);
-      return process.cpuUsage(before).user;
     });
-    return Math.min(...all);
   };
   const shaped = (i: number) => Array.from({ length }, (_, at) => ((i >> at) & 1 ? "*" : "zz")).join(".");
   const alike = (i: number) =>

@@ -1,7 +1,7 @@
 // Queue groups: which member gets a message. gateway.md §7.2.
 
 import { describe, expect, test } from "bun:test";
-import { processorMillis } from "../support/processor-time.ts";
+import { leastProcessorMillis, processorMillis } from "../support/processor-time.ts";
 import { complete, start, TestServer } from "../support/test-server.ts";
 
 /** A server with the remotes B and C, with this interest in $G and a measured round-trip time; B is
@@ -207,11 +207,10 @@ test("a queue group with a weight of millions costs no more than one with a smal
     const server = new TestServer({ fastPath: true });
     const leafs = [server.spoke("one"), server.spoke("two")];
     for (const leaf of leafs) leaf.send(`LS+ foo g ${weight}`);
-    const [client, before] = [server.client(), processorMillis()];
-    for (let i = 0; i < 20; i++) client.send("PUB foo 1\r\nx");
-    const took = processorMillis() - before;
+    const client = server.client();
+    const took = leastProcessorMillis(() => client.send(...Array(20).fill("PUB foo 1\r\nx")), 5);
     const heard = leafs.flatMap((leaf) => leaf.received()).filter((line) => line.startsWith("LMSG "));
-    expect(heard).toHaveLength(20);
+    expect(heard).toHaveLength(100);
     return took;
   };
   const few = spent(2);

@@ -4,6 +4,7 @@
 import { describe, expect, spyOn, test } from "bun:test";
 import type { Session } from "../../src/sessions/common/session.ts";
 import type { Peer } from "../support/peer.ts";
+import { leastProcessorMillis } from "../support/processor-time.ts";
 import { complete, start, TestServer } from "../support/test-server.ts";
 
 interface Event {
@@ -209,17 +210,15 @@ test("the headers of a traced message are searched once, not for each server", (
   expect(searches).toBe(1);
 });
 
-/** The least processor time that a client's 300 lines took, in microseconds. */
+/** The least processor time that a client's 300 lines took, in milliseconds. */
 function costOf(line: (i: number) => string): number {
   const isthmus = new TestServer();
   const costs = Array.from({ length: 8 }, () => {
     const client = isthmus.client(A);
     const lines = Array.from({ length: 300 }, (_, i) => line(i));
-    const before = process.cpuUsage();
-    client.send(...lines);
-    const { user, system } = process.cpuUsage(before);
+    const millis = leastProcessorMillis(() => client.send(...lines), 1);
     client.disconnect();
-    return user + system;
+    return millis;
   });
   return Math.min(...costs);
 }
@@ -239,13 +238,7 @@ test.each([
   const cost = (rest: string): number => {
     const block = `NATS/1.0\r\n${first}\r\n${rest}\r\n`;
     const bytes = Buffer.from(`HPUB ${subject} ${block.length} ${block.length}\r\n${block}\r\n`);
-    const costs = Array.from({ length: 8 }, () => {
-      const before = process.cpuUsage();
-      client.sendRaw(bytes);
-      const { user, system } = process.cpuUsage(before);
-      return user + system;
-    });
-    return Math.min(...costs);
+    return leastProcessorMillis(() => client.sendRaw(bytes));
   };
   const lines = Array.from({ length: 50_000 }, (_, i) => `${i}:b\r\n`).join("");
   expect(cost(lines)).toBeLessThan(5 * cost(`a:${"b".repeat(lines.length)}\r\n`));
