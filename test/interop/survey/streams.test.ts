@@ -88,9 +88,15 @@ async function surveysMirrorAndEvents(kind: (typeof OLD_LINES)[number] | "2.15")
   using _log = new Steady(west, "log", 100, "JSON", 1_000);
   await until("the mirror works", () => crossed(cluster).length > 20, 20_000);
   using _events = await events(cluster, "APP", 200, "JSON", 500);
+  // Until now mostly the mirror's larger messages have crossed, and the survey does not see that period.
+  const earlier = new Set(crossed(cluster));
   const found = await survey(cluster.servers("east")[0]!, SECONDS, ["APP"]);
   const link = linkOf(found, "west", "east");
-  expectNear(link.bytes_per_second / link.messages_per_second, bytesPerMessage(cluster), 0.15);
+  expectNear(
+    link.bytes_per_second / link.messages_per_second,
+    bytesPerMessage(cluster, "APP", earlier),
+    0.15,
+  );
   expect(savedPercent(link)).toBeWithin(60, 90);
   expect(found.causes.flatMap(({ name }) => name ?? [])).toEqual(["COPY"]);
   expect(found.unseen.join().includes("nats-server 2.11 or later")).toBe(

@@ -20,8 +20,13 @@ export function crossed(cluster: SuperCluster, account = "APP") {
   return frames.filter(({ verb, args }) => /^[RH]MSG$/.test(verb) && args[0] === account);
 }
 
-export function bytesPerMessage(cluster: SuperCluster, account = "APP"): number {
-  const frames = crossed(cluster, account);
+/** The average size on the wire of an account's messages towards east, without those in `earlier`. */
+export function bytesPerMessage(
+  cluster: SuperCluster,
+  account = "APP",
+  earlier: ReadonlySet<unknown> = new Set(),
+): number {
+  const frames = crossed(cluster, account).filter((frame) => !earlier.has(frame));
   return sum(frames.map(({ line, size }) => line.length + size + 4)) / frames.length;
 }
 
