@@ -11,6 +11,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import { collect, reaches } from "../../lab/traffic/messages.ts";
+import { until } from "../../lab/wait.ts";
 import { whyNoTunnels, withEntry, withGateway } from "./checks.ts";
 
 setDefaultTimeout(90_000);
@@ -196,6 +197,8 @@ describeUnless(whyNoTunnels(), "a request to a tunnel", () => {
     await southIs("missing");
     responses.shift();
     await Bun.sleep(2_000);
-    expect(JSON.stringify(await southIs("missing"))).toContain("its response cannot be read");
+    const isUnreadable = async () =>
+      JSON.stringify(await southIs("missing")).includes("its response cannot be read");
+    await until("the response of south cannot be read", isUnreadable);
   });
 });

@@ -102,7 +102,9 @@ describeUnless(whyNoTunnels(), "the estate", () => {
     const { APP: _app, ...accounts } = config["accounts"] as JsonObject;
     await server!.reload(() => ({ ...config, accounts }));
     const [far] = cluster.tunnels("west");
-    const { problems } = await untilEstate(far!, "a problem", (now) => now.problems.length > 0);
+    const { problems } = await untilEstate(far!, "accounts differ", (now) =>
+      now.problems.some(({ kind }) => kind === "accounts differ"),
+    );
     expect(problems).toMatchObject([{ kind: "accounts differ", region: "east", hop: "local server" }]);
     await server!.reload(() => config);
     await untilEstate(far!, "no problem", (now) => now.problems.length === 0);

@@ -71,8 +71,12 @@ describeUnless(whyNoTunnels(), "the estate", () => {
 
   test("each tunnel shows all servers, also those without a tunnel", async () => {
     for (const tunnel of tunnels) {
-      const { links } = await untilWhole(tunnel);
-      expect(links.map(({ state }) => state)).toEqual(["in time", "in time"]);
+      await untilWhole(tunnel);
+      await untilEstate(
+        tunnel,
+        "both links are in time",
+        ({ links }) => links.map(({ state }) => state).join() === "in time,in time",
+      );
     }
     const { out, code } = await commandAt(hosts.west2.tunnel, "status");
     expect([code, out]).toEqual([0, expect.stringMatching(/^no problems in 2 regions and 6 servers/)]);

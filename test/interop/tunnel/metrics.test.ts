@@ -100,8 +100,9 @@ describeUnless(SKIP, "the metrics of tunnels", () => {
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 
   test("add up to the estate, each flow once, and each panel but that of faults has data", async () => {
-    const panels = await board(idle, healthy);
+    // The servers keep sending their statistics, so the totals are read soon after the scrape.
     const { totals } = await monitor<Estatez>(cluster.tunnels("west")[0]!, "estatez");
+    const panels = await board(idle, healthy);
     const totalOf = (title: string): number => panels[title]![0]!.value;
     expect(Object.keys(panels).filter((title) => panels[title]!.length === 0)).toEqual(["Hop at fault"]);
     expect(totalOf("On the wire") / totals.wire_bytes!).toBeWithin(0.95, 1.05);

@@ -66,12 +66,13 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus() ?? whyNoCertificates(), "prob
       east.map((each) => untilStatus(each, "west answers", (now) => now.regions[1]!.link !== "down")),
     );
     const idle = east[all.findIndex(({ regions }) => regions[1]!.link === "idle")]!;
-    const healthy = async () => {
+    // The tunnels of a region learn of each other one by one.
+    const healthy = async (): Promise<boolean> => {
       const { code, out } = await commandAt(idle, "status");
-      return code === 0 && out;
+      expect(out).toContain("east: tunnels: gw-1.east, gw-2.east, gw-3.east");
+      return code === 0;
     };
-    const out = await until("status finds no problem", healthy, WAIT_MILLIS);
-    expect(out).toContain("east: tunnels: gw-1.east, gw-2.east, gw-3.east");
+    await until("status finds no problem", healthy, WAIT_MILLIS);
     expect((await commandAt(idle, "status", "--server", idle.name)).out).toContain("used by no nats-server");
     expect((await commandAt(idle, "healthcheck", "--ready")).code).toBe(0);
     await scrape("healthy", cluster.tunnels());

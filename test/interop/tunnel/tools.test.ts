@@ -143,13 +143,15 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
   });
 
   test("plan and reload keep the connections for a new rule, and the other region explains it", async () => {
+    const closed = () => countedAt([east, west], /^isthmus_gateway_closed_total/);
+    const closedBefore = await closed();
     await west.edit(withEntry({ import: { deny: ["private.>"] } }));
     const line = "gateway.gateways[east].import: this applies at once";
     expect((await commandAt(west, "plan")).out).toContain(line);
     expect((await commandAt(west, "reload")).out).toContain(line);
     const explained = async () => JSON.stringify(await monitor(east, "explainz?acc=APP&subject=private.1"));
     await until("east knows the rule", async () => (await explained()).includes("refused-there"), 30_000);
-    expect(await countedAt([east, west], /^isthmus_gateway_closed_total/)).toBe(0);
+    expect(await closed()).toBe(closedBefore);
   });
 
   test("yield says that tunnels have no switchover", async () => {
