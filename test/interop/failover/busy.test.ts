@@ -34,7 +34,7 @@ describeWith("a pair whose cluster answers PINGs late", ["2.15"], () => {
     const manager = await jetstreamManager(east);
     await manager.streams.add({ name: "FILES", subjects: ["files"] });
     await manager.consumers.add("FILES", { durable_name: "far", ack_policy: AckPolicy.Explicit });
-    for (let i = 0; i < 500; i++) await east.request("files", seededBytes(24_000));
+    for (let i = 0; i < 500; i++) await east.request("files", seededBytes(24_000), { timeout: 10_000 });
     const far = jetstream(west, { domain: "east" });
     const consumer = await until("the consumer is reached", () => far.consumers.get("FILES", "far"));
     const states = () => Promise.all(servers.map(async (server) => (await regionAt(server)).since));

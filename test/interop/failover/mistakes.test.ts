@@ -98,6 +98,8 @@ describeWith("two servers beside one cluster", ["2.15"], () => {
     });
     const client = (cluster: string) => pair.world.client(cluster, { account: "APP" });
     const act = async () => allReach(await client("EAST"), await client("NORTH"));
+    // The measurement waits only for the server towards WEST, and the other one may start to forward later.
+    await act();
     await expectKeptUnsettled(pair, { ...UNNOTICED, act });
   });
 

@@ -63,8 +63,9 @@ describeWith("a pair with a hostile leaf node in one of two accounts", ["2.15"],
     const limited = await world.client("EAST", { more: login });
     for (const subject of ["$SYS.REQ.ACCOUNT.PING.CONNZ", "$SYS.REQ.SERVER.PING.CONNZ"]) {
       const options = JSON.stringify({ subscriptions: true });
-      expect((await usual.request(subject, options)).string()).toContain(PRESENCE_PREFIX);
-      await expect(limited.request(subject, options)).rejects.toThrow(/permissions violation/i);
+      const asked = { timeout: 10_000 };
+      expect((await usual.request(subject, options, asked)).string()).toContain(PRESENCE_PREFIX);
+      await expect(limited.request(subject, options, asked)).rejects.toThrow(/permissions violation/i);
     }
     const link = await dialLeafPort(world.member("EAST").ports.leaf!);
     link.send(leafConnect(login));

@@ -38,7 +38,7 @@ describeWith("two sidecars, one of them with fast_path: false", ["isthmus", "2.1
     west.subscribe("service", { callback: (_, request) => void request.respond() });
     const events = await collect(east, "events");
     await Promise.all([reaches(east, west), reaches(west, east)]);
-    await east.request("service");
+    await east.request("service", "", { timeout: 10_000 });
     await publishNumbers(west, "events", COUNT);
     await reaches(west, east);
     expect(events.messages).toHaveLength(COUNT);

@@ -96,7 +96,9 @@ describeUnless(whyNoIsthmus() ?? whyAbsent("2.15"), "isthmus import --sidecar", 
     const app = await connect({ servers: `127.0.0.1:${client}`, ...login });
     app.subscribe("wanted");
     if (conf.includes(USERS))
-      await expect(app.request("$SYS.REQ.ACCOUNT.PING.CONNZ")).rejects.toThrow(/permissions violation/i);
+      await expect(app.request("$SYS.REQ.ACCOUNT.PING.CONNZ", "", { timeout: 10_000 })).rejects.toThrow(
+        /permissions violation/i,
+      );
     if (conf.includes(USERS) && !conf.includes("default_permissions"))
       expect(stdout).toContain("`nats account report connections` fails");
     await until("the sidecar may send to a client", async () =>

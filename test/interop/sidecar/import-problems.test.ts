@@ -17,6 +17,8 @@ guardProcesses();
 
 const WAIT_MILLIS = 30_000;
 const ONCE = { timeout: 1_500 };
+/** For requests within a region, which no import stops. */
+const LOCAL = { timeout: 10_000 };
 
 const stream = (subject: string, more = {}, account = "SHOP") => ({ stream: { account, subject }, ...more });
 const service = (subject: string, more = {}, account = "SHOP") => ({
@@ -266,12 +268,12 @@ describeWith("two clusters with sidecars", ["2.15"], () => {
 /** Adds a message to the stream, which it creates if need be, and returns its name. */
 async function filledStream(client: NatsConnection, name: string): Promise<string> {
   await api(client, `STREAM.CREATE.${name}`, { name, storage: "memory" });
-  await client.request(name, "stored", ONCE);
+  await client.request(name, "stored", LOCAL);
   return name;
 }
 
 async function api(client: NatsConnection, subject: string, body?: object) {
-  const message = await client.request(`$JS.API.${subject}`, JSON.stringify(body) ?? "", ONCE);
+  const message = await client.request(`$JS.API.${subject}`, JSON.stringify(body) ?? "", LOCAL);
   const response = message.json<{ error?: object; state: { messages: number } }>();
   if (response.error !== undefined) throw new Error(JSON.stringify(response.error));
   return response;

@@ -63,6 +63,8 @@ class Numbered {
   async times(from = this.sent): Promise<number[][]> {
     const to = this.sent + 50;
     await until("more messages are sent", () => this.sent > to + 100);
+    // Its probes follow these messages, so those have then arrived or never will.
+    await interestIsKnown(this.regions);
     return this.#seen.map((seen) => [
       ...new Set(Array.from({ length: to - from }, (_, at) => seen[from + at] ?? 0)),
     ]);

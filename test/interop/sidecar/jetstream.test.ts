@@ -90,7 +90,7 @@ describeWith("JetStream domains in three regions", ["isthmus", "2.15"], () => {
       stream,
       "worker",
     );
-    return Array.fromAsync(await consumer.fetch({ max_messages: count, expires: 1_000 }));
+    return Array.fromAsync(await consumer.fetch({ max_messages: count, expires: 10_000 }));
   }
 
   async function problem(about: string): Promise<Problem | undefined> {

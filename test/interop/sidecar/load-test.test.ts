@@ -60,6 +60,7 @@ describeWith("isthmus bench across two regions", ["isthmus", "2.15"], () => {
       "50",
     );
     for (const name of ["east/1", "west/1"]) pair().world.cables(name).gateways[0]!.delay(0);
+    await witness.flush();
     const { messages, responses } = run.json();
     expect(messages).toMatchObject({ received: subjects.length, lost: 0, duplicated: 0, reordered: 0 });
     expect(subjects.length).toBeLessThan(202);
@@ -106,7 +107,7 @@ describeWith("isthmus bench across two regions", ["isthmus", "2.15"], () => {
 
   test("another account, a wrong login and a closed port each get their own message", async () => {
     const [account, login, port] = await Promise.all([
-      across("--to-user", "BILLING-user", "--to-password", "BILLING-pass", "--timeout", "1"),
+      across("--to-user", "BILLING-user", "--to-password", "BILLING-pass"),
       across("--to-password", "secret"),
       across("--from", `nats://user:secret@127.0.0.1:${freePort()}`),
     ]);

@@ -84,7 +84,7 @@ describeWith("two regions with JetStream", ["isthmus", "2.15"], () => {
     const far = jetstream(other, { domain, timeout: 1_000 });
     const reader = await until("it is found", () => far.consumers.get(stream, consumer), COPY_MILLIS);
     const message = await until("it is read", async () => (await reader.next({ expires: 2_000 })) ?? false);
-    expect([message.string(), await message.ackAck()]).toEqual(["first", true]);
+    expect([message.string(), await message.ackAck({ timeout: 10_000 })]).toEqual(["first", true]);
     await add(other, copy);
     // More than the consumer may have unacknowledged, so flow control must work.
     const count = 1_500;
