@@ -222,11 +222,19 @@ describe("commands", () => {
     expect(lines.some((line) => line.endsWith("[INF] Server is ready\n"))).toBe(true);
   });
 
+  test("a server in lame duck mode refuses a reload", async () => {
+    const admin = await start({ lame_duck_grace_period: "100s" });
+    // The server runs until its last client has gone.
+    const client = await connect({ servers: admin.ports.nats[0]!, reconnect: false });
+    await admin.ask("/-/lame-duck", POST);
+    expect((await admin.json("/-/reload", POST))[0]).toBe(409);
+    await client.close();
+  });
+
   test("lame duck mode stops the server after its duration, and stop immediately, both with exit code 0", async () => {
     const first = await start({ lame_duck_grace_period: "200ms" });
     const client = await connect({ servers: first.ports.nats[0]!, reconnect: false });
     expect(await first.json("/-/lame-duck", POST)).toEqual([202, { lame_duck: true }]);
-    expect((await first.json("/-/reload", POST))[0]).toBe(409);
     await client.closed();
     await until("Isthmus ends", () => !first.process.running);
     expect(first.process.exitCode).toBe(0);

@@ -172,7 +172,8 @@ describe("signals", () => {
 
 describe("a lame duck", () => {
   test("rejects new clients, is not ready, ignores TERM, closes clients, and exits with 0", async () => {
-    const { isthmus, ports } = await start({ lame_duck_grace_period: "1500ms", lame_duck_duration: "30s" });
+    // The process ends with the grace period, so all questions must be answered within it.
+    const { isthmus, ports } = await start({ lame_duck_grace_period: "8s", lame_duck_duration: "30s" });
     const [url, monitor] = [ports.nats[0]!, ports.monitoring[0]!];
     const client = await connect({ servers: url, reconnect: false });
     const told = (async () => {

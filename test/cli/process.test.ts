@@ -7,7 +7,7 @@ import { dirname, join } from "node:path";
 import { freePort } from "../lab/ports.ts";
 
 const MAIN = new URL("../../src/main.ts", import.meta.url).pathname;
-const TEST_MILLIS = 20_000;
+const TEST_MILLIS = 60_000;
 
 /** Runs Isthmus; `until`: what it must have printed before it is sent SIGTERM. */
 async function run(

@@ -52,7 +52,11 @@ describeInBrowser("the page", () => {
   });
   afterAll(() => browser?.close());
   afterEach(async () => {
-    for (const context of browser.contexts()) await context.close();
+    for (const context of browser.contexts()) {
+      // The page polls, so a route may be fetching an answer, which fails when the context closes.
+      for (const page of context.pages()) await page.unrouteAll({ behavior: "ignoreErrors" });
+      await context.close();
+    }
     await server?.stop();
   });
 
@@ -101,7 +105,7 @@ describeInBrowser("the page", () => {
     const { page } = await open(peopled(), PHONE);
     for (const tab of [...TABS, "links/gateway%3AEAST"]) {
       await page.goto(`${page.url().split("#")[0]}#/${tab}`);
-      await page.getByText("Loading").waitFor({ state: "detached" });
+      await page.getByText("Loading").first().waitFor({ state: "detached" });
       expect([tab, await tooWide(page)]).toEqual([tab, []]);
     }
   });
@@ -289,7 +293,7 @@ describeInBrowser("the page", () => {
     const base = page.url().split("#")[0];
     for (const tab of [...TABS, "links/gateway%3AEAST", "links/%3Cscript%3E", "%zz/%00"]) {
       await page.goto(`${base}#/${tab}`);
-      await page.getByText("Loading").waitFor({ state: "detached" });
+      await page.getByText("Loading").first().waitFor({ state: "detached" });
       expect([tab, await tooWide(page)]).toEqual([tab, []]);
     }
     await page.goto(`${base}#/map`);

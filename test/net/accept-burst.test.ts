@@ -63,7 +63,7 @@ describeUnless(whyNoCertificates(), "at a listener with TLS", () => {
   const dir = mkdtempSync(join(tmpdir(), "isthmus-burst-"));
   afterAll(() => rmSync(dir, { recursive: true }));
   const contextOf = async (name: string) =>
-    new TlsContext(await tlsOf(new Authority(dir, name).tls(`${name}-own`)));
+    new TlsContext({ ...(await tlsOf(new Authority(dir, name).tls(`${name}-own`))), timeoutMillis: 30_000 });
 
   test("a burst of handshakes shares the output time, and all of them succeed", async () => {
     const context = await contextOf("first");

@@ -1,7 +1,7 @@
 // Clients at the listener with TLS: before INFO, after INFO and without TLS, and the effect of a renewed
 // certificate on them.
 
-import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -195,6 +195,9 @@ describeUnless(why, "clients of our listener", () => {
 
     test("are not closed if they use no TLS", async () => {
       const port = open({ allowClear: true, handshakesPerSecondMax: 1 });
+      // The clock stands still, so that both handshakes fall into the same second.
+      using now = spyOn(rig.core.clock, "now");
+      now.mockReturnValue(performance.now());
       const clear = await Promise.all(Array.from({ length: COUNT }, () => dial(port)));
       for (const dialler of clear) {
         await until("INFO comes", () => dialler.heard.includes("INFO"));

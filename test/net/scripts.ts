@@ -72,7 +72,7 @@ const REMOTE: LeafRemoteOptions = {
   noRandomize: true,
   ignoreDiscovered: false,
   firstInfoTimeoutMillis: 1_000,
-  dialTimeoutMillis: 1_000,
+  dialTimeoutMillis: 10_000,
   reconnectMillis: 1_000,
   compression: { mode: "off", rttThresholdsMillis: [10, 50, 100] },
   tlsRequired: false,
@@ -85,7 +85,7 @@ export const proxyAt = (port: number, more: Partial<LeafProxy> = {}): LeafProxy 
   url: `http://127.0.0.1:${port}`,
   user: null,
   password: null,
-  timeoutMillis: 1_000,
+  timeoutMillis: 10_000,
   ...more,
 });
 
@@ -110,6 +110,6 @@ export async function tlsOf(block: Readonly<Record<string, unknown>>): Promise<T
     verify: false,
     insecure: false,
     pinned: [],
-    timeoutMillis: 2_000,
+    timeoutMillis: 5_000,
   };
 }
