@@ -67,6 +67,7 @@ describe.each<Kind>(["isthmus", "2.15"])("%s with limits of an account", (kind) 
       await comes("b"),
     ];
     expect(await refused("a")).toBe("-ERR 'maximum account active connections exceeded'\r\n");
+    await until("it is listed as closed", async () => (await reasons()).length > 0);
     expect(await reasons()).toEqual(["Maximum Account Connections Exceeded"]);
     first.close();
     await until("there is room again", async () => (await comes("a").catch(() => null)) !== null);
@@ -95,6 +96,7 @@ describe.each<Kind>(["isthmus", "2.15"])("%s with limits of an account", (kind) 
     link.send("PUB x 11\r\n01234567890\r\n");
     await link.gone();
     expect(link.text).toEndWith("-ERR 'Maximum Payload Violation'\r\n");
+    await until("it is listed as closed", async () => (await reasons()).length > 0);
     expect(await reasons()).toEqual(["Maximum Message Payload Exceeded"]);
   });
 

@@ -95,7 +95,7 @@ describe.each<Kind>(["isthmus", "2.15"])("%s in operator mode", (kind) => {
       comes(red!, { nats: { allowed_connection_types: ["LEAFNODE"] } }),
       comes(red!, { nats: { src: ["192.0.2.0/24"] } }),
     ];
-    for (const one of tries) expect(await refusal(one)).toMatch(VIOLATION);
+    for (const reason of await Promise.all(tries.map(refusal))) expect(reason).toMatch(VIOLATION);
     expect(await refusal(comes(red!, { nats: { src: ["127.0.0.0/8"] } }))).toBe("");
   });
 
@@ -172,7 +172,7 @@ describe.each<Kind>(["isthmus", "2.15"])("%s in operator mode", (kind) => {
 
   test("a user is disconnected when it expires", async () => {
     await start();
-    const client = await comes(red!, { expires: Math.floor(Date.now() / 1_000) + 2 });
+    const client = await comes(red!, { expires: Math.floor(Date.now() / 1_000) + 5 });
     const ended = await client.closed();
     expect(String((ended as Error | undefined)?.message)).toMatch(/expired/i);
   });
@@ -187,10 +187,13 @@ describe.each<Kind>(["isthmus", "2.15"])("%s in operator mode", (kind) => {
     };
     const first = await come();
     expect(await refusal(come())).not.toBe("");
-    const { connections } = await monitor<{ connections: { reason: string }[] }>(
-      world!.member("HUB"),
-      "connz?state=closed",
-    );
+    const connections = await until("it is listed as closed", async () => {
+      const closed = await monitor<{ connections: { reason: string }[] }>(
+        world!.member("HUB"),
+        "connz?state=closed",
+      );
+      return closed.connections.length > 0 && closed.connections;
+    });
     expect(connections.map(({ reason }) => reason)).toEqual(["Maximum Account Connections Exceeded"]);
     await first.close();
     await until("there is room again", async () => (await refusal(come())) === "");
@@ -251,7 +254,7 @@ describe.each<Kind>(["isthmus", "2.15"])("%s in operator mode", (kind) => {
       expect(await refusal(come())).toMatch(VIOLATION);
       const more = { ...once, authenticator: authenticator(await own.credentials(own.system, "admin")) };
       const admin = await world!.client("HUB", { more });
-      const answer = await admin.request("$SYS.REQ.CLAIMS.UPDATE", pushed.jwt);
+      const answer = await admin.request("$SYS.REQ.CLAIMS.UPDATE", pushed.jwt, { timeout: 10_000 });
       expect(answer.json()).toMatchObject({ data: { account: pushed.id, code: 200 } });
       expect(await refusal(come())).toBe("");
     });

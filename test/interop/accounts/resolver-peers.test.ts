@@ -11,6 +11,7 @@ import { Operator } from "../../lab/operator.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { meshRegions } from "../../lab/topology/clusters.ts";
 import type { World } from "../../lab/topology/world.ts";
+import { allReach } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
@@ -52,6 +53,7 @@ describe.each<[Kind, Kind]>([
     const dirs = await start();
     const red = await operator.account("RED");
     const admin = await comes("EAST");
+    await allReach(admin, await comes("WEST"));
     await admin.request("$SYS.REQ.CLAIMS.UPDATE", red.jwt, { timeout: 3_000 });
     await until("the other has the account", () => existsSync(join(dirs.west, `${red.id}.jwt`)));
     await (await comes("WEST", red)).flush();
@@ -67,6 +69,7 @@ describe.each<[Kind, Kind]>([
     await until("the first has the account", () => existsSync(join(dirs.east, `${red.id}.jwt`)));
     await member.start();
     await world!.meshed();
+    await allReach(admin, await comes("WEST"));
     // The regular synchronization takes a minute, but a login with an unknown account triggers a lookup.
     await (await comes("WEST", red)).flush();
     await until("the other has it too", () => existsSync(join(dirs.west, `${red.id}.jwt`)));

@@ -68,9 +68,9 @@ describeUnless(whyNoIsthmus(), "Isthmus with connection_rate", () => {
       expect(taken.length).toBeGreaterThanOrEqual(RATE);
       expect(taken.length).toBeLessThanOrEqual(admittedMax(begun));
       expect(await refusedAt()).toEqual({ [kind]: away.length });
-      await member.process.logged(new RegExp(`Rejected \\d+ ${kind} connections`), 10_000);
       await until("who was sent away is cut", () => away.every(({ closed }) => closed));
       expect(taken.every(({ closed }) => closed)).toBe(false);
+      await member.process.logged(new RegExp(`Rejected \\d+ ${kind} connections`), 10_000);
       const metrics = await metricsAt(member);
       expect(metrics).toContain(`isthmus_connections_refused_total{listener="${kind}"} ${away.length}\n`);
       for (const link of links) link.close();

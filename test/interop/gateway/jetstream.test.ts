@@ -9,7 +9,7 @@ import { findNatsCli, nats, whyNoNatsCli } from "../../lab/tools/nats-cli.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { DistantStream } from "../../lab/traffic/jetstream.ts";
-import { unique } from "../../lab/traffic/messages.ts";
+import { reaches, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
@@ -45,6 +45,8 @@ describeWith("Isthmus and a region with JetStream", ["isthmus", "2.15"], () => {
     test("streams are created, filled, and read by pull and push consumers", async () => {
       const client = await world.client("E", login);
       const stream = await DistantStream.create(client, undefined, unique("S").replace(".", "_"));
+      // The interest in the subjects of the stream takes another connection than the response.
+      for (const home of await world.clients(["W"], login)) await reaches(client, home);
       expect(await stream.publish(COUNT)).toEqual(NUMBERS.map((number) => Number(number) + 1));
       expect(await stream.pull("puller", COUNT)).toEqual(NUMBERS);
       expect(await stream.pushed("pushed", unique("push"), COUNT)).toEqual(NUMBERS);

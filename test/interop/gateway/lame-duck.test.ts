@@ -130,7 +130,7 @@ describeUnless(whyNoIsthmus(), "lame duck mode under load", () => {
       await reaches(far, spoke);
       isthmus.signal("SIGUSR2");
       await until("Isthmus is gone", () => !isthmus.running, 20_000);
-      expect(isthmus.log).toMatch(/Leafnode connection closed: Server Shutdown/);
+      await isthmus.logged(/Leafnode connection closed: Server Shutdown/);
       await reaches(far, spoke);
       await reaches(spoke, far);
       expect(leafs.member("EDGE").log).not.toMatch(/Parse Error|Protocol Violation/);

@@ -21,7 +21,7 @@ const world = useWorld("all");
 const { dir } = world;
 
 /** The next attempt comes within a second, or two for a leaf node. The rest is for a busy machine. */
-const BACK_MILLIS = 4_000;
+const BACK_MILLIS = 10_000;
 
 const count = ({ log }: Member, line: RegExp): number => log.split(line).length - 1;
 

@@ -195,9 +195,9 @@ acrossLeafs(
 
 /** Waits until a spoke was refused twice, with the normal delay, and checks that it is not connected. */
 async function refusedTwice(refusing: World, name: string): Promise<void> {
-  const begun = performance.now();
   await until("the spoke is refused twice", () => refusals(refusing, name).length >= 2);
-  expect(performance.now() - begun).toBeGreaterThan(500);
+  const [first, second] = refusing.tap("HUB").connections.filter(({ dialer }) => dialer === name);
+  expect(second!.openedAt - first!.openedAt).toBeGreaterThan(500);
   expect(await leafs(refusing.member(name))).toEqual([]);
   expect(await leafsTo(refusing.member("HUB"), [refusing.member(name)])).toEqual([]);
 }

@@ -136,13 +136,16 @@ acrossLeafs((pair) => {
   // The version of the hub makes no difference for the spoke, and this test is slow.
   if (pair.hub === "2.15" || pair.hub === "isthmus")
     test("a leaf node is disconnected when its user expires, and rejected afterwards", async () => {
-      // Enough seconds for the servers to start on a busy machine.
-      const expires = Math.floor(Date.now() / 1_000) + 6;
-      world = await World.up({
-        clusters: [hub(), spoke("SHORT")],
-        links: [link("SHORT", await operator.credentialsFile(account, "short", { expires }))],
+      world = await World.start({
+        clusters: [hub(), { ...spoke("SHORT"), stopped: true }],
+        links: [link("SHORT", await operator.credentialsFile(account, "short"))],
       });
-      await allReach(await world.client("SHORT"), await hubClient());
+      const atHub = await hubClient();
+      // Enough seconds for the spoke to start on a busy machine.
+      await operator.credentialsFile(account, "short", { expires: Math.floor(Date.now() / 1_000) + 7 });
+      await world.member("SHORT").start();
+      await world.linked();
+      await allReach(await world.client("SHORT"), atHub);
       await until("he is refused afterwards", () => errorsTo(world!, "SHORT").length >= 2);
       expect(errorsTo(world, "SHORT").slice(0, 2)).toEqual([
         "-ERR 'User Authentication Expired'",

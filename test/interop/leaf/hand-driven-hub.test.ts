@@ -115,7 +115,7 @@ for (const kind of ["isthmus", "2.15"] as const) {
           {
             name: "HUB",
             kind,
-            leafnodes: { authorization: { timeout: 1 } },
+            leafnodes: { authorization: { timeout: 3 } },
             top: { cluster: { name: "HUB" } },
           },
         ],
@@ -143,11 +143,11 @@ for (const kind of ["isthmus", "2.15"] as const) {
         });
 
       test("a silent connection is closed after the configured timeout", async () => {
-        const link = kept(await dialLeafPort(leafPort()));
         const begun = performance.now();
-        await link.gone();
+        const link = kept(await dialLeafPort(leafPort()));
+        await link.gone(10_000);
         expect(link.text).toEndWith("-ERR 'Authentication Timeout'\r\n");
-        expect(performance.now() - begun).toBeGreaterThan(700);
+        expect(performance.now() - begun).toBeGreaterThan(2_700);
       });
     });
 

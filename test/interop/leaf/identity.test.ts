@@ -2,7 +2,7 @@
 // hub's own cluster. Several servers of one cluster must not duplicate messages.
 
 import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
-import type { Kind } from "../../lab/member.ts";
+import { HAS_STAND_IN, type Kind } from "../../lab/member.ts";
 import { leafs } from "../../lab/monitoring/leafz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { acrossLeafs, mixed, newest } from "../../lab/topology/leaf-sides.ts";
@@ -84,10 +84,15 @@ function loopsOf(all: readonly Loop[]): void {
  *  corner. */
 function cutCorner(loop: World): Promise<(typeof CORNERS)[number]> {
   const text = `-ERR 'Loop detected for leafnode account="$G". Delaying attempt to reconnect for 30s'`;
-  const isTold = (name: string) => {
+  const isTold = (name: string, at: number) => {
     const tap = loop.tap(name);
-    const lines = [...tap.frames("forth"), ...tap.frames("back")];
-    return lines.some(({ line }) => line === text) && tap.connections.every(({ closed }) => closed);
+    const told = tap.connections.filter(({ forth, back }) =>
+      [...forth.reader.frames, ...back.reader.frames].some(({ line }) => line === text),
+    );
+    // Isthmus dials once more after a loop, because it may have been a mistake.
+    const dialer = loop.member(CORNERS.at(at - 1)!);
+    const dials = dialer.kind === "isthmus" && !HAS_STAND_IN ? 2 : 1;
+    return told.length >= dials && tap.connections.every(({ closed }) => closed);
   };
   return until("a loop is told and cut", () => CORNERS.find(isTold));
 }

@@ -59,9 +59,8 @@ for (const isSidecar of [false, true]) {
         await old.flush();
         return got.count > 0;
       });
-      const before = got.count;
       await publishNumbers(old, subject, COUNT);
-      await got.has(before + COUNT);
+      await until("the last one comes", () => got.texts.includes(NUMBERS.at(-1)!));
       expect(got.texts.filter((text) => text !== "first")).toEqual(NUMBERS);
       for (const [from, to] of [
         [leaf, old],

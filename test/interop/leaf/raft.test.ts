@@ -12,6 +12,7 @@ import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
+import { hasMetaLeader } from "../tunnel/same/deployment.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();
@@ -57,6 +58,7 @@ describeWith(
     test("each has its own leader and streams, and receives the messages of the other", async () => {
       const isSplit = async () => (await groups()).join() === OWN.join();
       await until("each has a leader", isSplit, ELECTION_MILLIS);
+      for (const side of sides) await hasMetaLeader(world.members(side));
       const clients = await Promise.all(sides.map((side) => world.client(side, { account: "APP" })));
       for (const [i, client] of clients.entries()) {
         const { streams } = await jetstreamManager(client, { timeout: 10_000 });

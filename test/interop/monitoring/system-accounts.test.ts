@@ -21,7 +21,7 @@ import { OLD_LINES } from "../../lab/tools/nats-server.ts";
 import { startRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
-import { reaches } from "../../lab/traffic/messages.ts";
+import { collect, reaches, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
@@ -140,12 +140,13 @@ describeWith(
         ["EAST", "EAST1"],
       ] as const) {
         const client = await world.client(at, { account: "SYS" });
-        const servers: string[] = [];
-        const answers = await client.requestMany("$SYS.REQ.SERVER.PING", "", {
-          strategy: "timer",
-          maxWait: 500,
-        });
-        for await (const message of answers) servers.push(message.json<ServerReply>().server.name);
+        const inbox = unique("_INBOX");
+        const answers = await collect(client, inbox);
+        client.publish("$SYS.REQ.SERVER.PING", "", { reply: inbox });
+        await answers.has(1);
+        // An answer of the other server would come later.
+        await Bun.sleep(500);
+        const servers = answers.messages.map((message) => message.json<ServerReply>().server.name);
         expect(servers).toEqual([name]);
       }
     });

@@ -133,10 +133,8 @@ describeWith("events of Isthmus and a nats-server 2.15", ["isthmus", "2.15"], ()
     test("STATSZ is sent periodically", async () => {
       const events = await listening(at, "$SYS.SERVER.*.STATSZ");
       const id = await idOf(world, "ISTHMUS");
-      await until(
-        "Isthmus told its figures",
-        () => events.some(({ subject }) => subject === `$SYS.SERVER.${id}.STATSZ`),
-        12_000,
+      await until("Isthmus told its figures", () =>
+        events.some(({ subject }) => subject === `$SYS.SERVER.${id}.STATSZ`),
       );
     });
   });

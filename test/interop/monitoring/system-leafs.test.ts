@@ -2,13 +2,21 @@
 // visible from the other end, answers requests from there, and sends its events.
 
 import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
-import { asked, askedAll, idOf, rows, SYSTEM_ACCOUNTS, tool } from "../../lab/monitoring/system.ts";
+import {
+  asked,
+  askedAll,
+  idOf,
+  rows,
+  type ServerReply,
+  SYSTEM_ACCOUNTS,
+  tool,
+} from "../../lab/monitoring/system.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { testUnless } from "../../lab/skip.ts";
 import { whyNoNatsCli } from "../../lab/tools/nats-cli.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
-import { reaches } from "../../lab/traffic/messages.ts";
+import { collect, reaches, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
@@ -73,20 +81,20 @@ for (const [hub, spoke] of [
       test("a client receives its user information from its own server", async () => {
         for (const account of ["APP", "SYS"]) {
           const client = await world.client(at, { account });
-          const answers = await client.requestMany("$SYS.REQ.USER.INFO", "", {
-            strategy: "timer",
-            maxWait: 300,
-          });
-          const servers: string[] = [];
-          for await (const message of answers)
-            servers.push(message.json<{ server: { name: string } }>().server.name);
+          const inbox = unique("_INBOX");
+          const answers = await collect(client, inbox);
+          client.publish("$SYS.REQ.USER.INFO", "", { reply: inbox });
+          await answers.has(1);
+          // An answer of the other server would come later.
+          await Bun.sleep(300);
+          const servers = answers.messages.map((message) => message.json<ServerReply>().server.name);
           // In the system account itself, nats-servers also answer for each other's clients, and later.
           expect(account === "SYS" ? servers.slice(0, 1) : servers).toEqual([at]);
         }
       });
 
       testUnless(whyNoNatsCli(), "server report leafnodes has both ends of both links", async () => {
-        const table = rows(await tool(world, at, "SYS", "server", "report", "leafnodes"));
+        const table = rows(await tool(world, at, "SYS", "server", "report", "leafnodes", "2"));
         const ends = table.filter(([server]) => ["HUB", "SPOKE"].includes(server!));
         expect(ends.map(([server, name, account]) => `${server} ${name} ${account}`).sort()).toEqual([
           "HUB SPOKE APP",

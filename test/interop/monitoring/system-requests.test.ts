@@ -341,9 +341,9 @@ describeWith("requests in the system account of Isthmus and a nats-server 2.15",
     const taken = await asked(client, of("ISTHMUS", "RELOAD"));
     expect(Object.keys(taken)).toEqual(["server"]);
     expect((await asked(client, of("ISTHMUS", "VARZ"))).data!["max_payload"]).toBe(65_536);
-    expect(member.log).toContain("Reloaded configuration: 1 change");
-    expect(member.log).toContain('System account request RELOAD from region "EAST"');
+    await member.process.logged(/Reloaded configuration: 1 change/);
+    await member.process.logged(/System account request RELOAD from region "EAST"/);
     await asked(await operator("ISTHMUS"), of("ISTHMUS", "RELOAD"));
-    expect(member.log).toContain('System account request RELOAD from user "SYS-user"');
+    await member.process.logged(/System account request RELOAD from user "SYS-user"/);
   });
 });

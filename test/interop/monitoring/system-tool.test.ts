@@ -75,12 +75,13 @@ function together(world: () => World, at: string): void {
   const clusters = ["ISTHMUS", "EAST", "WEST"];
 
   test("server list and server ping show all three servers and their gateways", async () => {
-    const list = JSON.parse(await run("server", "list", "--json")) as Listed[];
+    // Without the number of servers, the tool waits only 300 ms for each further answer.
+    const list = JSON.parse(await run("server", "list", "3", "--json")) as Listed[];
     expect(list.map(({ server }) => server.name).sort()).toEqual(ALL);
     expect(list.map(({ statsz }) => statsz.gateways.length)).toEqual([2, 2, 2]);
     const said = await run("server", "ping", "3");
     for (const name of ALL) expect(said).toContain(name);
-    const table = await run("server", "list");
+    const table = await run("server", "list", "3");
     // The tool marks differences between servers with an X. Only the release of nats-server may differ.
     const releases = new Set(list.map(({ server }) => server.ver)).size;
     expect(
@@ -98,7 +99,7 @@ function together(world: () => World, at: string): void {
   });
 
   test("server report gateways shows each link from both of its ends", async () => {
-    const table = rows(await run("server", "report", "gateways"));
+    const table = rows(await run("server", "report", "gateways", "3"));
     const links: string[] = [];
     let server = "";
     for (const [name, , , kind, connection, id] of table) {
@@ -147,13 +148,13 @@ function together(world: () => World, at: string): void {
   });
 
   test("server report health, cpu and mem show all three servers as healthy", async () => {
-    const health = rows(await run("server", "report", "health"));
+    const health = rows(await run("server", "report", "health", "3"));
     const states = health
       .filter(([name]) => ALL.includes(name!))
       .map(([name, , , state]) => `${name} ${state}`);
     expect(states.sort()).toEqual(ALL.map((name) => `${name} ok (200)`));
-    const cpu = await run("server", "report", "cpu");
-    const mem = await run("server", "report", "mem");
+    const cpu = await run("server", "report", "cpu", "3");
+    const mem = await run("server", "report", "mem", "3");
     for (const name of ALL) expect([cpu.includes(name), mem.includes(name)]).toEqual([true, true]);
   });
 

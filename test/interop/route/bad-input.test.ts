@@ -104,11 +104,10 @@ describeWith(
     });
 
     test("a server that falls silent is given up, and found again", async () => {
+      await until("the pool is complete", async () => (await routez()).routes.length >= POOL);
+      const log = world.member("M", OWN).logFromNow();
       const thaw = freeze(world.member("M", RIGHT));
-      await until(
-        "the route is closed",
-        () => world.member("M", OWN).log.split("closed: Stale Connection").length > POOL,
-      );
+      await until("the route is closed", () => log().split("closed: Stale Connection").length > POOL);
       expect((await routez()).routes).toEqual([]);
       thaw();
       await rightOnesReach();

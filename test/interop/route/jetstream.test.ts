@@ -10,6 +10,7 @@ import { startRouted } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { DistantStream } from "../../lab/traffic/jetstream.ts";
+import { reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
@@ -45,6 +46,8 @@ describeWith("a cluster with JetStream and no gateway", ["isthmus", "2.15"], () 
     await until("JetStream answers a client of Isthmus", hasLeader, 20_000);
 
     const stream = await DistantStream.create(client, undefined, "ORDERS");
+    // The interest in the subjects of the stream takes another connection than the response.
+    for (const home of await world.clients(["C"])) await reaches(client, home);
     expect(await stream.publish(3)).toEqual([1, 2, 3]);
     expect(await stream.pull("puller", 3)).toEqual(["0", "1", "2"]);
     expect(await stream.pushed("pushed", "push", 3)).toEqual(["0", "1", "2"]);

@@ -36,6 +36,12 @@ describeWith("monitoring in a cluster", ["isthmus", "2.15"], () => {
     for (const client of clients) client.subscribe(subject, { queue: "q" });
     for (const client of clients) client.subscribe(subject);
     await allReach(...clients);
+    // The routes of a pool are opened one after the other.
+    for (const member of [own, real])
+      await until(
+        "the pools are complete",
+        async () => ((await shown(member, "/routez")) as Routez).num_routes === 8,
+      );
   });
   afterAll(() => world?.close());
 

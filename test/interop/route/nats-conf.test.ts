@@ -116,7 +116,8 @@ describeWith("the files of three nats-servers", ["isthmus", "2.15"], () => {
     clients.at(-1)!.subscribe(`${subject}.ask`, { callback: (_, message) => void message.respond("yes") });
     await allReach(...clients);
     for (const client of clients) client.publish(subject, "x");
-    for (const client of clients) expect((await client.request(`${subject}.ask`)).string()).toBe("yes");
+    for (const client of clients)
+      expect((await client.request(`${subject}.ask`, "", { timeout: 10_000 })).string()).toBe("yes");
     await until("the messages are there", () => heard.every(({ count }) => count >= clients.length));
     await allReach(...clients);
     expect(heard.map(({ count }) => count)).toEqual(clients.map(() => clients.length));

@@ -56,6 +56,8 @@ describeWith("routes with TLS", ["isthmus", "2.15"], () => {
   testUnless(why, "are closed if a reload trusts another authority", async () => {
     const other = new Authority(dir, "other");
     const member = world.member("M", 0);
+    // The four routes to the nats-server are opened one after the other.
+    await until("the pool is complete", async () => (await versions()).length >= 5);
     const from = member.log.length;
     const { length: count } = await versions();
     expect(count).toBeGreaterThanOrEqual(2);

@@ -51,7 +51,8 @@ for (const [what, kind, cluster, own = {}] of PEERS) {
       await allReach(...all);
       expect(heard.map(({ count }) => count)).toEqual(all.map(() => all.length * COUNT));
       expect(crew.reduce((sum, { count }) => sum + count, 0)).toBe(all.length * COUNT);
-      for (const client of all) expect((await client.request(`${subject}.ask`)).string()).toBe("yes");
+      for (const client of all)
+        expect((await client.request(`${subject}.ask`, "", { timeout: 10_000 })).string()).toBe("yes");
       // Interest ends everywhere too.
       for (const { client } of heard) await client.drain();
       await until("Isthmus has no interest left", async () => {

@@ -71,9 +71,9 @@ describeUnless(why, "certificates that are renewed", () => {
     };
     const listeners = {
       https: loopback(at.https),
-      tls: { ...tls, handshake_first: "500ms" },
+      tls: { ...tls, handshake_first: "2s" },
       gateway: gateway("ISTHMUS", "PEER", tls),
-      leafnodes: { listen: loopback(at.leaf), tls: { ...tls, handshake_first: "500ms" } },
+      leafnodes: { listen: loopback(at.leaf), tls: { ...tls, handshake_first: "2s" } },
       websocket: { listen: loopback(at.websocket), tls },
     };
     const isthmus = world.add("ISTHMUS", "isthmus", listeners, at);

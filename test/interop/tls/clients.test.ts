@@ -307,6 +307,7 @@ describeUnless(noCertificates, "clients with TLS", () => {
         await link.gone();
         expect(link.frames.map(({ verb }) => verb)).toEqual(["INFO"]);
         await member.process.logged(/cid:\d+ - TLS handshake error: .*does not look like a TLS handshake/);
+        await until("it is listed as closed", async () => (await connz("&state=closed")).length > 0);
         const entries = await connz("&state=closed");
         expect(entries.map(({ reason }) => reason)).toContain("TLS Handshake Failure");
         expect(entries.every((entry) => entry.tls_version === undefined)).toBe(true);

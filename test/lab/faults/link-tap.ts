@@ -19,6 +19,7 @@ const UNLIMITED: Shape = { delayMillis: 0, bytesPerSecond: Number.POSITIVE_INFIN
 class TappedConnection {
   readonly forth: LinkDirection;
   readonly back: LinkDirection;
+  readonly openedAt = performance.now();
   closed = false;
 
   /** With `knownDialer`, it keeps no lines. */
