@@ -119,7 +119,14 @@ describe("a far tunnel", () => {
   }
 
   test("that sends notices in any order causes no loss that is not counted, and no copy", () => {
-    const notice = fc.constantFrom<Notice>("leaving", "stopped", "delivered", "release", "slow server");
+    const notice = fc.constantFrom<Notice>(
+      "leaving",
+      "stopped",
+      "closed",
+      "delivered",
+      "release",
+      "slow server",
+    );
     const holds = (notices: Notice[]): void => {
       const world = new Failing({ servers: 2 }).connect();
       world.publish(100, 10);

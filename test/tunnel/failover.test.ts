@@ -273,10 +273,23 @@ test.each([
   const at = world.current;
   world.cause(kind, 60_000);
   while (world.connection.failover!.state !== "Draining") world.pass(1);
-  world.pass(1);
+  // A stopping server closes its socket 5 ms after its announcement.
+  world.pass(8);
   world.cause("silent host", 60_000, at);
   world.pass(8_000);
   expect([world.history("moved").length, world.dialer.isClosed]).toEqual([moves, false]);
+});
+
+test("a silent server that has announced its stop, but still has its socket, is not overtaken", () => {
+  const world = new Failing().connect();
+  world.cause("busy", 5_000);
+  world.publish(200, 1);
+  world.peer.announce("SHUTDOWN");
+  while (world.connection.failover!.state !== "Draining") world.pass(1);
+  world.cause("silent host", 6_000);
+  world.publish(7_000, 1);
+  world.pass(1_000);
+  expect(world.arrived).toEqual(Array.from({ length: world.sentCount }, (_, i) => i));
 });
 
 test("a failover does not wait for a dial that is open at our end only", () => {

@@ -71,6 +71,7 @@ export class TunnelFailover implements SocketFailover {
   readonly #plainGateway: PlainGateway;
   /** What the remote tunnel has said of its server. */
   #hasPeerStopped = false;
+  #hasPeerClosed = false;
   #isPeerLeaving = false;
   #isUnreachable = false;
   /** Why the connection has left the state Connected. */
@@ -101,9 +102,7 @@ export class TunnelFailover implements SocketFailover {
 
   /** `cause` is shown in the log, and in the -ERR if the connection is closed. */
   on(event: FailoverEvent, now: Millis, cause = CAUSES[event] ?? ""): void {
-    // While we drain a connection, `stopped` only answers our release, and the server is still running.
-    const hasStopped = event === "stopped" && this.state !== "Draining";
-    if (event === "Cut" || event === "Ended" || hasStopped) this.#plainGateway.disconnected(now);
+    if (event === "Cut" || event === "Ended" || this.#hasPeerClosed) this.#plainGateway.disconnected(now);
     if (event === "Silent" && this.state === "Draining" && !this.mayLeavePeer(now)) return;
     const next = FAILOVER[this.state][event];
     if (next === undefined || this.session.closing !== null) return;
@@ -255,11 +254,20 @@ export class TunnelFailover implements SocketFailover {
       this.slowAt[notice === "slow server" ? "server" : "tunnel"] = now;
       return;
     }
+    if (notice === "closed") return this.#peerClosed(now);
     if (notice === "delivered") this.sent.isDelivered = true;
     if (notice === "delivered" || notice === "release" || this.#hasPeerStopped) return;
     if (notice === "leaving") this.#isPeerLeaving = true;
     else this.#hasPeerStopped = true;
     this.on(notice, now);
+  }
+
+  /** Only now would a plain gateway be disconnected. After `stopped` alone, the server may still read. */
+  #peerClosed(now: Millis): void {
+    if (!this.#hasPeerStopped) return;
+    this.#hasPeerClosed = true;
+    this.#plainGateway.disconnected(now);
+    this.#stopConsumers();
   }
 
   /** The transport has closed. Returns whether the session stays, to get another one. */
@@ -280,7 +288,7 @@ export class TunnelFailover implements SocketFailover {
   /** The session has left the socket of `earlier` for that of another peer, and logs in there. */
   moved(earlier: SocketDial, now: Millis): void {
     this.connection.destination.moved(earlier, this.session, now);
-    this.#hasPeerStopped = this.#isPeerLeaving = false;
+    this.#hasPeerStopped = this.#hasPeerClosed = this.#isPeerLeaving = false;
     this.slowAt.server = this.slowAt.tunnel = Number.NEGATIVE_INFINITY;
     if (this.#movedAt.push(now) > MOVES_MAX) this.#movedAt.shift();
     this.relay.interest.restart();

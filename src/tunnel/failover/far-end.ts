@@ -65,8 +65,10 @@ export class FarEnd {
 
   /** The server's socket has closed, or is given up. */
   serverClosed(now: Millis): void {
+    const isFirstReturn = this.#beginReturning(now);
+    this.tell("closed");
     // Messages that were returned before are newer than the unsent ones, which must not follow them.
-    if (this.#beginReturning(now))
+    if (isFirstReturn)
       for (const message of takeUnsentMessages(this.dialed.egress)) this.accepted.egress.bytes(message);
     this.#finish();
   }

@@ -18,7 +18,7 @@ export class PlainGateway {
 
   constructor(private readonly session: DialedSession) {}
 
-  /** Call it when the peer has stopped, or its socket was closed or reset. */
+  /** Call it when the socket of the peer, or of its server, was closed or reset. */
   disconnected(now: Millis): void {
     this.closesAt = Math.min(this.closesAt, now);
   }

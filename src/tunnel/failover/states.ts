@@ -43,7 +43,7 @@ const WORKING = { Silent: "Doubted", Cut: "Broken", Ended: "Gone", stopped: "Dra
  *
  * Doubted and Draining have no time limit, because the remote server may only be paused and may still deliver
  * what it was sent. The local nats-server ends such a wait when its PINGs stay unanswered. For the same
- * reason, silence ends Draining only if the remote server or tunnel has stopped.
+ * reason, silence ends Draining only if the remote server's socket has closed.
  */
 export const FAILOVER: Readonly<
   Record<FailoverState, Partial<Record<FailoverEvent, FailoverState | "Closed">>>

@@ -27,7 +27,15 @@ export interface TunnelGreeting {
 /** The field of an INFO by which two tunnels prepare a failover, or explain a delay. Only `release` comes
  *  from the dialer. */
 export const NOTICE_FIELD = "isthmus_notice";
-const NOTICES = ["leaving", "stopped", "delivered", "release", "slow server", "slow tunnel"] as const;
+const NOTICES = [
+  "leaving",
+  "stopped",
+  "closed",
+  "delivered",
+  "release",
+  "slow server",
+  "slow tunnel",
+] as const;
 export type Notice = (typeof NOTICES)[number];
 
 export function noticeLine(notice: Notice): string {

@@ -37,7 +37,7 @@ export const STORIES: readonly Story[] = [
   plain(["black hole", 4_000], ["kill", 3_000, "Doubted"]),
   one(["kill", 8_000]),
   one(["kill tunnel", 8_000]),
-  three(["stop", 9_000], ["silent host", 8_000, "Draining"]),
+  three(["kill", 9_000], ["silent host", 8_000, "Draining"]),
   three(["lame duck", 9_000], ["partition", 9_000, "Draining"]),
   one(["freeze", 5_000]),
   // The far tunnel ends the link at its write deadline.
