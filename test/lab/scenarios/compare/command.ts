@@ -11,7 +11,7 @@ import { REPO_ROOT, whyMissing } from "../../tools/nats-server.ts";
 import { whyNoWan } from "../../wan/wan.ts";
 import { type ComparisonPlan, describePlan, planFor, serverNamesOf } from "./plan.ts";
 import { runPlan } from "./run.ts";
-import { tradeOffFor } from "./trade-offs.ts";
+import { tradeOffsFor } from "./trade-offs.ts";
 import { COUNTS, type Comparison, compareAll, requireEvidence, TIMES } from "./verdict.ts";
 
 const HELP = `bun run lab compare [options]
@@ -56,8 +56,8 @@ interface Settings {
   readonly out: string;
 }
 
-/** A comparison in which the tunnels are worse has the name of the trade-off that explains it, if any. */
-type Judged = Comparison & { readonly tradeOff: string | undefined };
+/** A comparison in which the tunnels are worse has the names of the trade-offs that explain it. */
+type Judged = Comparison & { readonly tradeOffs: readonly string[] };
 type SeedResult = "same" | "trade-off" | "not repeatable" | "WORSE" | "ERROR";
 
 export async function compareCommand(args: string[]): Promise<boolean> {
@@ -116,7 +116,7 @@ async function compareSeed(plan: ComparisonPlan, settings: Settings): Promise<Se
     }
     if (repeated.length > 0) return summarize("WORSE", repeated);
     if (found.length > 0) return summarize("not repeatable", found);
-    const tradeOffs = judged.flatMap(({ tradeOff }) => tradeOff ?? []);
+    const tradeOffs = judged.flatMap((each) => each.tradeOffs);
     return summarize(tradeOffs.length > 0 ? "trade-off" : "same", tradeOffs);
   } catch (error) {
     return summarize("ERROR", [(error as Error).message]);
@@ -132,7 +132,7 @@ async function runOnce(plan: ComparisonPlan, settings: Settings, replay: number)
     const observed = await runPlan(plan, [settings.executable], (text) => log.push(text));
     const judged = compareAll(plan, observed).map((each) => ({
       ...each,
-      tradeOff: each.isWorse ? tradeOffFor(each, plan, observed) : undefined,
+      tradeOffs: each.isWorse ? tradeOffsFor(each, plan, observed) : [],
     }));
     const sent = observed.gateways.map(({ length }) => length);
     report.push(
@@ -154,8 +154,8 @@ async function runOnce(plan: ComparisonPlan, settings: Settings, replay: number)
   }
 }
 
-function isUnexplained({ isWorse, tradeOff }: Judged): boolean {
-  return isWorse && tradeOff === undefined;
+function isUnexplained({ isWorse, tradeOffs }: Judged): boolean {
+  return isWorse && tradeOffs.length === 0;
 }
 
 /** A row for each application, and a column for each measure. */

@@ -16,7 +16,7 @@ import {
   SENDER_KINDS,
   SERVER_FAULTS,
 } from "./plan.ts";
-import { TRADE_OFFS, tradeOffFor } from "./trade-offs.ts";
+import { TRADE_OFFS, tradeOffsFor } from "./trade-offs.ts";
 import { compareAll, type Observations, requireEvidence, type TrackedMessage } from "./verdict.ts";
 
 describe("a plan", () => {
@@ -88,6 +88,9 @@ interface Situation {
   readonly seconds?: number;
   /** The account of a flood from second 10 to 15, whose last message arrives at second 30. */
   readonly floodIn?: string;
+  /** Gateways lose that flood. */
+  readonly isFloodLost?: boolean;
+  readonly maxBacklog?: string;
   readonly hasShortPings?: boolean;
 }
 
@@ -101,16 +104,21 @@ function madeUp(gateways: Fates, tunnels: Fates, situation: Situation): [Compari
     });
   const flood = { ...PUBLISHER, name: "app2", flood: { afterSeconds: 10, seconds: 5 } };
   const flooded = account === undefined ? [] : [messagesOf(held(10, 30)).slice(100, 150)];
+  const fateOfFlood = situation.isFloodLost ? LOST : {};
   const fault = { victim: "app1", region: "west", target: "region", afterSeconds: 10, seconds } as const;
   const plan = {
     ...planFor(1),
     hasShortPings,
+    maxBacklog: situation.maxBacklog ?? null,
     linkBytesPerSecond: 250_000,
     applications: [{ ...PUBLISHER, ...application }, ...(account ? [{ ...flood, account }] : [])],
     faults: kind === undefined ? [] : [{ ...fault, kind }],
   };
   const observed = {
-    gateways: [messagesOf(gateways), ...flooded],
+    gateways: [
+      messagesOf(gateways),
+      ...flooded.map((all) => all.map((each) => ({ ...each, ...fateOfFlood }))),
+    ],
     tunnels: [messagesOf(tunnels), ...flooded],
     faults: plan.faults.map(() => ({ from: 10_000, to: 10_000 + seconds * 1_000 })),
     endedAt: 61_000,
@@ -124,7 +132,7 @@ function worse(gateways: Fates, tunnels: Fates, situation: Situation = {}): stri
   const [plan, observed] = madeUp(gateways, tunnels, situation);
   return compareAll(plan, observed)
     .filter(({ isWorse }) => isWorse)
-    .map((each) => [each.measure, tradeOffFor(each, plan, observed) ?? []].flat().join(": "));
+    .map((each) => [each.measure, ...tradeOffsFor(each, plan, observed)].join(": "));
 }
 
 describe("the verdict", () => {
@@ -202,16 +210,40 @@ describe("the trade-offs", () => {
     expect(p99(held(10, 30), { fault: "reset", application: { kind: "pull consumer" } })).toBe("p99 delay");
   });
 
-  test("let redeliveries wait out a silent outage, but not a reset", () => {
+  test("let other accounts wait for a flood only at a small limit, and only if gateways have lost it", () => {
+    const p99 = (situation: Situation) => worse(usual, held(10, 30), { floodIn: "PAY", ...situation })[1];
+    expect(p99({ maxBacklog: "2MB", isFloodLost: true })).toBe("p99 delay: Pausing at a small limit");
+    expect(p99({ maxBacklog: "2MB" })).toBe("p99 delay");
+    expect(p99({ maxBacklog: "8MB", isFloodLost: true })).toBe("p99 delay");
+    expect(p99({ isFloodLost: true })).toBe("p99 delay");
+  });
+
+  test("let messages wait for a frozen server, but lose them only once its pings can have timed out", () => {
+    const leftAt = (second: number) => between(10, second, LOST);
+    expect(worse(leftAt(22), held(10, 30), { fault: "pause" })).toContain("p99 delay: Order before failover");
+    expect(worse(leftAt(22), held(10, 45), { fault: "pause" })).toContain("p99 delay");
+    expect(worse(usual, held(10, 18), { fault: "pause", seconds: 8 })).toContain("p99 delay");
+    expect(worse(leftAt(22), leftAt(30), { fault: "pause" })).toEqual(["lost"]);
+    expect(worse(leftAt(22), leftAt(45), { fault: "pause", seconds: 40 })).toEqual([
+      "lost: Order before failover",
+    ]);
+  });
+
+  test("let a consumer redeliver what has waited, but never skip a message", () => {
     const application = {
       kind: "push consumer",
       acks: { waitSeconds: 2, maxDeliver: 5, maxPending: 200 },
     } as const;
     const redelivered = between(10, 30, { copies: 3 });
-    expect(worse(usual, redelivered, { application, fault: "silence" })).toEqual([
+    expect(worse(usual, redelivered, { application, fault: "reset" })).toEqual([
       "duplicated: Waiting out an outage",
     ]);
-    expect(worse(usual, redelivered, { application, fault: "reset" })).toEqual(["duplicated"]);
+    expect(worse(usual, between(10, 50, { copies: 3 }), { application, fault: "reset" })).toEqual([
+      "duplicated",
+    ]);
+    expect(worse(usual, redelivered, { application, fault: "kill" })).toEqual(["duplicated"]);
+    for (const fault of ["reset", "pause"] as const)
+      expect(worse(usual, between(10, 30, LOST), { application, fault, seconds: 40 })).toEqual(["lost"]);
   });
 
   test("let a reader catch up more slowly, but not more slowly than the rest of the link allows", () => {

@@ -2,21 +2,30 @@
 // in docs/reference/tunnel-differences.md, and a test keeps the two lists equal.
 
 import { sum } from "../../traffic/delivery.ts";
-import { bulkBytesOf, type ComparisonPlan, isNetworkFault, isReader, offeredBy } from "./plan.ts";
+import {
+  bulkBytesOf,
+  type ComparisonPlan,
+  isNetworkFault,
+  isPause,
+  isReader,
+  offeredBy,
+  type PlannedFault,
+} from "./plan.ts";
 import {
   type Comparison,
   compareAll,
-  type Measure,
   type Observations,
   type Period,
   TIMES,
   type TrackedMessage,
+  WRITE_DEADLINE_SECONDS,
 } from "./verdict.ts";
 
 interface TradeOff {
   readonly name: string;
   readonly sentence: string;
-  explains(difference: Comparison, plan: ComparisonPlan, observed: Observations): boolean;
+  /** The periods in which the trade-off can cause this difference for the messages that are sent. */
+  periods(difference: Comparison, plan: ComparisonPlan, observed: Observations): Period[];
 }
 
 /** TCP and acknowledgements take a part of the link, so a queue drains more slowly than its bytes suggest. */
@@ -25,76 +34,143 @@ const LINK_EFFICIENCY = 0.85;
 const RESUME_MILLIS = 3_000;
 /** Messages that were sent this shortly before a period may still be on their way when it begins. */
 const IN_FLIGHT_MILLIS = 1_000;
+/** With its default settings, a nats-server gives up a silent gateway connection after 30 to 45 s. */
+const PINGS_SECONDS_MIN = 30;
+
+const WHOLE_RUN: Period = { from: Number.NEGATIVE_INFINITY, to: Number.POSITIVE_INFINITY };
 
 export const TRADE_OFFS: readonly TradeOff[] = [
   {
     name: "Own backlog",
     sentence:
       "An account that publishes more than the link carries waits behind its own backlog, where gateways would slow down the publisher or drop messages. Beyond `max_backlog`, it loses its newest messages.",
-    explains(difference, plan, observed) {
-      const { account, from, to } = difference.application;
-      const index = plan.applications.findIndex((each) => each.flood && each.account === account);
-      const flood = plan.applications[index];
-      const isShed =
-        difference.measure === "lost" && plan.maxBacklog !== null && !isReader(difference.application);
-      if (flood === undefined || !(isWaiting(difference) || isShed)) return false;
-      if (from !== flood.from && (isOneWay(difference) || !to.includes(flood.from))) return false;
-      const messages = observed.tunnels[index]!;
-      const lastAt = messages.findLast(({ copies }) => copies > 0)?.arrivedAt ?? 0;
-      // What the account has sent in the meantime is queued behind the flood.
-      const backlog = withDraining({ from: messages[0]!.sentAt, to: lastAt }, plan);
-      return isConfinedTo([backlog], difference, plan, observed);
+    periods(difference, plan, observed) {
+      const { application, measure } = difference;
+      const flood = plan.applications.find((each) => each.flood !== undefined);
+      const isShed = measure === "lost" && plan.maxBacklog !== null && !isReader(application);
+      const applies = flood?.account === application.account && (isWaiting(difference) || isShed);
+      return applies ? behindFlood(difference, plan, observed) : [];
+    },
+  },
+  {
+    name: "Pausing at a small limit",
+    sentence:
+      "If `max_backlog` is so small that the link can send it within `write_deadline`, the tunnel slows down its nats-server instead of dropping messages. All accounts then wait, even where a gateway would have closed the connection and lost its backlog.",
+    periods(difference, plan, observed) {
+      const index = plan.applications.findIndex((each) => each.flood !== undefined);
+      const deadlineBytes = plan.linkBytesPerSecond * WRITE_DEADLINE_SECONDS;
+      const isSmall =
+        plan.maxBacklog !== null && Number.parseInt(plan.maxBacklog, 10) * 2 ** 20 < deadlineBytes;
+      if (index < 0 || !isSmall || !isWaiting(difference)) return [];
+      const [gateways, tunnels] = [observed.gateways[index]!, observed.tunnels[index]!];
+      const hasKeptMore = tunnels.some(({ copies }, at) => copies > 0 && gateways[at]!.copies === 0);
+      return hasKeptMore ? behindFlood(difference, plan, observed) : [];
     },
   },
   {
     name: "Waiting out an outage",
     sentence:
-      "During a network outage, with the default ping settings, core messages and requests wait for the link instead of being lost or answered with *no responders*. In a silent outage, so do a consumer's redeliveries, which then arrive as duplicates.",
-    explains(difference, plan, observed) {
-      const isRedelivery = difference.measure === "duplicated" && difference.application.acks !== undefined;
-      const isCore = !isReader(difference.application) && isWaiting(difference);
-      if (plan.hasShortPings || !(isCore || isRedelivery)) return false;
-      const { from, to } = difference.application;
-      const messages = observed.tunnels[plan.applications.indexOf(difference.application)]!;
-      const outages = observed.faults.filter((outage, index) => {
-        const { kind, region } = plan.faults[index]!;
+      "During a network outage, with the default ping settings, core messages and requests wait for the link instead of being lost or answered with *no responders*. Afterwards, that backlog is sent before the consumers catch up.",
+    periods(difference, plan, observed) {
+      const { application } = difference;
+      const applies = isReader(application) ? isRedelivery(difference) : isWaiting(difference);
+      if (plan.hasShortPings || !applies) return [];
+      const messages = observed.tunnels[plan.applications.indexOf(application)]!;
+      return duringFaults(difference, plan, observed, ({ kind }, outage) => {
         // After a long outage the tunnels give up their queue, and then nothing is left to wait behind.
         const hasWaited = messages.some(
           ({ sentAt, arrivedAt, copies }) => copies > 0 && sentAt < outage.to && arrivedAt >= outage.to,
         );
-        return (
-          (isCore ? isNetworkFault(kind) : kind === "silence") &&
-          [from, ...to].includes(region) &&
-          (hasWaited || !isOneWay(difference))
-        );
+        return isNetworkFault(kind) && (hasWaited || !isOneWay(difference));
       });
-      const periods = outages.map(({ from, to }) => withDraining({ from, to: to + RESUME_MILLIS }, plan));
-      return isConfinedTo(periods, difference, plan, observed);
+    },
+  },
+  {
+    name: "Order before failover",
+    sentence:
+      "A server that is frozen for longer than `write_deadline` can be left later than with gateways, at the latest when the pings of the local server time out. Messages wait until then, and are lost if the server has not resumed.",
+    periods(difference, plan, observed) {
+      const isLoss = difference.measure === "lost" && !isReader(difference.application);
+      if (plan.hasShortPings || !(isWaiting(difference) || isLoss)) return [];
+      const secondsMin = isWaiting(difference) ? WRITE_DEADLINE_SECONDS : PINGS_SECONDS_MIN;
+      return duringFaults(
+        difference,
+        plan,
+        observed,
+        ({ kind, seconds }) => isPause(kind) && seconds >= secondsMin,
+      );
     },
   },
   {
     name: "Live traffic first",
     sentence:
       "Consumers and mirrors that catch up, also after a fault, yield to live traffic and share the rest of the link.",
-    explains({ application, measure, tunnels }, plan, { faults }) {
+    periods(difference, plan, { faults }) {
+      const { application, tunnels } = difference;
       const hasFallenBehind = isReader(application) && faults.length > 0 && bulkBytesOf(plan) > 0;
-      const isCatchingUp = application.backlog !== undefined || hasFallenBehind;
-      if (!isCatchingUp || !TIMES.some((time) => time === measure)) return false;
-      const faultMillis = sum(faults.map(({ from, to }) => withDraining({ from, to }, plan).to - from));
-      return tunnels <= faultMillis + (1_000 * bulkBytesOf(plan)) / spareBytesPerSecond(plan);
+      if (application.backlog === undefined && !hasFallenBehind) return [];
+      const bulkMillis = (1_000 * bulkBytesOf(plan)) / spareBytesPerSecond(plan);
+      const draining = faults.map((fault) => withDraining(fault, plan));
+      if (isRedelivery(difference))
+        return hasFallenBehind && application.backlog === undefined
+          ? draining.map(({ from, to }) => ({ from, to: to + bulkMillis }))
+          : [WHOLE_RUN];
+      const limitMillis = sum(draining.map(({ from, to }) => to - from)) + bulkMillis;
+      return isTime(difference) && tunnels <= limitMillis ? [WHOLE_RUN] : [];
     },
   },
 ];
 
-/** The name of the trade-off that explains a difference, if there is one. */
-export function tradeOffFor(difference: Comparison, plan: ComparisonPlan, observed: Observations) {
-  return TRADE_OFFS.find((tradeOff) => tradeOff.explains(difference, plan, observed))?.name;
+/** The names of the trade-offs that together explain a difference; empty if they do not. */
+export function tradeOffsFor(difference: Comparison, plan: ComparisonPlan, observed: Observations): string[] {
+  const found = TRADE_OFFS.map(({ name, periods }) => ({
+    name,
+    periods: periods(difference, plan, observed),
+  }));
+  const causes = found.filter(({ periods }) => periods.length > 0);
+  const periods = causes.flatMap(({ periods }) => periods).sort((one, other) => one.to - other.to);
+  return isConfinedTo(periods, difference, plan, observed) ? causes.map(({ name }) => name) : [];
+}
+
+/** The period in which the application's messages are queued behind the flood, if they share its link. */
+function behindFlood(difference: Comparison, plan: ComparisonPlan, observed: Observations): Period[] {
+  const { from, to } = difference.application;
+  const index = plan.applications.findIndex((each) => each.flood !== undefined);
+  const flood = plan.applications[index]!;
+  if (from !== flood.from && (isOneWay(difference) || !to.includes(flood.from))) return [];
+  const messages = observed.tunnels[index]!;
+  const lastAt = messages.findLast(({ copies }) => copies > 0)?.arrivedAt ?? 0;
+  return [withDraining({ from: messages[0]!.sentAt, to: lastAt }, plan)];
+}
+
+/** The periods of the chosen faults in the application's regions, each until its queue has drained. */
+function duringFaults(
+  { application: { from, to } }: Comparison,
+  plan: ComparisonPlan,
+  observed: Observations,
+  isChosen: (fault: PlannedFault, period: Period) => boolean,
+): Period[] {
+  return observed.faults
+    .filter(
+      (period, at) => [from, ...to].includes(plan.faults[at]!.region) && isChosen(plan.faults[at]!, period),
+    )
+    .map((period) => withDraining({ from: period.from, to: period.to + RESUME_MILLIS }, plan));
 }
 
 /** Whether waiting alone can cause the difference. A request that times out also counts as lost. */
-function isWaiting({ measure, application }: Comparison): boolean {
-  const measures: Measure[] = [...TIMES, "timeouts"];
-  return measures.includes(measure) || (measure === "lost" && application.kind === "requests");
+function isWaiting(difference: Comparison): boolean {
+  const { measure, application } = difference;
+  const isTimeout = measure === "timeouts" || (measure === "lost" && application.kind === "requests");
+  return isTime(difference) || isTimeout || isRedelivery(difference);
+}
+
+function isTime({ measure }: Comparison): boolean {
+  return TIMES.some((time) => time === measure);
+}
+
+/** JetStream repeats a delivery that has waited for longer than `ack_wait`, or whose acknowledgement has. */
+function isRedelivery({ measure, application }: Comparison): boolean {
+  return measure === "duplicated" && application.acks !== undefined;
 }
 
 /** Other applications also send responses, acknowledgements or pull requests in the opposite direction. */

@@ -55,7 +55,7 @@ export const PULL_EXPIRES_MILLIS = 5_000;
  *  differ by up to 2 s. The handshake takes a few round trips more. Source: gateway.go. */
 const REDIAL_MILLIS = 2_500;
 /** With the default settings, a gateway connection survives a pause that is shorter than this. */
-const WRITE_DEADLINE_SECONDS = 10;
+export const WRITE_DEADLINE_SECONDS = 10;
 /** A new consumer needs a meta leader, whose election begins after a random 4 to 9 s. Source: raft.go. */
 const ELECTION_MILLIS = 9_000;
 /** A mirror checks its consumer every 10 s (stream.go). The client of an ordered consumer waits for 5 s for a
