@@ -20,10 +20,9 @@ import { type Job, type JobResult, runJob } from "./runner/job.ts";
 import { type Part, partOf } from "./runner/parts.ts";
 import { resultLine, summaryLines, totalsOf } from "./runner/summary.ts";
 
-/** Jobs that run at once, on two cores. A unit job keeps a core busy. A job with real peers waits for their
- *  timers most of the time, and needs a free core when they fire. */
-const UNIT_LANES = 2;
-const REAL_LANES = 3;
+/** The number of jobs that run at once, on two cores. A unit job keeps a core busy. A job with real peers
+ *  uses two thirds of one on average, and needs a free core when one of their timers fires. */
+const LANES = 2;
 
 /** These run alone, because they load both cores or boot machines. */
 const ALONE = [
@@ -46,7 +45,7 @@ async function main(part: Part, executable: string, maySkip: boolean): Promise<n
   const run = async (job: Job, lane: number): Promise<void> => {
     const env = {
       TEST_SEED: String(TEST_SEED),
-      ISTHMUS_TEST_LANE: `${lane}/${REAL_LANES}`,
+      ISTHMUS_TEST_LANE: `${lane}/${LANES}`,
       ...(real.includes(job) ? { ISTHMUS_TEST_EXECUTABLE: executable } : {}),
     };
     const result = await runJob(job, { env, maySkip, timeoutMillis: JOB_MILLIS });
@@ -55,11 +54,11 @@ async function main(part: Part, executable: string, maySkip: boolean): Promise<n
     console.log(`[${results.length}/${unit.length + real.length}] ${resultLine(result)}`);
   };
   const preparations = real.length === 0 ? [] : [fetchTools(tools), compileForTests(executable)];
-  await Promise.all([inLanes(UNIT_LANES, unit, run), ...preparations]);
+  await Promise.all([inLanes(LANES, unit, run), ...preparations]);
   const { alone = [], together = [] } = Object.groupBy(real, ({ title }) =>
     ALONE.some((path) => title.startsWith(path)) ? "alone" : "together",
   );
-  await inLanes(REAL_LANES, together, run);
+  await inLanes(LANES, together, run);
   await inLanes(1, alone, run);
 
   console.log(summaryLines(results, TEST_SEED).join("\n"));
