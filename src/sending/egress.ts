@@ -107,7 +107,7 @@ export class Egress implements ArenaBlock {
   /** While messages are held, only protocol lines are sent, and what the transport may have begun. */
   holdMessages(isHeld: boolean): void {
     this.sort(this.queue!);
-    this.queue!.isHeld = isHeld;
+    this.queue!.hold(isHeld);
     this.mark();
   }
 

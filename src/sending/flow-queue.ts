@@ -47,8 +47,7 @@ export class FlowQueue {
   account = 0;
   /** Send protocol lines after the messages: the last line is the error with which the connection closes. */
   linesLast = false;
-  /** Messages wait, whatever room the transport has. */
-  isHeld = false;
+  #isHeld = false;
   /** Bytes a second that the driver lets the socket send; 0: no limit. */
   rateMax = 0;
   /** Writes a warning to the log, with the name of the peer. */
@@ -88,6 +87,17 @@ export class FlowQueue {
 
   get lanes(): readonly Lane[] {
     return this.#lanes;
+  }
+
+  /** Whether messages wait, whatever room the transport has. */
+  get isHeld(): boolean {
+    return this.#isHeld;
+  }
+
+  /** Begins or ends an outage, in which messages are held. */
+  hold(isHeld: boolean): void {
+    if (isHeld !== this.#isHeld) this.#publisher.noteOutage(isHeld, this.host.now());
+    this.#isHeld = isHeld;
   }
 
   get isFair(): boolean {

@@ -334,6 +334,22 @@ describe("live traffic goes before catch-up traffic", () => {
     expect(partOf([["TWO", "flood"]], DELIVERY)).toBeWithin(0.45, 0.55);
   });
 
+  test.each([
+    ["during an outage is live", 5_000, 0.5],
+    ["while the backlog of that outage was sent is live", 15_000, 0.5],
+    ["before the outage is catch-up traffic", -5_000, 0.125],
+    ["long after the outage is catch-up traffic", 40_000, 0.125],
+  ])("what a stream has stored %s", (_, storedAt, part) => {
+    const link = slowLink();
+    link.egress.holdMessages(true);
+    link.now += 10_000;
+    link.egress.holdMessages(false);
+    link.now += 50_000;
+    send(link, EVENT, range(1_600), 2 * KB);
+    send(link, ["ONE", `inbox.1 ${ackBehind("worker", storedAt)}`], range(1_600, 100_000), 2 * KB);
+    expect(partOfHighIds(link)).toBeWithin(part - 0.03, part + 0.03);
+  });
+
   test("weights divide the catch-up traffic between accounts", () => {
     const options = { ...ONE_LANE, weights: new Map([["ONE", 3]]) };
     expect(partOf(consumers("TWO"), OLD_DELIVERY, options)).toBeWithin(0.72, 0.78);

@@ -207,7 +207,6 @@ describe("the trade-offs", () => {
     expect(p99(gaveUp, { fault: "reset" })).toBe("p99 delay");
     expect(p99(held(10, 30), { fault: "kill" })).toBe("p99 delay");
     expect(p99(held(10, 30), { fault: "reset", hasShortPings: true })).toBe("p99 delay");
-    expect(p99(held(10, 30), { fault: "reset", application: { kind: "pull consumer" } })).toBe("p99 delay");
   });
 
   test("let other accounts wait for a flood only at a small limit, and only if gateways have lost it", () => {

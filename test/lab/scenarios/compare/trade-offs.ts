@@ -70,11 +70,10 @@ export const TRADE_OFFS: readonly TradeOff[] = [
   {
     name: "Waiting out an outage",
     sentence:
-      "During a network outage, with the default ping settings, core messages and requests wait for the link instead of being lost or answered with *no responders*. Afterwards, that backlog is sent before the consumers catch up.",
+      "During a network outage, with the default ping settings, core messages and requests wait for the link instead of being lost or answered with *no responders*. Afterwards, consumers share the link with that backlog.",
     periods(difference, plan, observed) {
       const { application } = difference;
-      const applies = isReader(application) ? isRedelivery(difference) : isWaiting(difference);
-      if (plan.hasShortPings || !applies) return [];
+      if (plan.hasShortPings || !isWaiting(difference)) return [];
       const messages = observed.tunnels[plan.applications.indexOf(application)]!;
       return duringFaults(difference, plan, observed, ({ kind }, outage) => {
         // After a long outage the tunnels give up their queue, and then nothing is left to wait behind.
