@@ -19,10 +19,10 @@ import { MessageMarks } from "../wan/resumable/message-marks.ts";
 import type { ResumableOptions } from "../wan/resumable/options.ts";
 import { ENDINGS, type Ending, ResumableLink } from "../wan/resumable/resumable-link.ts";
 import { SilenceWatch } from "../wan/resumable/silence-watch.ts";
-import { ACKNOWLEDGE_MILLIS, SILENCE_MILLIS } from "../wan/resumable/timeouts.ts";
+import { ACKNOWLEDGE_MILLIS, DOUBT_MILLIS, SILENCE_MILLIS } from "../wan/resumable/timeouts.ts";
 import { PLAIN_BYTES_MAX } from "../wan/resumable/zstd.ts";
 import type { Carried, Link } from "./link/link.ts";
-import type { Transport } from "./link/transport.ts";
+import { fdOf, type Transport } from "./link/transport.ts";
 import type { ChunkSettings, ResumableEvents } from "./resumable-events.ts";
 
 /** The first byte of -ERR. No frame begins with it. */
@@ -58,6 +58,8 @@ export class ResumableTransport implements Transport, Carried {
   #broken: { readonly at: Millis; readonly acknowledged: number } | null = null;
   readonly #silence = new SilenceWatch();
   #acknowledgedAt: Millis = 0;
+  /** When input last arrived, or the session last asked for more. */
+  #readAt: Millis = 0;
   /** We dialed the first connection, and have not received anything yet. */
   #isUnanswered: boolean;
   /** Bytes sent on the wire, including framing, TLS and retransmitted chunks. */
@@ -278,7 +280,17 @@ export class ResumableTransport implements Transport, Carried {
       return this.events.data(input);
     }
     this.#isUnanswered = false;
+    if (this.#isAbandoned(link)) return link.close("Read Error");
     this.#fed(link, this.#resumable.feed(input, this.#deliver));
+  }
+
+  /** Whether the peer has reset the connection while this process may have been paused. The input is then
+   *  discarded: either the peer resumes the link and sends it again, or it has failed over, and newer
+   *  messages have already arrived by another path. */
+  #isAbandoned(link: Link): boolean {
+    const [before, now] = [this.#readAt, this.clock.now()];
+    this.#readAt = now;
+    return now - before >= DOUBT_MILLIS && fdOf(link.transport) >= 0 && link.tcp?.isReset === true;
   }
 
   #fed(link: Link | null, ending: Ending | null): void {
@@ -385,6 +397,7 @@ export class ResumableTransport implements Transport, Carried {
 
   resume(): void {
     this.#resumable.isPaused = false;
+    this.#readAt = this.clock.now();
     this.#reader.passOn();
     if (this.#reader.hasUnread) return;
     // If called during the delivery of a chunk, nothing is unread, and the delivering loop continues.

@@ -111,6 +111,12 @@ export class Egress implements ArenaBlock {
     this.mark();
   }
 
+  /** Drops the pending output that the transport has not begun to take, and counts its messages as lost. */
+  dropQueued(): void {
+    this.sort(this.queue!);
+    this.queue!.close();
+  }
+
   /** Removes the output that is not in the queue, and returns it from the start of a line. The transport has
    *  taken or may have taken its first `begunBytes`. Not for encoded output. */
   takeUnsorted(): { readonly lines: Uint8Array; readonly begunBytes: number } {

@@ -306,8 +306,18 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     // Without an -ERR the near tunnel continues elsewhere, which would hide a fault of our server.
     const isFault = first === dialed && this.farEnd !== null && !closing!.startsWith("Slow Consumer");
     const fault = isFault ? `tunnel: ${closing}` : null;
+    if (first === this.accepted && closing === "Stale Connection") this.#discardBacklog();
     opposite?.close(closing!, isOurs ? `tunnel: ${lastError || closing}` : (peerError ?? fault));
     this.tunnel.reviewPort(this.destination);
+  }
+
+  /** The dialing nats-server has given up its peer, and dials another one. If that peer is only paused, the
+   *  messages that wait for it would later arrive behind newer ones. A reset discards them, including those
+   *  in the socket. But a remote tunnel that still responds needs the -ERR, to discard its own backlog. */
+  #discardBacklog(): void {
+    const [dialed, failover] = [this.dialed!, this.failover];
+    if (failover?.isServerAtFault && !failover.seeksPeer) dialed.egress.dropQueued();
+    else dialed.reset("Stale Connection");
   }
 
   /** The dialer may be anyone, so its -ERR is not passed on, and the end of its connection says nothing about

@@ -2,6 +2,7 @@
 
 import { describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { problemsOf } from "../../src/status/problems/problems.ts";
+import { WINDOW_BYTES } from "../simulation/tunnel/failover/far-server.ts";
 import { PlayedGateway, urlOf } from "../simulation/tunnel/played-gateway.ts";
 import { Failing } from "./failing.ts";
 import { message } from "./tunneled.ts";
@@ -290,6 +291,19 @@ test("a silent server that has announced its stop, but still has its socket, is 
   world.publish(7_000, 1);
   world.pass(1_000);
   expect(world.arrived).toEqual(Array.from({ length: world.sentCount }, (_, i) => i));
+});
+
+test("a frozen server gets only what its socket holds, once the local server has given it up as stale", () => {
+  // The link carries half of the traffic, so both tunnels have a backlog.
+  const world = new Failing({ rate: 500 }).connect();
+  world.cause("freeze", 4_000);
+  world.publish(2_500, 10_000);
+  world.dialer.send("-ERR 'Stale Connection'\r\n");
+  world.pass(1);
+  world.dialer.end.end();
+  world.pass(5_000);
+  // The simulated socket holds one window on its way, and another one at the receiver.
+  expect(world.arrived.length * 10_000).toBeLessThan(3 * WINDOW_BYTES);
 });
 
 test("a failover does not wait for a dial that is open at our end only", () => {

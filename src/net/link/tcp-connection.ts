@@ -39,6 +39,10 @@ export class TcpConnection {
     this.#finder = new BottleneckFinder(this.congestionControl === BBR, this.#last, now);
   }
 
+  get isReset(): boolean {
+    return this.options.isReset(this.fd);
+  }
+
   /** Call it each second. Applies the rate limit, which a reload may have changed, and updates the session's
    *  bottleneck. Returns true if the connection is stuck: segments have been in flight since the last call,
    *  and none was acknowledged. A peer that merely stops reading does not count as stuck, because it closes

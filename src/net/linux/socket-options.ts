@@ -22,6 +22,8 @@ const TCP_CONGESTION: Option = [6, 13];
 const TCP_NOTSENT_LOWAT: Option = [6, 25];
 
 const UNLIMITED_RATE = 0xffff_ffff;
+/** The state of a connection that was reset, in the first byte of `struct tcp_info`. */
+const TCP_CLOSE = 7;
 
 /** What the kernel knows of a connection. Counts are totals since it opened; 0 if an old kernel lacks
  *  them. */
@@ -80,6 +82,12 @@ export class SocketOptions {
   congestionControl(fd: number): string {
     this.#get(fd, TCP_CONGESTION);
     return textOf(this.#bytes, 0, this.#bytes.indexOf(0));
+  }
+
+  /** Whether the connection was reset. Linux still lets a process read what had arrived before that. */
+  isReset(fd: number): boolean {
+    this.#get(fd, TCP_INFO);
+    return this.#bytes[0] === TCP_CLOSE;
   }
 
   /** Returns the kernel's statistics for the socket; all 0 if it is closed. */

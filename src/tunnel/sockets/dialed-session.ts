@@ -180,8 +180,9 @@ export class DialedSession extends TunnelSession implements Successor {
     return optionsOf(this.tunnel.options.resumable, this.dial.destination.name);
   }
 
-  /** Closes a socket on which no login was sent. Anyone can cause such sockets. After an orderly close each
-   *  would keep its local port in TIME_WAIT for a minute, so 500 a second would use up all ports. */
+  /** Closes the socket with a reset, which discards its unsent output. Use it for every socket on which no
+   *  login was sent. Anyone can cause such sockets, and after an orderly close each would keep its local port
+   *  in TIME_WAIT for a minute, so 500 per second would use up all ports. */
   reset(reason: CloseReason): void {
     this.close(reason);
     this.abort = true;

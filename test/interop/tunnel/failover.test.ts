@@ -197,6 +197,23 @@ describeUnless(whyNoTunnels() ?? whyNoLinux() ?? whyAbsent("2.8"), "a connection
     expect(cluster.tunnels("east")[0]!.log).not.toContain("not resumed within");
   });
 
+  test("while the far tunnel is paused, which then discards the old messages in its socket", async () => {
+    // The servers in west keep the default pings, so they would still accept those messages.
+    const top = (region: string) => (region === "east" ? { ping_interval: "2s", ping_max: 2 } : {});
+    await using cluster = await SuperCluster.up({ ...LAYOUT, top });
+    const [east, far] = [cluster.servers("east")[0]!, await farHost(cluster)];
+    const fared = await faredIn(cluster, async () => {
+      const { cid } = (await outbound(east, "west"))!;
+      const hasRedialed = async () => ((await outbound(east, "west"))?.cid ?? cid) !== cid;
+      const failsOver = async (): Promise<void> => {
+        await until("east has another connection", hasRedialed, WITHIN_MILLIS);
+        await reaches(await cluster.client("east"), await cluster.client("west"), WITHIN_MILLIS);
+      };
+      await during(freeze(far.tunnel), failsOver());
+    });
+    expect(fared).toMatchObject({ wasClosed: true, duplicated: 0, reordered: 0 });
+  });
+
   test("as by gateways with nats-server 2.8, whose interest is not complete", async () => {
     await using cluster = await SuperCluster.up({ ...LAYOUT, kind: "2.8" });
     await survives(cluster, [["kill", ({ server }) => server.kill(), { ...CONTINUED, wasClosed: true }]]);
