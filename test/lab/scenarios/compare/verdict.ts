@@ -51,6 +51,9 @@ export interface Comparison {
  *  which takes up to one and a half times as long. */
 export const PULL_EXPIRES_MILLIS = 5_000;
 
+/** The most messages that a pull consumer asks for, which is the client's default. */
+const PULL_WINDOW = 100;
+
 /** A gateway redials after 1 s plus jitter, and then once per second, so two recoveries from the same fault
  *  differ by up to 2 s. The handshake takes a few round trips more. Source: gateway.go. */
 const REDIAL_MILLIS = 2_500;
@@ -89,6 +92,9 @@ function toleranceOf(
   const recoveryMillis = breaks === 0 ? 0 : REDIAL_MILLIS + retryMillis;
   switch (measure) {
     case "lost":
+      // A consumer that catches up has a whole window in flight, which it may skip without a second attempt.
+      if (perSecond === 0 && acks?.maxDeliver === 1)
+        return relative + breaks * (kind === "pull consumer" ? PULL_WINDOW : acks.maxPending);
       if (gateways > 0) return relative + faults * messagesIn(REDIAL_MILLIS);
       // Gateways may have been lucky that no message was in flight when their connection broke.
       return breaks * Math.ceil(messagesIn(plan.roundTripMillis));
