@@ -313,10 +313,11 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
 
   /** The dialing nats-server has given up its peer, and dials another one. If that peer is only paused, the
    *  messages that wait for it would later arrive behind newer ones. A reset discards them, including those
-   *  in the socket. But a remote tunnel that still responds needs the -ERR, to discard its own backlog. */
+   *  in the socket. But a remote tunnel that still responds needs the -ERR, to discard its own backlog.
+   *  While messages are held, no -ERR can be sent. */
   #discardBacklog(): void {
     const [dialed, failover] = [this.dialed!, this.failover];
-    if (failover?.isServerAtFault && !failover.seeksPeer) dialed.egress.dropQueued();
+    if (failover?.isServerAtFault && dialed.disconnectedAt === NEVER) dialed.egress.dropQueued();
     else dialed.reset("Stale Connection");
   }
 

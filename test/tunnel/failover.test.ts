@@ -306,6 +306,31 @@ test("a frozen server gets only what its socket holds, once the local server has
   expect(world.arrived.length * 10_000).toBeLessThan(3 * WINDOW_BYTES);
 });
 
+test("a frozen server that is being left gets no backlog either, once it is given up as stale", () => {
+  const world = new Failing().connect();
+  world.cause("freeze", 4_000);
+  world.publish(1_500, 10_000);
+  world.farEnd.farEnd!.stop(world.near.tunnel.host.now());
+  world.pass(500);
+  expect(world.connection.failover!.state).toBe("Draining");
+  world.dialer.send("-ERR 'Stale Connection'\r\n");
+  world.pass(1);
+  world.dialer.end.end();
+  world.pass(5_000);
+  expect(world.arrived.length * 10_000).toBeLessThan(3 * WINDOW_BYTES);
+});
+
+test("what the reset of a stale connection discards in a plain socket counts as lost", () => {
+  const world = new Failing({ tunnels: "none", rate: 500 }).connect();
+  const { drops } = world.connection.dialed!.egress.queue!;
+  world.publish(1_000, 10_000);
+  world.dialer.send("-ERR 'Stale Connection'\r\n");
+  world.pass(1);
+  world.dialer.end.end();
+  world.pass(5_000);
+  expect(world.arrived.length + drops.messages).toBeGreaterThanOrEqual(world.sentCount);
+});
+
 test("a failover does not wait for a dial that is open at our end only", () => {
   const world = new Failing({ tunnels: "none", servers: 2 }).connect();
   const next = world.others[0]!;

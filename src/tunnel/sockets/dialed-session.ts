@@ -219,10 +219,12 @@ export class DialedSession extends TunnelSession implements Successor {
     return true;
   }
 
-  /** After a close by our own side, a working peer still gets all that it was sent. */
+  /** After a close by our own side, a working peer still gets all that it was sent, unless the socket is
+   *  reset. A resumable link counts that loss by itself. */
   override lost(reason: CloseReason, now: Millis): void {
     const hasFailed = this.connection?.closedBy !== this.opposite || this.disconnectedAt !== NEVER;
-    if (hasFailed && !this.ended) this.failover?.sent.settle();
+    const isDiscarded = this.abort && this.closing === "Stale Connection" && this.resumable === null;
+    if ((hasFailed || isDiscarded) && !this.ended) this.failover?.sent.settle();
     super.lost(reason, now);
   }
 
