@@ -286,8 +286,9 @@ export class ResumableTransport implements Transport, Carried {
 
   /** Whether the peer has reset the connection while this process may have been paused. The input is then
    *  discarded: either the peer resumes the link and sends it again, or it has failed over, and newer
-   *  messages have already arrived by another path. */
+   *  messages have already arrived by another path. Only tunnels reset a socket for that reason. */
   #isAbandoned(link: Link): boolean {
+    if (!this.keepsSilentSocket) return false;
     const [before, now] = [this.#readAt, this.clock.now()];
     this.#readAt = now;
     return now - before >= DOUBT_MILLIS && fdOf(link.transport) >= 0 && link.tcp?.isReset === true;

@@ -294,3 +294,17 @@ test("the chunks of many accounts go to the socket in one write, each in a conte
   connection.move();
   expect(`${acceptor.received}`).toBe(lines);
 });
+
+test.each([
+  ["a tunnel discards", true, ""],
+  ["any other link reads", false, "last"],
+])("after a pause, %s the input of a socket that was reset", (_, isTunnel, received) => {
+  const { time, dialer, acceptor, first } = connected();
+  acceptor.transport.keepsSilentSocket = isTunnel;
+  dialer.write(Buffer.from("last"));
+  Object.assign(first.far.transport, { fd: 9 });
+  Object.assign(first.far, { tcp: { isReset: true } });
+  time.now += 3_000;
+  first.move();
+  expect(`${acceptor.received}`).toBe(received);
+});

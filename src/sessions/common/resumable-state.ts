@@ -36,7 +36,8 @@ export type ResumableRequest = {
    *  that receives no messages. */
   readonly reserve?: () => Limits & { release?(): void };
   /** True if the link keeps a socket on which the peer is silent, as TCP does. The session can then tell a
-   *  peer that has died, which resets the socket, from one that is paused. It must end the wait itself. */
+   *  peer that has died, which resets the socket, from one that is paused. It must end the wait itself.
+   *  After a pause, such a link also discards the input of a socket that was reset. */
   readonly keepsSilentSocket?: boolean;
 } & (
   | {
