@@ -110,9 +110,9 @@ export class Publisher {
   /** The rest of a delivery's reply, after the name of its consumer. */
   #numbersFrom = 0;
   #numbersTo = 0;
-  /** Messages that a stream has stored between these dates are delayed by the link's last outage. */
+  /** The dates at which the link's last outage began, and by which its consumers should have recovered. */
   #outageFrom = Number.POSITIVE_INFINITY;
-  #outageTo = Number.POSITIVE_INFINITY;
+  #recoveredAt = Number.POSITIVE_INFINITY;
 
   constructor(private readonly host: FlowHost) {}
 
@@ -162,17 +162,18 @@ export class Publisher {
     if (kind === FlowKind.Raft) return startsWith(buf, this.subjectFrom, this.subjectTo, RAFT_CATCH_UP);
     if (kind !== FlowKind.Consumer) return kind === FlowKind.CatchUp;
     const storedAt = backlogStoredAt(buf, this.#numbersFrom, this.#numbersTo);
-    if (storedAt >= this.#outageFrom && storedAt <= this.#outageTo) return false;
-    return this.host.dateOf(since) - storedAt > CATCH_UP_MILLIS;
+    const date = this.host.dateOf(since);
+    const isAfterOutage = storedAt >= this.#outageFrom && date <= this.#recoveredAt;
+    return !isAfterOutage && date - storedAt > CATCH_UP_MILLIS;
   }
 
   /** Call it when an outage begins or ends. A consumer that was up to date has fallen behind only because the
    *  tunnel has stopped it, so its messages are as urgent as the core messages that have waited meanwhile.
-   *  Sending both backlogs takes a while, for which the outage counts twice. */
+   *  That holds after the outage for as long as the outage has lasted. */
   noteOutage(hasBegun: boolean, now: Millis): void {
     const date = this.host.dateOf(now);
     if (hasBegun) this.#outageFrom = date - CATCH_UP_MILLIS;
-    this.#outageTo = hasBegun ? Number.POSITIVE_INFINITY : date + (date - this.#outageFrom);
+    this.#recoveredAt = hasBegun ? Number.POSITIVE_INFINITY : date + (date - this.#outageFrom);
   }
 
   /** @hot For a message that is no delivery. */

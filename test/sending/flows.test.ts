@@ -335,16 +335,16 @@ describe("live traffic goes before catch-up traffic", () => {
   });
 
   test.each([
-    ["during an outage is live", 5_000, 0.5],
-    ["while the backlog of that outage was sent is live", 15_000, 0.5],
-    ["before the outage is catch-up traffic", -5_000, 0.125],
-    ["long after the outage is catch-up traffic", 40_000, 0.125],
-  ])("what a stream has stored %s", (_, storedAt, part) => {
+    ["during an outage is live", 5_000, 1_000, 0.5],
+    ["while its consumer recovers is live", 12_000, 6_000, 0.5],
+    ["before the outage is catch-up traffic", -5_000, 1_000, 0.125],
+    ["during an outage is catch-up traffic if it is read much later", 5_000, 20_000, 0.125],
+  ])("what a stream has stored %s", (_, storedAt, readAfterMillis, part) => {
     const link = slowLink();
     link.egress.holdMessages(true);
     link.now += 10_000;
     link.egress.holdMessages(false);
-    link.now += 50_000;
+    link.now += readAfterMillis;
     send(link, EVENT, range(1_600), 2 * KB);
     send(link, ["ONE", `inbox.1 ${ackBehind("worker", storedAt)}`], range(1_600, 100_000), 2 * KB);
     expect(partOfHighIds(link)).toBeWithin(part - 0.03, part + 0.03);
