@@ -58,7 +58,7 @@ export class ResumableTransport implements Transport, Carried {
   #broken: { readonly at: Millis; readonly acknowledged: number } | null = null;
   readonly #silence = new SilenceWatch();
   #acknowledgedAt: Millis = 0;
-  /** When input last arrived, or the session last asked for more. */
+  /** When input last arrived. */
   #readAt: Millis = 0;
   /** We dialed the first connection, and have not received anything yet. */
   #isUnanswered: boolean;
@@ -398,7 +398,6 @@ export class ResumableTransport implements Transport, Carried {
 
   resume(): void {
     this.#resumable.isPaused = false;
-    this.#readAt = this.clock.now();
     this.#reader.passOn();
     if (this.#reader.hasUnread) return;
     // If called during the delivery of a chunk, nothing is unread, and the delivering loop continues.

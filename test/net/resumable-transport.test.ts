@@ -305,6 +305,9 @@ test.each([
   Object.assign(first.far.transport, { fd: 9 });
   Object.assign(first.far, { tcp: { isReset: true } });
   time.now += 3_000;
+  // A pause in the middle of a turn uses up that turn's time, so the input is deferred for a moment.
+  acceptor.transport.pause();
+  acceptor.transport.resume();
   first.move();
   expect(`${acceptor.received}`).toBe(received);
 });
