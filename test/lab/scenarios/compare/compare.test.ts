@@ -102,7 +102,7 @@ function madeUp(gateways: Fates, tunnels: Fates, situation: Situation): [Compari
       const sentAt = index * 100;
       return { since: sentAt, sentAt, arrivedAt: sentAt + 50, copies: 1, ...fates(index / 10) };
     });
-  const flood = { ...PUBLISHER, name: "app2", flood: { afterSeconds: 10, seconds: 5 } };
+  const flood = { ...PUBLISHER, name: "app2", payloadBytes: 64_000, flood: { afterSeconds: 10, seconds: 5 } };
   const flooded = account === undefined ? [] : [messagesOf(held(10, 30)).slice(100, 150)];
   const fateOfFlood = situation.isFloodLost ? LOST : {};
   const fault = { victim: "app1", region: "west", target: "region", afterSeconds: 10, seconds } as const;
@@ -207,6 +207,12 @@ describe("the trade-offs", () => {
     expect(p99(gaveUp, { fault: "reset" })).toBe("p99 delay");
     expect(p99(held(10, 30), { fault: "kill" })).toBe("p99 delay");
     expect(p99(held(10, 30), { fault: "reset", hasShortPings: true })).toBe("p99 delay");
+  });
+
+  test("count a flood that gateways have lost in an outage as a part of its backlog", () => {
+    const p99 = (isFloodLost: boolean) =>
+      worse(between(10, 30, LOST), held(10, 45), { fault: "silence", floodIn: "PAY", isFloodLost })[1];
+    expect([p99(true), p99(false)]).toEqual(["p99 delay: Waiting out an outage", "p99 delay"]);
   });
 
   test("let other accounts wait for a flood only at a small limit, and only if gateways have lost it", () => {

@@ -153,7 +153,22 @@ function duringFaults(
     .filter(
       (period, at) => [from, ...to].includes(plan.faults[at]!.region) && isChosen(plan.faults[at]!, period),
     )
-    .map((period) => withDraining({ from: period.from, to: period.to + RESUME_MILLIS }, plan));
+    .map((period) => {
+      const drained = withDraining({ from: period.from, to: period.to + RESUME_MILLIS }, plan);
+      const floodMillis = (1_000 * floodBytesIn(period, plan, observed)) / spareBytesPerSecond(plan);
+      return { from: drained.from, to: drained.to + floodMillis };
+    });
+}
+
+/** The payload that a flood has sent in this period, and that only the tunnels have delivered. */
+function floodBytesIn({ from, to }: Period, plan: ComparisonPlan, observed: Observations): number {
+  const index = plan.applications.findIndex((each) => each.flood !== undefined);
+  if (index < 0) return 0;
+  const kept = observed.tunnels[index]!.filter(
+    ({ sentAt, copies }, at) =>
+      sentAt >= from && sentAt < to && copies > 0 && observed.gateways[index]![at]!.copies === 0,
+  );
+  return kept.length * plan.applications[index]!.payloadBytes;
 }
 
 /** Whether waiting alone can cause the difference. A request that times out also counts as lost. */
