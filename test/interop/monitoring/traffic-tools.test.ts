@@ -113,6 +113,9 @@ describeWith("the traffic of tunnels", ["isthmus", "2.15"], () => {
     east.publish("orders.secret", "x");
     await publishNumbers(east, "orders.eu", ORDERS);
     await orders.has(ORDERS);
+    // The servers may not have sent any statistics across the new connection yet.
+    const system = { account: "SYS" };
+    await reaches(await cluster.client("east", system), await cluster.client("west", system));
     busy = cluster.tunnels("east")[0]!;
   });
   afterAll(() => cluster?.[Symbol.asyncDispose]());
