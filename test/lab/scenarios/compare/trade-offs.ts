@@ -46,7 +46,7 @@ export const TRADE_OFFS: readonly TradeOff[] = [
       "An account that publishes more than the link carries waits behind its own backlog, where gateways would slow down the publisher or drop messages. Beyond `max_backlog`, it loses its newest messages.",
     periods(difference, plan, observed) {
       const { application, measure } = difference;
-      const flood = plan.applications.find((each) => each.flood !== undefined);
+      const flood = plan.applications[floodIndexOf(plan)];
       const isShed = measure === "lost" && plan.maxBacklog !== null && !isReader(application);
       const applies = flood?.account === application.account && (isWaiting(difference) || isShed);
       return applies ? behindFlood(difference, plan, observed) : [];
@@ -57,7 +57,7 @@ export const TRADE_OFFS: readonly TradeOff[] = [
     sentence:
       "If `max_backlog` is so small that the link can send it within `write_deadline`, the tunnel slows down its nats-server instead of dropping messages. All accounts then wait, even where a gateway would have closed the connection and lost its backlog.",
     periods(difference, plan, observed) {
-      const index = plan.applications.findIndex((each) => each.flood !== undefined);
+      const index = floodIndexOf(plan);
       const deadlineBytes = plan.linkBytesPerSecond * WRITE_DEADLINE_SECONDS;
       const isSmall =
         plan.maxBacklog !== null && Number.parseInt(plan.maxBacklog, 10) * 2 ** 20 < deadlineBytes;
@@ -131,10 +131,15 @@ export function tradeOffsFor(difference: Comparison, plan: ComparisonPlan, obser
   return isConfinedTo(periods, difference, plan, observed) ? causes.map(({ name }) => name) : [];
 }
 
+/** The position of the flood among the plan's applications; -1 if it has none. */
+function floodIndexOf({ applications }: ComparisonPlan): number {
+  return applications.findIndex(({ flood }) => flood !== undefined);
+}
+
 /** The period in which the application's messages are queued behind the flood, if they share its link. */
 function behindFlood(difference: Comparison, plan: ComparisonPlan, observed: Observations): Period[] {
   const { from, to } = difference.application;
-  const index = plan.applications.findIndex((each) => each.flood !== undefined);
+  const index = floodIndexOf(plan);
   const flood = plan.applications[index]!;
   if (from !== flood.from && (isOneWay(difference) || !to.includes(flood.from))) return [];
   const messages = observed.tunnels[index]!;
@@ -162,7 +167,7 @@ function duringFaults(
 
 /** The payload that a flood has sent in this period, and that only the tunnels have delivered. */
 function floodBytesIn({ from, to }: Period, plan: ComparisonPlan, observed: Observations): number {
-  const index = plan.applications.findIndex((each) => each.flood !== undefined);
+  const index = floodIndexOf(plan);
   if (index < 0) return 0;
   const kept = observed.tunnels[index]!.filter(
     ({ sentAt, copies }, at) =>
