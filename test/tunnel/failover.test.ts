@@ -281,7 +281,7 @@ test.each([
   expect([world.history("moved").length, world.dialer.isClosed]).toEqual([moves, false]);
 });
 
-test("a silent server that has announced its stop, but still has its socket, is not overtaken", () => {
+test("messages stay in order if a server announces its shutdown and then pauses with its socket open", () => {
   const world = new Failing().connect();
   world.cause("busy", 5_000);
   world.publish(200, 1);
