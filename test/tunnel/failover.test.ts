@@ -257,6 +257,19 @@ test("after a failover, the next server does not learn URLs that have left the c
   ).toEqual(urls);
 });
 
+test("messages pass soon after a long outage, even if only the peer's direction of the socket recovers", () => {
+  const world = new Failing({ servers: 1, delayMillis: 200 }).connect();
+  world.cause("black hole", 20_000);
+  for (const { acceptor } of world.wan[0]!.connections) acceptor.pause();
+  // The changes of interest keep the peer from falling silent again.
+  for (let i = 0; i < 48; i++) {
+    world.west.toggle(`APP other.${i}`);
+    world.publish(500, 1);
+  }
+  world.pass(1_000);
+  expectAllArrived(world);
+});
+
 test("a tunnel that dies after a long silence is left at once", () => {
   const world = new Failing().connect();
   world.cause("freeze tunnel", 60_000);

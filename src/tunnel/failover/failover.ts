@@ -5,9 +5,10 @@
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { flag, number } from "../../protocol/documents.ts";
 import type { CloseReason, DialFailure } from "../../sessions/common/close.ts";
-import { DOUBT_MILLIS } from "../../wan/resumable/timeouts.ts";
+import { DOUBT_MILLIS, SILENCE_MILLIS } from "../../wan/resumable/timeouts.ts";
 import { SILENT_MILLIS } from "../delays/round-trips.ts";
 import type { Destination, LastFailover } from "../dialing/destination.ts";
+import { Dial } from "../dialing/dial.ts";
 import { type Notice, noticeLine } from "../lines/greeting.ts";
 import { ConnectionHealth } from "../relay/interest-cache.ts";
 import type { Relay } from "../relay/relay.ts";
@@ -114,6 +115,22 @@ export class TunnelFailover implements SocketFailover {
     else if (obstacle !== null) this.#close(`${CANNOT_CONTINUE}: ${obstacle}`);
     else this.#enter(next, now);
     if (now >= this.#unreachableAt) this.#stopConsumers();
+  }
+
+  /** The peer of a resumable link is heard again on the socket that was silent. After a long outage, each
+   *  direction of a TCP connection waits for its own next retransmission, so ours may stay stalled for as
+   *  long again. The link therefore moves to a new socket if it gets one, and uses the old one until then. */
+  heardAgain(now: Millis): void {
+    const { session } = this;
+    const silentMillis = now - this.#enteredAt + DOUBT_MILLIS;
+    this.on("Heard", now);
+    if (silentMillis < SILENCE_MILLIS || session.resumeLine === null) return;
+    const greeted = (next: DialedSession): void => {
+      const isWanted = session.closing === null && PASSING.has(this.state) && session.hasPeerOf(next);
+      if (isWanted) next.continueLink(session);
+      else next.reset("Client Closed");
+    };
+    new Dial(this.connection.destination, session.dial.url, { greeted, failed() {} }, session.resumeLine);
   }
 
   /** Returns why the connection cannot continue at another server; null if it can. */

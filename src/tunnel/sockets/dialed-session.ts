@@ -276,7 +276,7 @@ export class DialedSession extends TunnelSession implements Successor {
 
   override linkOverdue(isOverdue: boolean): void {
     if (isOverdue) this.failover!.on("Silent", this.core.now());
-    else if (this.failover!.isDoubted) this.failover!.on("Heard", this.core.now());
+    else if (this.failover!.isDoubted) this.failover!.heardAgain(this.core.now());
   }
 
   override get disconnectedAt(): Millis {

@@ -69,6 +69,7 @@ export interface SocketFailover {
   readonly takesReturned: boolean;
   readonly sent: { returned(frame: Frame): boolean; settle(): void };
   on(event: "Silent" | "Heard" | "Cut", now: Millis, cause?: string): void;
+  heardAgain(now: Millis): void;
   noticed(notice: Notice, now: Millis): void;
   notResumed(refusal: string | null, now: Millis): void;
   survives(reason: CloseReason, now: Millis): boolean;
