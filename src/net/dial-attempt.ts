@@ -12,7 +12,7 @@ import { rotated } from "./address-rotation.ts";
 import type { Driver } from "./driver.ts";
 import { Link } from "./link/link.ts";
 import { socketHandlers } from "./socket-handlers.ts";
-import type { ServerNames, TlsContext } from "./tls/context.ts";
+import { CLOSED_IN_HANDSHAKE, type ServerNames, type TlsContext } from "./tls/context.ts";
 
 /** TLS from the first byte. */
 export interface DialTls {
@@ -74,7 +74,7 @@ export class DialAttempt {
       socket.setNoDelay(true);
       opened(socket);
     };
-    const closed = (reason: CloseReason, why = "connection closed during the handshake"): void =>
+    const closed = (reason: CloseReason, why = CLOSED_IN_HANDSHAKE): void =>
       this.fail(why, "other", reason === "TLS Handshake Failure" ? reason : "Dial Failed");
     this.tryAddresses(place, timeoutMillis, (hostname, unreached) => {
       // If there is no route to the host, Bun calls connectError before connect() returns. Our caller cannot

@@ -14,7 +14,7 @@ import { Link } from "./link/link.ts";
 import { fdOf } from "./link/transport.ts";
 import { RateLimit } from "./rate-limit.ts";
 import { addressOf, socketHandlers } from "./socket-handlers.ts";
-import { NOT_TLS } from "./tls/context.ts";
+import { CLOSED_IN_HANDSHAKE, NOT_TLS } from "./tls/context.ts";
 import type { ListenerKind, ListenerTls, TlsPolicy } from "./tls/settings.ts";
 
 /** The same text as nats-server. It is sent unencrypted, since TLS has not begun. */
@@ -245,7 +245,10 @@ export class Listener implements PortOwner {
     if (session !== null) session.lastError = `TLS handshake error: ${why}`;
     const kind = this.kind === "websocket" ? "client" : this.kind;
     const fields = { kind, peer: `${ip}:${port}`, reason: "TLS Handshake Failure" };
-    if (kind === "client" && PROBES.includes(why)) log.debug(line, fields);
+    // Bun cannot abort a dial. After an outage, each dial that the peer has given up still connects, and is
+    // then closed at once.
+    const isAbandonedDial = kind === "gateway" && session === null && why === CLOSED_IN_HANDSHAKE;
+    if (isAbandonedDial || (kind === "client" && PROBES.includes(why))) log.debug(line, fields);
     else log.error(line, fields);
     link.refuseTls(
       isEncrypted && this.#isForServers ? bytesOf(errorLine(`${REFUSED_CERTIFICATE}: ${why}`)) : null,

@@ -7,7 +7,7 @@ import { TLSSocket } from "node:tls";
 import type { Socket } from "bun";
 import type { Link } from "./link/link.ts";
 import { fdOf, type Transport } from "./link/transport.ts";
-import { reasonOf, type SecureSocket, type TlsContext } from "./tls/context.ts";
+import { CLOSED_IN_HANDSHAKE, reasonOf, type SecureSocket, type TlsContext } from "./tls/context.ts";
 
 /** Maximum bytes that may wait for the socket; the rest stays in the output buffer. */
 const HELD_BYTES_MAX = 131_072;
@@ -52,8 +52,8 @@ export class MemoryTls implements Transport {
     });
     this.#secure.on("drain", () => events.writable());
     this.#secure.on("error", (error: Error) => this.#closed(reasonOf(error)));
-    this.#secure.on("end", () => this.#closed("connection closed during the handshake"));
-    this.#secure.on("close", () => this.#closed("connection closed during the handshake"));
+    this.#secure.on("end", () => this.#closed(CLOSED_IN_HANDSHAKE));
+    this.#secure.on("close", () => this.#closed(CLOSED_IN_HANDSHAKE));
   }
 
   get fd(): number {

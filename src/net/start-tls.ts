@@ -6,7 +6,7 @@ import { after, type Millis } from "../lib/clock.ts";
 import type { Driver } from "./driver.ts";
 import { Link } from "./link/link.ts";
 import { socketHandlers } from "./socket-handlers.ts";
-import type { ServerNames, TlsContext } from "./tls/context.ts";
+import { CLOSED_IN_HANDSHAKE, type ServerNames, type TlsContext } from "./tls/context.ts";
 
 /** Parameters of one handshake, and its result: either done or failed is called, once. */
 export interface TlsHandshake {
@@ -67,7 +67,7 @@ export function startTls(
         end(refusal, success || refusal === null ? secure : undefined);
       },
       close: (secure, error) => {
-        end("connection closed during the handshake");
+        end(CLOSED_IN_HANDSHAKE);
         handlers.close(secure, error);
       },
       error: (secure, error) => {

@@ -8,6 +8,7 @@ import type { LeafDialTls } from "./leaf-dialer.ts";
 import { Link } from "./link/link.ts";
 import { basicAuthorization, proxyAddress } from "./proxy.ts";
 import type { LeafDialTarget } from "./server-core.ts";
+import { CLOSED_IN_HANDSHAKE } from "./tls/context.ts";
 import { DialedWebSocket } from "./websocket/transport.ts";
 
 /** The prefix of Bun's error messages. */
@@ -82,7 +83,7 @@ function open({ driver, request, tls, attempt }: WebSocketDial, host: string, un
     unreached({ message: message.replace(PREAMBLE, ""), code: error?.code });
   };
   socket.onclose = () => {
-    unreached("connection closed during the handshake");
+    unreached(CLOSED_IN_HANDSHAKE);
     driver.linkClosed(link, "Client Closed");
   };
 }

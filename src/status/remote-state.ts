@@ -36,7 +36,7 @@ export function outageOfRemote(remote: AnyRemote): RemoteOutage | null {
  * Matches the errors of a possible MTU problem. The TLS handshake has the first large packets of a
  * connection. If they are dropped, the handshake ends without an alert when either side times out.
  */
-export const SILENT_HANDSHAKE = /TLS handshake error: .*(?:timeout|disconnected|closed)/;
+export const SILENT_HANDSHAKE = /TLS handshake error: .*(?:timeout|closed)/;
 
 export function outageText(peer: string, { reason, why }: Pick<RemoteOutage, "reason" | "why">): string {
   const hint = SILENT_HANDSHAKE.test(why) ? " (if the certificates are right, lower the MTU)" : "";

@@ -176,7 +176,7 @@ describeUnless(why, "leafs of our listener", () => {
       const link = await RawLink.dial(port);
       await link.next("INFO");
       link.close();
-      await expectRefused(rig.core, /error: (connection closed|Client network socket disconnected)/);
+      await expectRefused(rig.core, /error: connection closed/);
     });
 
     test("if its certificate is from an unknown authority", async () => {

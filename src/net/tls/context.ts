@@ -269,6 +269,9 @@ function isFor(certificate: X509Certificate | undefined, names: ServerNames): bo
 /** nats-server's error for a peer that does not begin with a ClientHello. */
 export const NOT_TLS = "first record does not look like a TLS handshake";
 
+/** The error for a peer that closes the connection during the handshake, without sending an alert. */
+export const CLOSED_IN_HANDSHAKE = "connection closed during the handshake";
+
 function serverOptions(options: TlsOptions): TLSOptions {
   const { verify } = options;
   return { ...bunOptions(options), requestCert: verify, rejectUnauthorized: verify };
@@ -286,6 +289,7 @@ function expiryOrNull(pem: string): Millis | null {
 /** Returns the text for a handshake error. BoringSSL's codes for unencrypted requests become NOT_TLS. */
 export function reasonOf(error: Error | null | undefined): string {
   const message = error?.message ?? "handshake failed";
+  if ((error as { code?: string } | null | undefined)?.code === "ECONNRESET") return CLOSED_IN_HANDSHAKE;
   return /:(HTTP_REQUEST|HTTPS_PROXY_REQUEST|WRONG_VERSION_NUMBER)\b/.test(message) ? NOT_TLS : message;
 }
 

@@ -34,11 +34,15 @@ describeUnless(whyNoWanWorld() ?? whyNoTunnels(), "no message is lost and no gat
           await Flow.established(west, east, options),
         ];
         const ids = await connectionIds(cluster.servers());
+        const logs = cluster.tunnels().map((tunnel) => tunnel.logFromNow());
         await FAULTS[name]!(wan.sites.west);
         await Promise.all(flows.map((flow) => flow.flows(10, 30_000)));
         await Promise.all(flows.map((flow) => flow.intact()));
         expect(await connectionIds(cluster.servers())).toEqual(ids);
-        for (const { log } of cluster.tunnels()) expect(log).toMatch(/Connection to gateway "\w+" resumed/);
+        for (const log of logs) {
+          expect(log()).toMatch(/Connection to gateway "\w+" resumed/);
+          expect(log()).not.toContain("TLS gateway handshake error");
+        }
       } finally {
         await wan.close();
       }

@@ -77,6 +77,11 @@ describeUnless(whyNoTunnels(), "a tunnel names the key", () => {
     );
   });
 
+  test("if a nats-server does not trust its certificate", async () => {
+    const logged = logs(first);
+    await withServer({ tls: foreign }, () => logged(/TLS gateway handshake error: .*see gateway\.tls/));
+  });
+
   test("if the other region refuses its password", async () => {
     const logged = logs(first);
     const url = `nats://gateway:mistyped@${gatewayOf(far)["listen"]}`;
