@@ -118,6 +118,11 @@ test("no test is left out or alone", () => {
   expect(hits(others, "code", /\b(?:test|describe|it)\.(?:only|todo|failing)\b/)).toEqual([]);
 });
 
+test("no test waits for a promise in a nested event loop", () => {
+  const nested = /\.(?:rejects|resolves)\b|\bexpect\(async\b/;
+  expect(hits(others, "code", nested), "use await, or rejectionOf() of lab/wait.ts").toEqual([]);
+});
+
 test("the random input of a test comes from its seed", () => {
   // Ports and addresses must differ between processes, and the soak prints a seed of its own.
   const exempt = /^test\/lab\/(?:seed|ports|topology\/deployment|scenarios\/soak\/command)\.ts$/;

@@ -8,7 +8,7 @@ import { connect } from "@nats-io/transport-node";
 import { IsthmusProcess, isthmus } from "../lab/admin.ts";
 import { Authority } from "../lab/certificates.ts";
 import { guardProcesses, ServerProcess } from "../lab/process.ts";
-import { until } from "../lab/wait.ts";
+import { rejectionOf, until } from "../lab/wait.ts";
 import { commandLine } from "../support/command-line.ts";
 
 setDefaultTimeout(60_000);
@@ -83,14 +83,14 @@ describe("the socket", () => {
       cwd: dir,
       ready: /Server is ready/,
     });
-    await expect(second).rejects.toThrow(/another process is listening on .*admin\.sock/);
+    expect(await rejectionOf(second)).toMatch(/another process is listening on .*admin\.sock/);
     await admin.process.kill();
     expect(existsSync(admin.socket)).toBe(true);
     const again = await start();
     expect((await again.ask("/healthz")).status).toBe(200);
     await again.process.stop();
     writeFileSync(again.socket, "x");
-    await expect(IsthmusProcess.start(dir)).rejects.toThrow(/admin\.sock exists and is not a socket/);
+    expect(await rejectionOf(IsthmusProcess.start(dir))).toMatch(/admin\.sock exists and is not a socket/);
     expect(existsSync(again.socket)).toBe(true);
   });
 

@@ -8,7 +8,7 @@ import { journalLine } from "../../src/appliance/log/journal.ts";
 import { ISTHMUS_COMMAND } from "../lab/member.ts";
 import { guardProcesses, ServerProcess } from "../lab/process.ts";
 import { testUnless, whyNo, whyNoLinux } from "../lab/skip.ts";
-import { until } from "../lab/wait.ts";
+import { rejectionOf, until } from "../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -64,7 +64,7 @@ testUnless(why, "a server that cannot open its last listener reports no start", 
   const systemd = await startReceiver(path);
   using taken = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data() {} } });
   const environment = ["env", `NOTIFY_SOCKET=${path}`];
-  await expect(startServer(environment, { http: `127.0.0.1:${taken.port}` })).rejects.toThrow(
+  expect(await rejectionOf(startServer(environment, { http: `127.0.0.1:${taken.port}` }))).toMatch(
     "ended at start",
   );
   await startServer(environment);

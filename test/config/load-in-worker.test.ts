@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { loadText } from "../../src/config/load.ts";
 import { loadInWorker } from "../../src/config/load-in-worker.ts";
 import { ConfigurationError } from "../../src/config/schema/diagnostic.ts";
+import { rejectionOf } from "../lab/wait.ts";
 import { changes } from "./reload-changes.ts";
 import { read } from "./support.ts";
 
@@ -39,7 +40,7 @@ test("a load that waits for a pipe is given up", async () => {
   try {
     await using _ = await open(file, "r+");
     const loading = loadInWorker({ file, environment: {} }, AbortSignal.timeout(500));
-    await expect(loading).rejects.toThrow("not loaded in time");
+    expect(await rejectionOf(loading)).toMatch("not loaded in time");
   } finally {
     rmSync(dir, { recursive: true });
   }

@@ -11,7 +11,7 @@ import { guardProcesses, type ServerProcess } from "../lab/process.ts";
 import { describeUnless } from "../lab/skip.ts";
 import { findNatsServer, REPO_ROOT } from "../lab/tools/nats-server.ts";
 import { underTraffic } from "../lab/traffic/flow.ts";
-import { until } from "../lab/wait.ts";
+import { rejectionOf, until } from "../lab/wait.ts";
 import { Cluster, HOSTS_NETWORK, NODE, whyNoCluster } from "./cluster.ts";
 import { REGISTRY } from "./images.ts";
 
@@ -140,7 +140,7 @@ describeUnless(whyNoCluster(), "the chart", () => {
   test("installs under the pod security standard restricted, before the other region exists", async () => {
     const asRoot = { metadata: { name: "root" }, spec: { containers: [{ name: "root", image: "root" }] } };
     for (const region of REGIONS) expect(await deploy(region)).toMatchObject(DEPLOYED);
-    await expect(cluster.request("POST", "namespaces/east/pods", asRoot)).rejects.toThrow("PodSecurity");
+    expect(await rejectionOf(cluster.request("POST", "namespaces/east/pods", asRoot))).toMatch("PodSecurity");
     const status = () => isthmusIn(0, "status");
     const isHealthy = async () => HEALTHY.test((await status()).out);
     await until("isthmus status finds nothing", isHealthy, 60_000).catch(() => {});

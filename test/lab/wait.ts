@@ -48,3 +48,17 @@ export async function within<T>(what: string, promise: Promise<T>, withinMillis:
     clearTimeout(timer);
   }
 }
+
+/**
+ * Returns the message of the error with which `promise` is rejected, and throws if it is fulfilled.
+ *
+ * Use this instead of the `rejects` and `resolves` of `expect`. They wait in a nested event loop, which drops
+ * the events that the outer loop has not handled yet. If one of those belongs to the pipe of a child process,
+ * its output is never read again (oven-sh/bun#33261).
+ */
+export function rejectionOf(promise: Promise<unknown>): Promise<string> {
+  const fulfilled = (): never => {
+    throw new Error("the promise was expected to be rejected, but it was fulfilled");
+  };
+  return promise.then(fulfilled, (error) => (error instanceof Error ? error.message : String(error)));
+}

@@ -4,6 +4,7 @@
 import { expect, test } from "bun:test";
 import { inOneStep } from "../../src/monitoring/common/slices.ts";
 import { TimeBudget } from "../../src/monitoring/common/time-budget.ts";
+import { rejectionOf } from "../lab/wait.ts";
 
 /** A clock that work and sleep advance. */
 function makeWorld() {
@@ -77,7 +78,7 @@ test("work that throws counts towards the time, and the next work is done", asyn
     });
   expect(() => share.run(broken)).toThrow("broken");
   const [first, second] = [share.run(broken), share.run(() => inOneStep(() => 2))];
-  await expect(first as Promise<never>).rejects.toThrow("broken");
+  expect(await rejectionOf(first as Promise<never>)).toMatch("broken");
   expect(await second).toBe(2);
 });
 

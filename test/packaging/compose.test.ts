@@ -13,7 +13,7 @@ import { guardProcesses, type ServerProcess } from "../lab/process.ts";
 import { testUnless } from "../lab/skip.ts";
 import { Deployment, whyNoDeployment } from "../lab/topology/deployment.ts";
 import { collect, reaches } from "../lab/traffic/messages.ts";
-import { until } from "../lab/wait.ts";
+import { rejectionOf, until } from "../lab/wait.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();
@@ -136,7 +136,7 @@ testUnless(why, "messages cross between the regions of compose", async () => {
     for (let at = 0; at < MESSAGES; at++) east.publish("orders.new", `${at}`);
     await reaches(east, west);
     expect(orders.count).toBe(MESSAGES);
-    await expect(east.request("$SYS.REQ.ACCOUNT.PING.CONNZ")).rejects.toThrow(/permissions violation/i);
+    expect(await rejectionOf(east.request("$SYS.REQ.ACCOUNT.PING.CONNZ"))).toMatch(/permissions violation/i);
     await Promise.all([east.close(), west.close()]);
     const tls = { caFile: join(deployment.certificatesOf("client"), "ca.crt") };
     const servers = `tls://${deployment.addressOf("east-nats-1")}:4222`;
@@ -145,7 +145,7 @@ testUnless(why, "messages cross between the regions of compose", async () => {
       () => "refused",
     );
     expect(await anonymous).toBe("refused");
-    await expect(client("east-nats-1", "west-1")).rejects.toThrow(/authorization violation/i);
+    expect(await rejectionOf(client("east-nats-1", "west-1"))).toMatch(/authorization violation/i);
     // A client's certificate is of the same authority, but not for a region.
     await deployment.stop("west-1");
     const env = { ...services["west-1"]!.environment, MONITORING: "client:8443" };

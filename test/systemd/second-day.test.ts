@@ -21,7 +21,7 @@ import {
   whyNoFleet,
   write,
 } from "../lab/systemd/fleet.ts";
-import { until } from "../lab/wait.ts";
+import { rejectionOf, until } from "../lab/wait.ts";
 
 setDefaultTimeout(900_000);
 useFleet();
@@ -141,7 +141,7 @@ describeUnless(whyNoFleet, "sidecars:", () => {
     edit("east-files/nats.conf.new", /^accounts \{/m, "$& mistake");
     edit(EAST, "west.secret", "west.mistake");
     const refused = run(`READY_SECONDS=3 ${INSTALL_EAST}`);
-    await expect(refused).rejects.toThrow("did not reload, so it has its previous files again");
+    expect(await rejectionOf(refused)).toMatch("did not reload, so it has its previous files again");
     expect(await state()).toEqual(before);
     edit("east-files/nats.conf.new", " mistake", "");
     edit(EAST, "west.mistake", "west.secret");
@@ -181,7 +181,7 @@ describeUnless(whyNoFleet, "sidecars:", () => {
     const old = read("certificates/password").trim();
     await run(firstCommandOf("Change the gateway password"));
     const password = read("certificates/password").trim();
-    await expect(run(INSTALL_EAST)).rejects.toThrow("run install.sh rotate first");
+    expect(await rejectionOf(run(INSTALL_EAST))).toMatch("run install.sh rotate first");
     const said = await losesNothing(() => run("install.sh rotate 2\ninstall.sh rotate"));
     expect([said.includes(password), said.includes(old)]).toEqual([false, false]);
     for (const host of ["gw-1", "gw-2", "west", "north"])
@@ -192,11 +192,11 @@ describeUnless(whyNoFleet, "sidecars:", () => {
   test("a new CA reaches the nats-servers too, and each server can restart after each round", async () => {
     const old = read("certificates/ca.crt");
     await run(`${firstCommandOf("Replace the CA")}\n${CERTIFICATES.replace(" nats", "")}`);
-    await expect(run("install.sh rotate")).rejects.toThrow("certificates/nats has no valid certificate");
+    expect(await rejectionOf(run("install.sh rotate"))).toMatch("certificates/nats has no valid certificate");
     await run(`${CERTIFICATES}\ncertificates.sh --region north certificates north`);
     expect(read("certificates/ca.crt")).not.toBe(old);
     for (const command of [INSTALL_EAST, "install.sh apply east-files nats"])
-      await expect(run(command)).rejects.toThrow("run install.sh rotate first");
+      expect(await rejectionOf(run(command))).toMatch("run install.sh rotate first");
     for (const round of ["1", "2", ""]) {
       await run(`install.sh rotate ${round}`);
       for (const host of ["nats", "west", "north"]) await at(host, "systemctl restart nats-server");

@@ -9,7 +9,7 @@ import { whyNoPages } from "../lab/page.ts";
 import { describeUnless, testUnless, whyNo } from "../lab/skip.ts";
 import { type Machine, Machines, whyNoMachines } from "../lab/systemd/machines.ts";
 import { REPO_ROOT } from "../lab/tools/nats-server.ts";
-import { until } from "../lab/wait.ts";
+import { rejectionOf, until } from "../lab/wait.ts";
 
 setDefaultTimeout(180_000);
 
@@ -77,7 +77,7 @@ describeUnless(why, "one machine:", () => {
     expect(await run("dpkg --verify isthmus; stat -c '%a %U %G' /etc/isthmus")).toBe("750 root isthmus\n");
     await run("systemctl enable --now isthmus && isthmus healthcheck");
     await shows(machine, "StatusText", /^not ready: /);
-    await expect(run("isthmus status")).rejects.toThrow(/exit 1.*east/s);
+    expect(await rejectionOf(run("isthmus status"))).toMatch(/exit 1.*east/s);
     await eventually(machine, journal("warning"), /\[WRN\] Problem/);
   });
 
@@ -101,7 +101,9 @@ describeUnless(why, "one machine:", () => {
     const pid = await property(machine, "MainPID");
     await run(`sed -i 's/^admin:.*/max_connections: 77/' ${FILE} && systemctl reload isthmus`);
     await eventually(machine, journal("info"), /changed max_connections/);
-    await expect(run(`echo 'max_paylod: 1' >>${FILE} && systemctl reload isthmus`)).rejects.toThrow("failed");
+    expect(await rejectionOf(run(`echo 'max_paylod: 1' >>${FILE} && systemctl reload isthmus`))).toMatch(
+      "failed",
+    );
     await eventually(machine, journal("err"), /Reload failed.*max_paylod/);
     expect(await run(journal("err"))).not.toMatch(/\[(?:INF|WRN)\]/);
     expect(await property(machine, "MainPID")).toBe(pid);
@@ -109,7 +111,7 @@ describeUnless(why, "one machine:", () => {
   });
 
   test("a start with a broken file fails", async () => {
-    await expect(run("systemctl restart isthmus")).rejects.toThrow("failed");
+    expect(await rejectionOf(run("systemctl restart isthmus"))).toMatch("failed");
     await eventually(machine, `${journal("err")} | grep -v Reload`, /max_paylod/);
     await run("systemctl stop isthmus");
     await restore();
@@ -117,7 +119,7 @@ describeUnless(why, "one machine:", () => {
 
   test("a start fails while the port is taken, and is repeated until it is free", async () => {
     await startNatsServer(machine, "squatter", "listen: 127.0.0.1:7221");
-    await expect(run("systemctl start isthmus")).rejects.toThrow("failed");
+    expect(await rejectionOf(run("systemctl start isthmus"))).toMatch("failed");
     await eventually(machine, journal("err"), /7221.*in use/);
     // More than systemd allows by default.
     await shows(machine, "NRestarts", /^(?:[7-9]|\d\d)$/);
@@ -228,10 +230,10 @@ describeUnless(why, "install.sh, with a pair:", () => {
         `install.sh upgrade ${order.map(({ host }) => host).join(" ")}`,
         "PACKAGES=newer READY_SECONDS=5",
       );
-    await expect(upgrade(standby, active)).rejects.toThrow(
+    expect(await rejectionOf(upgrade(standby, active))).toMatch(
       `${standby.host} is not ready, so the upgrade stops`,
     );
-    await expect(upgrade(active, standby)).rejects.toThrow(`so ${active.host} stays as it is`);
+    expect(await rejectionOf(upgrade(active, standby))).toMatch(`so ${active.host} stays as it is`);
     expect([await version(active), await property(active, "MainPID")]).toEqual([PRODUCT_VERSION, pid]);
 
     await standby.run(`sed -i s/:7423/:7422/ ${FILE}`);

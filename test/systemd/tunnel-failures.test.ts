@@ -5,6 +5,7 @@ import { afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test"
 import { describeUnless, testUnless, whyNo } from "../lab/skip.ts";
 import { at, prints, run, useFleet, whyNoFleet } from "../lab/systemd/fleet.ts";
 import { gatewayHolders, Mesh, property, put, startNatsHost } from "../lab/systemd/nats-hosts.ts";
+import { rejectionOf } from "../lab/wait.ts";
 
 setDefaultTimeout(300_000);
 useFleet();
@@ -65,20 +66,24 @@ describeUnless(whyNoFleet, "a tunnel under systemd:", () => {
       ["User=nobody\nGroup=nogroup", /tls\.(?:crt|key).*permission denied/i],
     ] as const) {
       await dropIn("nats-server", lines);
-      await expect(here(ENABLE)).rejects.toThrow(reason);
+      expect(await rejectionOf(here(ENABLE))).toMatch(reason);
     }
     await dropIn("nats-server", "");
-    await expect(here(`${ENABLE} --unit nats`)).rejects.toThrow("the unit nats is not-found");
-    await expect(here(`${ENABLE} -c /etc/isthmus/appliance.yaml`)).rejects.toThrow(/permission denied/i);
-    await expect(here(`setpriv --reuid nats ${ENABLE}`)).rejects.toThrow("run it as root");
-    await expect(here(`echo n | script -qec '${ENABLE}' /dev/null`)).rejects.toThrow(
+    expect(await rejectionOf(here(`${ENABLE} --unit nats`))).toMatch("the unit nats is not-found");
+    expect(await rejectionOf(here(`${ENABLE} -c /etc/isthmus/appliance.yaml`))).toMatch(/permission denied/i);
+    expect(await rejectionOf(here(`setpriv --reuid nats ${ENABLE}`))).toMatch("run it as root");
+    expect(await rejectionOf(here(`echo n | script -qec '${ENABLE}' /dev/null`))).toMatch(
       /Continue\?.*nothing was/s,
     );
     await here("systemd-run --unit other nats-server -p 4333");
-    await expect(here(ENABLE)).rejects.toThrow("nats-server and other run a nats-server; write --unit");
+    expect(await rejectionOf(here(ENABLE))).toMatch("nats-server and other run a nats-server; write --unit");
     await here("systemctl stop other");
-    await expect(here(`echo 'max_paylod: 1' >>${CONF}; ${ENABLE}`)).rejects.toThrow(/conf:\d+.*max_paylod/);
-    await expect(here(`echo 'port: 4222' >${CONF}; ${ENABLE}`)).rejects.toThrow(/nats-server\.conf.*gateway/);
+    expect(await rejectionOf(here(`echo 'max_paylod: 1' >>${CONF}; ${ENABLE}`))).toMatch(
+      /conf:\d+.*max_paylod/,
+    );
+    expect(await rejectionOf(here(`echo 'port: 4222' >${CONF}; ${ENABLE}`))).toMatch(
+      /nats-server\.conf.*gateway/,
+    );
     expect(await pidOf("nats-server")).toBe(pid);
   });
 
@@ -126,7 +131,7 @@ describeUnless(whyNoFleet, "a tunnel under systemd:", () => {
     await here(`${ENABLE} && echo 'http: 127.0.0.1:8221' >/etc/nats/tunnel.yaml`);
     await here(`cd /etc/nats && ${ENABLE} -c tunnel.yaml && curl --fail --silent 127.0.0.1:8221/metrics`);
     await here("echo 'http: 203.0.113.1:8221' >/etc/nats/wrong.yaml");
-    await expect(here(`${ENABLE} -c /etc/nats/wrong.yaml`)).rejects.toThrow(
+    expect(await rejectionOf(here(`${ENABLE} -c /etc/nats/wrong.yaml`))).toMatch(
       /203\.0\.113\.1.*previous settings/s,
     );
     await expectHolder("isthmus");
@@ -150,7 +155,7 @@ describeUnless(whyNoFleet, "a tunnel under systemd:", () => {
     );
     expect(await here(`${ENABLE} --unit lab`)).toMatch(/lab reaches (?:east, west|west, east) through/);
     expect(await here(`${ENABLE} --unit nats-server`)).toMatch(/reaches (?:lab, west|west, lab) through/);
-    await expect(here("isthmus status")).rejects.toThrow("several tunnels run; write --admin");
+    expect(await rejectionOf(here("isthmus status"))).toMatch("several tunnels run; write --admin");
     expect((await here(DISABLE)).match(/ directly, /g)).toHaveLength(2);
     await here("systemctl stop lab");
   });
@@ -204,7 +209,7 @@ describeUnless(whyNoFleet, "a tunnel under systemd:", () => {
     expect(said).toContain("The tunnel still runs the old version");
     await here("systemctl restart 'isthmus-tunnel@*'");
     await expectHolder("isthmus");
-    await expect(here(`${BREAK_CONF}; apt remove --yes isthmus`)).rejects.toThrow("keeps its tunnel");
+    expect(await rejectionOf(here(`${BREAK_CONF}; apt remove --yes isthmus`))).toMatch("keeps its tunnel");
     await here(`cat good >${CONF}; apt purge --yes isthmus`);
   });
 

@@ -10,7 +10,7 @@ import { freePort } from "../../lab/ports.ts";
 import { guardProcesses, ServerProcess } from "../../lab/process.ts";
 import { REPO_ROOT } from "../../lab/tools/nats-server.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
-import { until } from "../../lab/wait.ts";
+import { rejectionOf, until } from "../../lab/wait.ts";
 import {
   listensOn,
   PATTERNS_DIR,
@@ -131,7 +131,7 @@ describeWith("the script that starts a pattern", HAS_STAND_IN ? ["2.15"] : ["ist
       rmSync(dir, { recursive: true, force: true });
     }
     expect(script.exitCode).toBe(0);
-    for (const url of monitors) await expect(fetch(`${url}/varz`, { keepalive: false })).rejects.toThrow();
+    for (const url of monitors) await rejectionOf(fetch(`${url}/varz`, { keepalive: false }));
   });
 });
 

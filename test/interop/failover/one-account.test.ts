@@ -15,7 +15,7 @@ import { loginOf } from "../../lab/topology/description.ts";
 import { withUsers } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { rejectionOf, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();
@@ -65,7 +65,7 @@ describeWith("a pair with a hostile leaf node in one of two accounts", ["2.15"],
       const options = JSON.stringify({ subscriptions: true });
       const asked = { timeout: 10_000 };
       expect((await usual.request(subject, options, asked)).string()).toContain(PRESENCE_PREFIX);
-      await expect(limited.request(subject, options, asked)).rejects.toThrow(/permissions violation/i);
+      expect(await rejectionOf(limited.request(subject, options, asked))).toMatch(/permissions violation/i);
     }
     const link = await dialLeafPort(world.member("EAST").ports.leaf!);
     link.send(leafConnect(login));

@@ -16,7 +16,7 @@ import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { Flow } from "../../lab/traffic/flow.ts";
 import { collect, serve, unique } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { rejectionOf, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(120_000);
 guardProcesses();
@@ -89,7 +89,7 @@ async function changesRules(server: Member, ends: Ends): Promise<void> {
     // The interest is withdrawn, so nobody sends a request and waits for its response.
     await both(async (own, at) => {
       for (const start of [stem, `${stem}.job`])
-        await expect(own.request(`${start}.${1 - at}`, "", { timeout: 10_000 })).rejects.toThrow(
+        expect(await rejectionOf(own.request(`${start}.${1 - at}`, "", { timeout: 10_000 }))).toMatch(
           /no responders/,
         );
     });
@@ -124,7 +124,9 @@ describeWith("the rules of a pair of sidecars", ["2.15"], () => {
     await setRules(active, { accounts: {} });
     const got = await Promise.all(ends.map((own, at) => collect(own, `late.${at}`)));
     for (const [at, own] of ends.entries())
-      await expect(own.request(`late.${1 - at}`, "", { timeout: 10_000 })).rejects.toThrow(/no responders/);
+      expect(await rejectionOf(own.request(`late.${1 - at}`, "", { timeout: 10_000 }))).toMatch(
+        /no responders/,
+      );
     await setRules(active, { accounts: { APP: {} } });
     await synced(ends);
     for (const [at, own] of ends.entries()) own.publish(`late.${1 - at}`);

@@ -20,7 +20,7 @@ import { expectKept, testSteps, usePair } from "../../lab/scenarios/pair/suite.t
 import { CABLED, withGateways, withRemotes } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
-import { within } from "../../lab/wait.ts";
+import { rejectionOf, within } from "../../lab/wait.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();
@@ -79,8 +79,8 @@ describeWith("a pair with two accounts", ["2.15"], () => {
   test("a standby cannot yield, and the active server cannot yield a single account", async () => {
     const { active, standby } = pair();
     const refusal = `409 this server is not active but a standby; "${active.name}" is active`;
-    await expect(pair().yield(standby)).rejects.toThrow(refusal);
-    await expect(pair().yield(active, "?account=APP")).rejects.toThrow(
+    expect(await rejectionOf(pair().yield(standby))).toMatch(refusal);
+    expect(await rejectionOf(pair().yield(active, "?account=APP"))).toMatch(
       "400 a server yields all accounts together",
     );
   });
@@ -113,6 +113,6 @@ describeWith("a pair with two accounts", ["2.15"], () => {
     const metrics = await metricsAt(pair().active);
     expect(metrics).toMatch(/^isthmus_region_active\S* 1$/m);
     expect(metrics).toMatch(/^isthmus_region_standbys\S* 0$/m);
-    await expect(pair().yield()).rejects.toThrow("409 there is no standby");
+    expect(await rejectionOf(pair().yield())).toMatch("409 there is no standby");
   });
 });

@@ -12,7 +12,7 @@ import { ACCOUNT, startRouted } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { rejectionOf, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -85,7 +85,7 @@ describeWith(
       const advice = "is not a route port: write the other server's cluster.port";
       await until(advice, () => world.member("M", OWN).log.includes(advice));
       const servers = `127.0.0.1:${world.wiring.site("M").ports[OWN]!.route}`;
-      expect(connect({ servers, maxReconnectAttempts: 0, timeout: 5_000 })).rejects.toThrow();
+      await rejectionOf(connect({ servers, maxReconnectAttempts: 0, timeout: 5_000 }));
       await until("the log has the client", () =>
         world.member("M", OWN).log.includes("attempted to connect to route port"),
       );

@@ -9,6 +9,7 @@ import { whyNoCertificates } from "../../lab/certificates.ts";
 import { ISTHMUS_COMMAND } from "../../lab/member.ts";
 import { testUnless } from "../../lab/skip.ts";
 import { REPO_ROOT, whyMissing } from "../../lab/tools/nats-server.ts";
+import { rejectionOf } from "../../lab/wait.ts";
 
 const missing = whyMissing("2.15") ?? whyNoCertificates();
 
@@ -80,7 +81,7 @@ testUnless(
   "a changed message makes the measurement of one hop fail",
   async () => {
     const measured = measureWith({ destination: "bench.orders.10001", weight: "100%" });
-    await expect(measured).rejects.toThrow(/1000 messages sent, 1000 arrived; number/);
+    expect(await rejectionOf(measured)).toMatch(/1000 messages sent, 1000 arrived; number/);
   },
   30_000,
 );
@@ -90,7 +91,7 @@ testUnless(
   "a missing message makes it fail",
   async () => {
     const measured = measureWith({ destination: "bench.orders.10000", weight: "50%" });
-    await expect(measured).rejects.toThrow(/1000 messages sent, \d{3} arrived/);
+    expect(await rejectionOf(measured)).toMatch(/1000 messages sent, \d{3} arrived/);
   },
   30_000,
 );

@@ -11,7 +11,7 @@ import { freePort } from "../../lab/ports.ts";
 import { guardProcesses, type ServerProcess } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { REPO_ROOT } from "../../lab/tools/nats-server.ts";
-import { until } from "../../lab/wait.ts";
+import { rejectionOf, until } from "../../lab/wait.ts";
 import { commandLine } from "../../support/command-line.ts";
 
 setDefaultTimeout(60_000);
@@ -76,7 +76,7 @@ describeUnless(whyNoIsthmus() ?? whyAbsent("2.15"), "isthmus import --sidecar", 
     const remote = `url: "tls://app:app@localhost:${port}", tls { ca_file: tls/ca.crt }`;
     writeFileSync(join(dir, "edge.conf"), `listen: 127.0.0.1:-1\nleaf { remotes: [ { ${remote} } ] }`);
     await start("2.15", join(dir, "edge.conf"), {});
-    await until("it is refused", () => /didn't provide a certificate/.test(servers[0]!.log));
+    await servers[0]!.logged(/didn't provide a certificate/);
   }
 
   test.each(CLUSTERS)("a cluster with %j", async (conf, login, accounts) => {
@@ -96,7 +96,7 @@ describeUnless(whyNoIsthmus() ?? whyAbsent("2.15"), "isthmus import --sidecar", 
     const app = await connect({ servers: `127.0.0.1:${client}`, ...login });
     app.subscribe("wanted");
     if (conf.includes(USERS))
-      await expect(app.request("$SYS.REQ.ACCOUNT.PING.CONNZ", "", { timeout: 10_000 })).rejects.toThrow(
+      expect(await rejectionOf(app.request("$SYS.REQ.ACCOUNT.PING.CONNZ", "", { timeout: 10_000 }))).toMatch(
         /permissions violation/i,
       );
     if (conf.includes(USERS) && !conf.includes("default_permissions"))

@@ -17,6 +17,7 @@ import {
   reaches,
   serve,
 } from "../../lab/traffic/messages.ts";
+import { rejectionOf } from "../../lab/wait.ts";
 import { connectionIds, gatewayOf, reloaded, whyNoTunnels, withEntry, withGateway } from "./checks.ts";
 
 setDefaultTimeout(90_000);
@@ -110,9 +111,9 @@ describeUnless(whyNoTunnels(), "a running tunnel", () => {
           await send("denied");
           // The nats-servers have not learned of the late subscriptions.
           for (const at of [0, 1])
-            await expect(apps[1 - at]!.request(`secret.late${at}`, "", { timeout: 10_000 })).rejects.toThrow(
-              /no responders/,
-            );
+            expect(
+              await rejectionOf(apps[1 - at]!.request(`secret.late${at}`, "", { timeout: 10_000 })),
+            ).toMatch(/no responders/);
         },
       );
       await send("allowed");
