@@ -289,7 +289,10 @@ export class Tunnel {
     const port = ports.get(name);
     if (port !== undefined) world.setAccepting?.(port, outage.attempts === 0);
     if (hop === null || !this.#isStarted) return;
-    const isOpen = outage.attempts === 0 && this.regions.get(name) === region && !this.#isInUse(name);
+    // The server of this host has no other way to the region, so its dials pass during an outage too.
+    // The exception is a region that it has learned by gossip, which only refusals make it give up.
+    const isWorthTrying = outage.attempts === 0 || region.isConfigured;
+    const isOpen = isWorthTrying && this.regions.get(name) === region && !this.#isInUse(name);
     const entrance = isOpen
       ? { ...hopAddress(hop, name), names: region.hostNames, cluster: identity.gateway }
       : null;

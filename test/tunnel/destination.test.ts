@@ -41,3 +41,16 @@ test("a region that has restarted is found well before the nats-server's next di
     expect(world.near.tunnel.regions.get("west")!.state).toBe("connected");
   }
 });
+
+// A gateway needs one round trip for its last refused dial, pauses for a second, and connects in another one.
+test.each([0, 200, 400, 600, 800, 1_000, 1_200])(
+  "a nats-server reconnects to a region as soon as it would without a tunnel (%d ms into its cycle)",
+  (offsetMillis) => {
+    const roundTripMillis = 400;
+    const world = new Failing({ tunnels: "none", servers: 1, delayMillis: roundTripMillis / 2 }).connect();
+    const downMillis = 10_000 + offsetMillis;
+    world.cause("kill", downMillis);
+    world.pass(downMillis + 1_000 + 2 * roundTripMillis);
+    expect([world.connections.size, world.connection.ready]).toEqual([2, true]);
+  },
+);

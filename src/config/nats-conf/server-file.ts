@@ -12,7 +12,8 @@ import type { ClusterFile, ConfKey } from "./cluster-file.ts";
 /** The keys that say how the nats-server dials and writes. They stay as they are written. */
 const KEPT_KEYS = ["connect_retries", "connect_backoff", "write_deadline", "write_timeout"];
 
-/** While a region is down, a nats-server logs two lines a second for each URL, and a tunnel gives it many. */
+/** While its dials are refused, a nats-server logs two lines per second for each URL, and a tunnel gives it
+ *  many URLs. */
 const REPORTS_LINE = "reconnect_error_reports: 30\n";
 
 /** The default of `lame_duck_duration`. Unit: milliseconds. */

@@ -30,8 +30,8 @@ const AVOIDED_RANK = 2 ** 32;
 const REFUSED_MILLIS: Millis = 500;
 
 /** The nats-server of this host is probed at this interval while it is down, so that it is found in the
- *  second before its first dial; see visits.ts. So is a region, early in its outage: until the tunnel knows
- *  that it is back, each dial of that nats-server fails and costs a second. */
+ *  second before its first dial; see visits.ts. So is a region, early in its outage: if only gossip names
+ *  it, the dials of that nats-server are refused until the tunnel knows that it is back. */
 const PROBE_MILLIS: Millis = 200;
 
 /** The number of such probes in a minute. The absence of our nats-server is logged at that interval. */
