@@ -2,6 +2,7 @@
 
 import { describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { problemsOf } from "../../src/status/problems/problems.ts";
+import { DialedSession } from "../../src/tunnel/sockets/dialed-session.ts";
 import { WINDOW_BYTES } from "../simulation/tunnel/failover/far-server.ts";
 import { PlayedGateway, urlOf } from "../simulation/tunnel/played-gateway.ts";
 import { Failing } from "./failing.ts";
@@ -268,6 +269,16 @@ test("messages pass soon after a long outage, even if only the peer's direction 
   }
   world.pass(1_000);
   expectAllArrived(world);
+});
+
+test("a socket that has fully recovered from a long outage is kept", () => {
+  const world = new Failing({ servers: 1, delayMillis: 200 }).connect();
+  using continueLink = spyOn(DialedSession.prototype, "continueLink");
+  world.cause("black hole", 20_000);
+  world.publish(24_000, 1);
+  world.pass(1_000);
+  expectAllArrived(world);
+  expect(continueLink.mock.calls.some(([earlier]) => earlier === world.session)).toBe(false);
 });
 
 test("a tunnel that dies after a long silence is left at once", () => {

@@ -75,6 +75,8 @@ export class TunnelFailover implements SocketFailover {
   #hasPeerClosed = false;
   #isPeerLeaving = false;
   #isUnreachable = false;
+  /** The socket has outlasted a long outage, and has neither answered a PING nor been replaced since. */
+  #mayBeStalled = false;
   /** Why the connection has left the state Connected. */
   #cause = "";
   /** The peer that it is leaving, if that has failed without announcing a stop. */
@@ -104,6 +106,7 @@ export class TunnelFailover implements SocketFailover {
   /** `cause` is shown in the log, and in the -ERR if the connection is closed. */
   on(event: FailoverEvent, now: Millis, cause = CAUSES[event] ?? ""): void {
     if (event === "Cut" || event === "Ended" || this.#hasPeerClosed) this.#plainGateway.disconnected(now);
+    if (event === "Heard") this.#mayBeStalled = false;
     if (event === "Silent" && this.state === "Draining" && !this.mayLeavePeer(now)) return;
     const next = FAILOVER[this.state][event];
     if (next === undefined || this.session.closing !== null) return;
@@ -119,15 +122,19 @@ export class TunnelFailover implements SocketFailover {
 
   /** The peer of a resumable link is heard again on the socket that was silent. After a long outage, each
    *  direction of a TCP connection waits for its own next retransmission, so ours may stay stalled for as
-   *  long again. The link therefore moves to a new socket if it gets one, and uses the old one until then. */
+   *  long again. The link therefore moves to a new socket, unless the old one answers a PING first. */
   heardAgain(now: Millis): void {
     const { session } = this;
     const silentMillis = now - this.#enteredAt + DOUBT_MILLIS;
     this.on("Heard", now);
-    if (silentMillis < SILENCE_MILLIS || session.resumeLine === null) return;
+    if (silentMillis < SILENCE_MILLIS || session.resumeLine === null || !PASSING.has(this.state)) return;
+    this.#mayBeStalled = true;
+    this.relay.toAcceptor.ask(() => {
+      this.#mayBeStalled = false;
+    }, now);
     const greeted = (next: DialedSession): void => {
-      const isWanted = session.closing === null && PASSING.has(this.state) && session.hasPeerOf(next);
-      if (isWanted) next.continueLink(session);
+      const isInUse = session.closing === null && PASSING.has(this.state);
+      if (this.#mayBeStalled && isInUse && session.hasPeerOf(next)) next.continueLink(session);
       else next.reset("Client Closed");
     };
     new Dial(this.connection.destination, session.dial.url, { greeted, failed() {} }, session.resumeLine);
