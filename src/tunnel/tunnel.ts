@@ -275,7 +275,7 @@ export class Tunnel {
 
   // ---- called by connections and destinations ----
 
-  /** Closes the region's listener while the region is unreachable, and reopens it afterwards. A refused
+  /** Opens or closes the listeners that lead to a region, depending on whether it is reachable. A refused
    *  connection is the only thing that makes a nats-server try its next URL at once. */
   reviewPort(region: Destination): void {
     const { name, side, outage } = region;
@@ -289,9 +289,9 @@ export class Tunnel {
     const port = ports.get(name);
     if (port !== undefined) world.setAccepting?.(port, outage.attempts === 0);
     if (hop === null || !this.#isStarted) return;
-    // The server of this host has no other way to the region, so its dials pass during an outage too.
-    // The exception is a region that it has learned by gossip, which only refusals make it give up.
-    const isWorthTrying = outage.attempts === 0 || region.isConfigured;
+    // The server of this host has no other way to the region, so its dials pass early in an outage. Only
+    // refused dials make it back off, or give up a region that it has learned by gossip.
+    const isWorthTrying = outage.attempts === 0 || (region.isAwaited && region.isConfigured);
     const isOpen = isWorthTrying && this.regions.get(name) === region && !this.#isInUse(name);
     const entrance = isOpen
       ? { ...hopAddress(hop, name), names: region.hostNames, cluster: identity.gateway }

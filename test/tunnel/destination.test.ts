@@ -54,3 +54,12 @@ test.each([0, 200, 400, 600, 800, 1_000, 1_200])(
     expect([world.connections.size, world.connection.ready]).toEqual([2, true]);
   },
 );
+
+test("in a long outage, the dials of the nats-server are refused, so that it can back off", () => {
+  const world = new Failing({ tunnels: "none", servers: 1 }).connect();
+  world.cause("kill", 600_000);
+  world.pass(90_000);
+  const accepted = world.toWest.history.length;
+  world.pass(10_000);
+  expect(world.toWest.history.length).toBe(accepted);
+});

@@ -113,6 +113,12 @@ export class Destination extends ResumableRemote<never> {
     return this.#configured.length > 0;
   }
 
+  /** Whether it may be back at any moment, because dials have failed to connect for less than a minute. */
+  get isAwaited(): boolean {
+    const { tunnel, reason, outage } = this;
+    return tunnel.visits !== null && reason === "Dial Failed" && outage.attempts < ABSENT_ATTEMPTS;
+  }
+
   /** If the URLs have changed, they are probed at the next tick. */
   configure(urls: readonly ServerUrl[]): void {
     if (urls.map(urlKey).join() !== this.#configured.map(urlKey).join()) this.nextAt = 0;
@@ -290,9 +296,7 @@ export class Destination extends ResumableRemote<never> {
       this.history.pushOver({ at: now, what: "dial failed", why: this.lastError });
     // Retry more slowly: a wrong gateway name usually lasts until a configuration changes.
     const slower = reason === "Wrong Gateway" ? pauseFactor(this.outage.attempts) : 1;
-    const isAwaited =
-      this.tunnel.visits !== null && reason === "Dial Failed" && this.outage.attempts < ABSENT_ATTEMPTS;
-    this.enter("waiting", now + (isOnHop || isAwaited ? PROBE_MILLIS : REDIAL_MILLIS) * slower);
+    this.enter("waiting", now + (isOnHop || this.isAwaited ? PROBE_MILLIS : REDIAL_MILLIS) * slower);
     this.tunnel.reviewPort(this);
   }
 
