@@ -41,6 +41,7 @@ describeWith("a slow link to a nats-server", ["isthmus", "2.15"], () => {
     far.subscribe("bulk", { callback: () => void count++ });
     await reaches(near, far);
     all.tap(tapped).throttle(way, BYTES_PER_SECOND);
+    all.tap(tapped).limitOpenBuffers(way);
     let sent = 0;
     while (sent - count < BACKLOG_MESSAGES) {
       for (let i = 0; i < BATCH_MESSAGES; i++) {

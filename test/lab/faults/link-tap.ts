@@ -125,10 +125,18 @@ export class LinkTap {
 
   /** Transports the bytes of one direction no faster than this. Before the link is a small buffer; if it is
    *  full, the sender has to wait. Connections that are open already, and the direction "back", keep the
-   *  large buffers of the loopback interface. */
+   *  large buffers of the loopback interface; see limitOpenBuffers(). */
   throttle(way: Way, bytesPerSecond: number): void {
     this.#shapes[way].bytesPerSecond = bytesPerSecond;
     if (way === "forth") limitBuffers(this.#listener, (bytesPerSecond * BUFFER_MILLIS) / 1_000);
+  }
+
+  /** Gives the open connections the small buffer of the present rate. Otherwise Linux lets the tap's receive
+   *  buffers grow to 32 MB, and nothing can overtake the bytes in them. */
+  limitOpenBuffers(way: Way): void {
+    const bytes = (this.#shapes[way].bytesPerSecond * BUFFER_MILLIS) / 1_000;
+    for (const connection of this.connections)
+      if (!connection.closed) limitBuffers(connection[way].from!, bytes);
   }
 
   /** Closes all connections; new ones are accepted. */
@@ -209,9 +217,9 @@ const TCP_MAXSEG = 2;
  *  those of the loopback interface are 45 times larger. */
 const SEGMENT_BYTES = 1_448;
 
-/** Gives the connections that the listener accepts from now on the buffers that they would have on a link.
- *  Only on Linux. */
-function limitBuffers(listener: object, receiveBytes: number): void {
+/** Gives a socket, or the connections that a listener accepts from now on, the buffers that they would have
+ *  on a link. Only on Linux. */
+function limitBuffers(socket: object, receiveBytes: number): void {
   if (process.platform !== "linux" || !Number.isFinite(receiveBytes)) return;
   const { symbols, close } = dlopen("libc.so.6", {
     setsockopt: { args: ["i32", "i32", "i32", "ptr", "u32"], returns: "i32" },
@@ -219,7 +227,7 @@ function limitBuffers(listener: object, receiveBytes: number): void {
   const value = new Int32Array(new ArrayBuffer(4));
   const set = (level: number, option: number, to: number): void => {
     value[0] = to;
-    symbols.setsockopt((listener as { fd: number }).fd, level, option, ptr(value), 4);
+    symbols.setsockopt((socket as { fd: number }).fd, level, option, ptr(value), 4);
   };
   set(SOL_SOCKET, SO_RCVBUF, receiveBytes);
   set(IPPROTO_TCP, TCP_MAXSEG, SEGMENT_BYTES);
