@@ -50,7 +50,8 @@ async function openHidden(): Promise<void> {
 describeInBrowser("the dashboard", () => {
   describeWith("of a tunnel", ["isthmus", "2.15"], () => {
     beforeAll(async () => {
-      const link = { lanes: [{ name: "alarms", subjects: ["alarms.>"], priority: 1 }] };
+      // The default would compress only while the measured round trip is long, and one test expects savings.
+      const link = { compression: 1, lanes: [{ name: "alarms", subjects: ["alarms.>"], priority: 1 }] };
       cluster = await SuperCluster.up({
         tunnels: "beside",
         servers: (region) => (region === "east" ? 2 : 1),
