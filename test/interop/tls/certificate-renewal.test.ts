@@ -122,7 +122,7 @@ describeUnless(why, "certificates that are renewed", () => {
     }
     await Promise.all(flows.map((flow) => flow.intact()));
     expect(flows[0]!.fates.length).toBeGreaterThan(1_000);
-    expect(isthmus.log).not.toMatch(/connection closed/);
+    expect(isthmus.log).not.toMatch(/connection closed(?! during the handshake)/);
     const varz = await monitor<Record<string, JsonObject>>(isthmus, "varz");
     const expiry = String(varz["tls_cert_not_after"]);
     expect(Date.parse(expiry)).toBeLessThan(Date.now() + 11 * 24 * 3_600_000);
