@@ -61,10 +61,9 @@ beforeAll(async () => {
   await compileExecutable({ outfile: join(dir, "isthmus") });
   const found = findNatsServer("2.15");
   if (found !== undefined) symlinkSync(found.path, natsServer);
-  await Promise.all([
-    start(DEMO, /^Status counts/m).then((demo) => Object.assign(demos, { "stand-ins": demo })),
-    found && start(REAL, / survey /).then((demo) => Object.assign(demos, { "nats-servers": demo })),
-  ]);
+  // Two demos that start together can choose the same free port before either has bound it.
+  demos["stand-ins"] = await start(DEMO, /^Status counts/m);
+  if (found !== undefined) demos["nats-servers"] = await start(REAL, / survey /);
 });
 afterAll(async () => {
   await Promise.all(Object.values(demos).map((demo) => demo.stop()));
