@@ -198,15 +198,6 @@ describe("the trade-offs", () => {
     expect(worse(usual, held(10, 30), { floodIn: "SHOP", application })).toEqual(delays);
   });
 
-  test("let a push consumer wait behind its redeliveries only if they swamp it with gateways too", () => {
-    const lost = (gateways: Fates, maxDeliver: number) => {
-      const acks = { waitSeconds: 1, maxDeliver, maxPending: 1_000 };
-      return worse(gateways, between(30, 60, LOST), { application: { kind: "push consumer", acks } })[0];
-    };
-    const storm = between(10, 60, { copies: 3 });
-    expect([lost(storm, -1), lost(storm, 3), lost(usual, -1)]).toEqual(["lost: Own backlog", "lost", "lost"]);
-  });
-
   test("let core messages wait out a network outage, but no other fault, and not with short pings", () => {
     const p99 = (tunnels: Fates, situation: Situation) =>
       worse(between(10, 30, LOST), tunnels, situation).find((text) => text.startsWith("p99"));

@@ -43,10 +43,9 @@ export const TRADE_OFFS: readonly TradeOff[] = [
   {
     name: "Own backlog",
     sentence:
-      "An account that publishes more than the link carries waits behind its own backlog, where gateways would slow down the publisher or drop messages. Beyond `max_backlog`, it loses its newest messages. A push consumer whose redeliveries exceed the link waits behind them in the same way.",
+      "An account that publishes more than the link carries waits behind its own backlog, where gateways would slow down the publisher or drop messages. Beyond `max_backlog`, it loses its newest messages.",
     periods(difference, plan, observed) {
       const { application, measure } = difference;
-      if (isRedeliveryStorm(difference, plan, observed)) return [WHOLE_RUN];
       const flood = plan.applications[floodIndexOf(plan)];
       const isShed = measure === "lost" && plan.maxBacklog !== null && !isReader(application);
       const applies = flood?.account === application.account && (isWaiting(difference) || isShed);
@@ -130,17 +129,6 @@ export function tradeOffsFor(difference: Comparison, plan: ComparisonPlan, obser
   const causes = found.filter(({ periods }) => periods.length > 0);
   const periods = causes.flatMap(({ periods }) => periods).sort((one, other) => one.to - other.to);
   return isConfinedTo(periods, difference, plan, observed) ? causes.map(({ name }) => name) : [];
-}
-
-/** Whether the difference is the waiting of a push consumer that gets more redeliveries than messages with
- *  plain gateways too. Without `max_deliver`, a message that counts as lost is only still waiting. */
-function isRedeliveryStorm(difference: Comparison, plan: ComparisonPlan, observed: Observations): boolean {
-  const { application, measure } = difference;
-  if (application.kind !== "push consumer") return false;
-  const isStillWaiting = measure === "lost" && application.acks?.maxDeliver === -1;
-  const messages = observed.gateways[plan.applications.indexOf(application)]!;
-  const isStorm = sum(messages.map(({ copies }) => copies)) > 2 * messages.length;
-  return isStorm && (isWaiting(difference) || isStillWaiting);
 }
 
 /** The position of the flood among the plan's applications; -1 if it has none. */
