@@ -113,7 +113,8 @@ export class Destination extends ResumableRemote<never> {
     return this.#configured.length > 0;
   }
 
-  /** Whether it may be back at any moment, because dials have failed to connect for less than a minute. */
+  /** Whether the outage is still young, as measured in failed attempts. Those take about a minute if the
+   *  dials are refused, and several minutes if they time out. */
   get isAwaited(): boolean {
     const { tunnel, reason, outage } = this;
     return tunnel.visits !== null && reason === "Dial Failed" && outage.attempts < ABSENT_ATTEMPTS;
