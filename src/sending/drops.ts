@@ -18,6 +18,8 @@ export class Drops {
   readonly lossPeriod = new LossPeriod(this.losses);
   /** Waiting messages that were removed because a new rule denies them. They do not count as losses. */
   deniedMessages = 0;
+  /** Redeliveries that were removed because an earlier copy was sent. They do not count as losses either. */
+  redundantMessages = 0;
   /** The counters of the connection. */
   counters = makeCounters();
   /** The gateway to which the link leads; "" for a link to a leaf node or a route, which is not metered. */
@@ -27,9 +29,9 @@ export class Drops {
 
   constructor(private readonly host: FlowHost) {}
 
-  /** Messages that were lost or denied. */
+  /** Messages that were lost, denied or redundant. */
   get messages(): number {
-    return this.losses.messages + this.deniedMessages;
+    return this.losses.messages + this.deniedMessages + this.redundantMessages;
   }
 
   /** Drops one message of the flow, and returns its bytes. */

@@ -1,11 +1,12 @@
 // The backlog of a slow link. Protocol lines go first. Messages wait in flows (publisher.ts), which share the
 // link fairly (scheduler.ts), so each publisher's messages stay in order and wait behind nobody else's. The
-// queue drops a message only by the keys of a configured lane, or at the limit of the link if pausing its
-// source would not help.
+// queue drops a message only by the keys of a configured lane, at the limit of the link if pausing its source
+// would not help, or if it is a redundant copy of a delivery (redeliveries.ts).
 
 import { isDeepStrictEqual } from "node:util";
 import type { Millis } from "../lib/clock.ts";
 import { INPUT_PAUSE_MILLIS } from "../lib/limits.ts";
+import { printableName } from "../lib/printable.ts";
 import { memoryOf } from "./backlog-bound.ts";
 import { BegunMessages } from "./begun-messages.ts";
 import {
@@ -25,6 +26,7 @@ import type { LossCause } from "./losses.ts";
 import type { LinkOptions } from "./options.ts";
 import type { PartWriter } from "./part.ts";
 import { Publisher } from "./publisher.ts";
+import { Redeliveries } from "./redeliveries.ts";
 import type { WaitingAccount } from "./scheduler.ts";
 import { SortedMessages, type Warn } from "./sorted-messages.ts";
 import { type IsDenied, UnsortedMessages, type Visit } from "./unsorted-messages.ts";
@@ -192,6 +194,8 @@ export class FlowQueue {
       this.begun.end(begun);
     }
     this.#leftOver = [];
+    // The deliveries that were sent may be lost with the old peer.
+    for (const flow of this.#flows) flow.redeliveries?.clear();
     if (first.count === 0) return;
     this.#count(first.count, first.bytes);
     this.#unsort();
@@ -297,6 +301,8 @@ export class FlowQueue {
     else publisher.readNothing();
     this.isLastImported = publisher.account !== publisher.wireAccount;
     this.lastFlow = this.#sorted.add(publisher, buf, size, ++this.#lastNumber, since);
+    if (publisher.isRedelivery(buf) && this.options.sourceDeadlineMillis !== undefined)
+      this.lastFlow.redeliveries ??= new Redeliveries(this.#sorted.tables);
     this.#countTables();
     return this.lastFlow;
   }
@@ -352,11 +358,13 @@ export class FlowQueue {
 
   #takeMessages(from: number): number {
     this.#sorted.releaseMetaLog(this.#movedAt);
+    const lastDrop = this.drops.redundantMessages + SLICE_STEPS;
     let to = from;
     while (this.#hasSorted && this.#leftOver.length === 0) {
       const flow = this.#sorted.scheduler.next();
       if (flow.begun !== null) break;
       if (this.#expire(flow, this.#movedAt)) continue;
+      if (flow.redeliveries !== null && this.#dropRedundant(flow, flow.redeliveries, lastDrop)) continue;
       const { nextBytes } = flow;
       if (this.begun.isLarge(nextBytes) || !this.#out.hasRoom(to, nextBytes)) break;
       to = flow.take(this.#out.buf, to);
@@ -384,6 +392,7 @@ export class FlowQueue {
     this.begun.end(begun);
     if (isLeftOver) this.#leftOver.shift();
     else this.#sorted.scheduler.update(flow);
+    flow.forgetRedeliveriesIfEmpty();
     // Its memory was held until now.
     this.bytes += to;
     this.#finished(to);
@@ -402,6 +411,7 @@ export class FlowQueue {
   #removed(flow: Flow, bytes: number): void {
     this.#sorted.count(flow.backlog, -bytes);
     this.#sorted.scheduler.update(flow);
+    flow.forgetRedeliveriesIfEmpty();
     this.#finished(bytes);
     const { account } = flow.backlog;
     if (this.heldBytes <= account.refusesAbove) account.refusesAbove = Number.POSITIVE_INFINITY;
@@ -431,6 +441,29 @@ export class FlowQueue {
     const isTooOld = maxAgeMillis > 0 && flow.count > 0 && now - flow.nextSince > maxAgeMillis;
     if (isTooOld) this.drop(flow, "oldest", "max_age");
     return isTooOld;
+  }
+
+  /** Drops the flow's oldest message if it is a redundant redelivery, and returns whether it was. That begins
+   *  only after a wait that a gateway does not allow either, because a pull consumer counts every copy
+   *  towards its batch. After the drop numbered `lastDrop`, a copy is sent, which ends a long turn. */
+  #dropRedundant(flow: Flow, redeliveries: Redeliveries, lastDrop: number): boolean {
+    const publisher = this.#publisher;
+    const buf = publisher.readOldest(flow, this.#line, this.account, this.namesAccounts);
+    const key = publisher.deliveryKey(buf);
+    if (key === null) return false;
+    const { nextNumber: number, nextBytes, nextSince, lastNumber } = flow;
+    const deadlineMillis = this.options.sourceDeadlineMillis ?? Number.POSITIVE_INFINITY;
+    redeliveries.isDropping ||= this.waitedMillis(nextSince) > deadlineMillis;
+    const mayDrop = redeliveries.isDropping && this.drops.redundantMessages < lastDrop;
+    if (!mayDrop || !publisher.isRedelivery(buf) || !redeliveries.isRedundant(key, number)) {
+      redeliveries.noteSent(key, { number, lastWaiting: lastNumber });
+      return false;
+    }
+    this.#warnOnce("redeliveries", () => redundantCopies(flow.backlog.account.name, this.describe(flow)));
+    flow.dropOldest();
+    this.drops.redundantMessages++;
+    this.#removed(flow, nextBytes);
+    return true;
   }
 
   /** Enforces the `max_pending` of each lane. The account with the largest backlog for its weight loses
@@ -466,6 +499,8 @@ export class FlowQueue {
   }
 
   drop(flow: Flow, which: "oldest" | "newest", cause: LossCause): void {
+    // The oldest message may be recorded as sent already.
+    if (which === "oldest") flow.redeliveries?.clear();
     this.#removed(flow, this.drops.one(flow, which, cause));
   }
 
@@ -501,6 +536,13 @@ export class FlowQueue {
     this.#lanes = this.#lanes.map((lane) => new Lane(lane.options));
     this.#reset();
   }
+}
+
+function redundantCopies(account: string, consumer: string): string {
+  return (
+    `In account "${printableName(account)}", ${printableName(consumer)} repeats deliveries that still wait ` +
+    "for the link. The copies are dropped. Raise its ack_wait, or lower its max_ack_pending"
+  );
 }
 
 /** The options that decide where a message waits. */

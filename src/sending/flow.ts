@@ -4,6 +4,7 @@ import type { Millis } from "../lib/clock.ts";
 import type { Backlog } from "./backlog.ts";
 import { TABLE_BYTES } from "./backlog-bound.ts";
 import { CLAIM_STEPS_MAX } from "./constants.ts";
+import type { Redeliveries } from "./redeliveries.ts";
 import type { Share } from "./scheduler.ts";
 import { WaitingMessages } from "./waiting-messages.ts";
 
@@ -24,6 +25,8 @@ export class Flow extends WaitingMessages {
   share: Share | null = null;
   /** The number of the last message that is catch-up traffic. */
   lastCatchUp = 0;
+  /** Null unless a consumer has repeated a delivery in this flow. */
+  redeliveries: Redeliveries | null = null;
   /** The flows that this flow follows. Its messages from the number `first` on must not pass those of the
    *  leader up to the number `last`. */
   #leaders: Map<Flow, { readonly first: number; readonly last: number }> | null = null;
@@ -80,6 +83,13 @@ export class Flow extends WaitingMessages {
     }
     if (this.#leaders.size === 0) this.#leaders = null;
     return oldest === this ? null : oldest;
+  }
+
+  /** Call it when a message has left. An empty flow has caught up, and holds no redundant copy. */
+  forgetRedeliveriesIfEmpty(): void {
+    if (this.redeliveries === null || !this.isEmpty) return;
+    this.redeliveries.clear();
+    this.redeliveries = null;
   }
 
   /** Call it for a flow that gets no further messages. */

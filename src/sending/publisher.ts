@@ -14,8 +14,8 @@
 // Raft groups, catch-ups and responses do not name the account for which the servers send them. See
 // docs/develop/decisions/0060-flows.md.
 
-import { SP } from "../lib/ascii.ts";
-import { bytesOf, rangeEquals, startsWith, textOf } from "../lib/bytes.ts";
+import { DOT, SP, ZERO } from "../lib/ascii.ts";
+import { bytesOf, latin1TextOf, rangeEquals, startsWith, textOf } from "../lib/bytes.ts";
 import type { Millis } from "../lib/clock.ts";
 import { hashBytes } from "../lib/hash.ts";
 import { callerOf } from "../protocol/caller.ts";
@@ -107,6 +107,7 @@ export class Publisher {
   /** The subject, without its routing prefixes. */
   subjectFrom = 0;
   subjectTo = 0;
+  #replyFrom = 0;
   /** The rest of a delivery's reply, after the name of its consumer. */
   #numbersFrom = 0;
   #numbersTo = 0;
@@ -135,6 +136,7 @@ export class Publisher {
       if (this.account === UNKNOWN_ACCOUNT) return;
     }
     const consumerTo = consumerEnd(buf, replyFrom, replyTo);
+    this.#replyFrom = replyFrom;
     this.#numbersFrom = consumerTo;
     this.#numbersTo = replyTo;
     // The lines of a route have other forms, which WrittenLine does not read. They stay in one order.
@@ -165,6 +167,21 @@ export class Publisher {
     const date = this.host.dateOf(since);
     const isAfterOutage = storedAt >= this.#outageFrom && date <= this.#recoveredAt;
     return !isAfterOutage && date - storedAt > CATCH_UP_MILLIS;
+  }
+
+  /** @hot Whether the message is a consumer's second or later attempt to deliver a stored message. */
+  isRedelivery(buf: Uint8Array): boolean {
+    const at = this.#numbersFrom;
+    return this.kind === FlowKind.Consumer && !(buf[at + 1] === ZERO + 1 && buf[at + 2] === DOT);
+  }
+
+  /** Returns a text that is the same for all attempts of one consumer to deliver one stored message to one
+   *  subject; null if the message is no delivery. The time tells apart the messages of a recreated stream. */
+  deliveryKey(buf: Uint8Array): string | null {
+    if (this.kind !== FlowKind.Consumer) return null;
+    const [, , sequence, , storedAt] = latin1TextOf(buf, this.#numbersFrom, this.#numbersTo).split(".", 5);
+    const consumer = latin1TextOf(buf, this.#replyFrom, this.#numbersFrom);
+    return `${latin1TextOf(buf, this.subjectFrom, this.subjectTo)} ${consumer} ${sequence} ${storedAt}`;
   }
 
   /** Call it when an outage begins or ends. A consumer that was up to date has fallen behind only because the

@@ -18,7 +18,7 @@ const CONSUMER_DELETE = bytesOf("$JS.API.CONSUMER.DELETE.");
 const STREAM_CHANGES = ["$JS.API.STREAM.UPDATE.", "$JS.API.STREAM.DELETE."].map(bytesOf);
 
 /** Logs a peculiarity of an account's messages. `text` is called only the first time for each `kind`. */
-export type Warn = (kind: "claim" | "flows", text: () => string) => void;
+export type Warn = (kind: "claim" | "flows" | "redeliveries", text: () => string) => void;
 
 export class SortedMessages {
   readonly accounts = new Map<string, WaitingAccount>();

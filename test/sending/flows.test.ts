@@ -4,7 +4,7 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { fillerOf } from "../../src/sending/filler.ts";
-import { DEFAULT_LANE, ONE_LANE } from "../../src/sending/options.ts";
+import { DEFAULT_LANE, type LinkOptions, ONE_LANE } from "../../src/sending/options.ts";
 import { bytes, latin } from "../support/bytes.ts";
 import { blocked, LATE, type Link, START_DATE } from "./slow-link.ts";
 
@@ -369,6 +369,85 @@ describe("live traffic goes before catch-up traffic", () => {
     const { ids } = link;
     expect(ids.indexOf(100_099)).toBeWithin(700, 900);
     expect(ids.indexOf(100_599) - ids.indexOf(100_099)).toBeWithin(900, 1_100);
+  });
+});
+
+describe("a consumer that repeats deliveries which still wait", () => {
+  const DEADLINE = 10_000;
+
+  /** Delivers stored messages. The id of each copy is 1,000 times its attempt, plus its stream sequence. */
+  function deliver(link: Link, attempt: number, sequences: readonly number[], inbox = "inbox.1"): void {
+    for (const sequence of sequences) {
+      const reply = `$JS.ACK.ORDERS.worker.${attempt}.${sequence}.7.17.0@orders.eu`;
+      send(link, ["ONE", `${inbox} ${reply}`], [1_000 * attempt + sequence], 20 * KB);
+    }
+  }
+
+  /** Lets time pass on a link that is slow, but not stalled. */
+  function crawl(link: Link, millis: number): void {
+    for (const end = link.now + millis; link.now < end; link.now += 1_000) link.take(KB);
+  }
+
+  function withCopies(options: LinkOptions = { ...ONE_LANE, sourceDeadlineMillis: DEADLINE }): Link {
+    const link = slowLink(options);
+    for (const attempt of [1, 2, 3]) deliver(link, attempt, range(100));
+    return link;
+  }
+
+  const ALL_COPIES = [1_000, 2_000, 3_000].flatMap((first) => range(100, first));
+
+  test("sends each message once after the write deadline, and counts no loss", () => {
+    const link = withCopies();
+    deliver(link, 1, range(10, 100));
+    crawl(link, DEADLINE + 2_000);
+    link.takeAll();
+    expect(link.ids).toEqual(range(110, 1_000));
+    expect([link.queue.drops.losses.messages, link.queue.heldBytes]).toEqual([0, 0]);
+    expect(link.warnings).toEqual([
+      expect.stringMatching(/"ONE", consumer worker of stream ORDERS.*ack_wait/),
+    ]);
+  });
+
+  test("keeps a copy for another subscriber, and one that was made after the message had left", () => {
+    const link = withCopies();
+    deliver(link, 4, [50], "inbox.2");
+    crawl(link, DEADLINE + 2_000);
+    link.takeBytes(500 * KB);
+    deliver(link, 5, [0, 99]);
+    link.takeAll();
+    expect(link.ids).toEqual([...range(100, 1_000), 4_050, 5_000]);
+  });
+
+  test("keeps the first delivery of a recreated consumer, and the copies after a failover", () => {
+    const link = withCopies();
+    deliver(link, 1, [99]);
+    crawl(link, DEADLINE + 2_000);
+    link.takeBytes(200 * KB);
+    link.queue.putBack([]);
+    link.takeAll();
+    expect(link.ids.filter((id) => id % 1_000 === 0)).toEqual([1_000, 2_000]);
+    expect(link.ids.filter((id) => id % 1_000 === 99)).toEqual([1_099, 1_099]);
+  });
+
+  test("keeps all copies again once the consumer has caught up, while another account has a backlog", () => {
+    const link = withCopies();
+    send(link, ["TWO", "flood"], range(500, 100_000), 20 * KB);
+    crawl(link, DEADLINE + 2_000);
+    link.takeBytes(6 * MB);
+    for (const attempt of [1, 2]) deliver(link, attempt, [500]);
+    link.takeAll();
+    expect(link.ids.filter((id) => id < 100_000)).toEqual([...range(100, 1_000), 1_500, 2_500]);
+  });
+
+  test.each([
+    ["before the deadline", withCopies, (link: Link) => crawl(link, DEADLINE - 3_000)],
+    ["after an outage", withCopies, (link: Link) => (link.now += 3 * DEADLINE)],
+    ["in a router", () => withCopies(ONE_LANE), (link: Link) => crawl(link, 3 * DEADLINE)],
+  ])("keeps all copies %s", (_, start, wait) => {
+    const link = start();
+    wait(link);
+    link.takeAll();
+    expect(link.ids).toEqual(ALL_COPIES);
   });
 });
 
