@@ -76,7 +76,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
       ...OF_ESTATE,
       ...BY_SOCKET_OR_PORT,
     ],
-    run: asking(status),
+    run: status,
   },
   check: {
     says: "Report all errors and warnings of a configuration file",
@@ -137,7 +137,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
       { names: ["--timeout"], ...SECONDS, says: "Time limit" },
       ...BY_SOCKET_OR_PORT,
     ],
-    run: asking(healthcheck),
+    run: healthcheck,
   },
   traffic: {
     says: "Show which subjects cross, what they cost, and which are denied or dropped",

@@ -2,28 +2,35 @@
 
 import type { Millis } from "../lib/clock.ts";
 import type { Healthz } from "../monitoring-api/shapes/servers.ts";
+import { AbsentTunnelError } from "./absent-tunnels.ts";
 import { CommandError, EXIT_REFUSED, type Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
-import type { ServerClient } from "./server-client.ts";
+import { ServerClient } from "./server-client.ts";
 
 /** The default of --timeout. It is below the 30 seconds that Docker allows a health check by default. */
 const TIMEOUT_SECONDS = 5;
 
 const POLL_MILLIS: Millis = 200;
 
+const IN_BYPASS = { status: 200, body: { status: "bypass" } };
+
 /**
  * Exits with 0 if /healthz (with --live: /livez) returns status 200, and otherwise with 1. With --ready, it
  * polls /readyz until that succeeds or the time is up, even while the server cannot be reached. It adds
  * `now=1`, so that the server must meet the conditions of readiness at this moment. An upgrade must not rely
- * on a server that met them only earlier.
+ * on a server that met them only earlier. A tunnel that waits in bypass is live, because its nats-server
+ * starts only after that check has passed.
  */
-export async function healthcheck(server: ServerClient, { flags }: Invocation, out: Out): Promise<number> {
+export async function healthcheck({ flags }: Invocation, out: Out): Promise<number> {
   const path = flags["live"] === "true" ? "/livez" : flags["ready"] === "true" ? "/readyz" : "/healthz";
   const timeoutMillis = Number(flags["timeout"] ?? TIMEOUT_SECONDS) * 1_000;
   const readyQuery = flags["any-rules"] === "true" ? "?now=1&any_rules=1" : "?now=1";
   const [query, waitMillis] = path === "/readyz" ? [readyQuery, timeoutMillis] : ["", 0];
   const until = performance.now() + waitMillis;
-  const ask = () => server.request(path + query, { timeoutMillis }).catch((error: Error) => error);
+  const ask = () =>
+    ServerClient.find(flags)
+      .then((server) => server.request(path + query, { timeoutMillis }))
+      .catch((error: Error) => (path === "/livez" && isWaitingInBypass(error) ? IN_BYPASS : error));
   let answer = await ask();
   while ((answer instanceof Error || answer.status !== 200) && performance.now() < until) {
     await Bun.sleep(POLL_MILLIS);
@@ -37,4 +44,8 @@ export async function healthcheck(server: ServerClient, { flags }: Invocation, o
   if (flags["json"] === "true") out.line(JSON.stringify({ path, http_status: status, ...(body as object) }));
   else out.lines([error === undefined ? word : `${word}: ${error}`], false);
   return status === 200 ? 0 : EXIT_REFUSED;
+}
+
+function isWaitingInBypass(error: Error): boolean {
+  return error instanceof AbsentTunnelError && error.problems.every(({ kind }) => kind === "bypass");
 }

@@ -2,7 +2,8 @@
 
 import { causeOf } from "../lib/system-error.ts";
 import { SERVER_HEADER } from "../lib/version.ts";
-import { isListening, SERVICE_SOCKET, tunnelSockets, usualSockets } from "../net/unix-socket.ts";
+import { isListening, SERVICE_SOCKET, usualSockets } from "../net/unix-socket.ts";
+import { requireNoAbsentTunnel, tunnelSockets } from "./absent-tunnels.ts";
 import { CommandError } from "./command.ts";
 
 /** The default address of monitoring. */
@@ -42,12 +43,15 @@ export class ServerClient {
   /**
    * Returns a client for the server that the flags name, or else for the first default socket that answers,
    * or for this host's only tunnel. Only the server's user and root may open those sockets, so other users
-   * fall back to the default monitoring port.
+   * fall back to the default monitoring port. Throws AbsentTunnelError if the tunnel at the given socket, or
+   * any tunnel of this host, is in bypass or not running.
    */
   static async find({ admin, url }: ServerAddress, sockets = usualSockets()): Promise<ServerClient> {
     if (admin !== undefined && url !== undefined) throw new Error("--admin and --url cannot be combined");
+    if (admin !== undefined) await requireNoAbsentTunnel([admin]);
     if ((admin ?? url) !== undefined) return new ServerClient({ admin, url });
     for (const socket of sockets) if (await isListening(socket)) return new ServerClient({ admin: socket });
+    await requireNoAbsentTunnel([...sockets, ...tunnelSockets()]);
     const tunnels: string[] = [];
     for (const socket of tunnelSockets()) if (await isListening(socket)) tunnels.push(socket);
     if (tunnels.length > 1) throw new Error(`several tunnels run; write --admin ${tunnels.join(" or ")}`);

@@ -11,19 +11,28 @@ import {
   findingsText,
   unreportedRegions,
 } from "../monitoring-api/status.ts";
+import { AbsentTunnelError } from "./absent-tunnels.ts";
 import { EXIT_REFUSED, type Invocation } from "./command.ts";
 import { estateLines, oneServerLines } from "./estate-status.ts";
 import type { Out } from "./output.ts";
 import { cut, largestFitting, narrowTable, type Screen, screenOf, wrapped } from "./screen.ts";
-import type { ServerClient } from "./server-client.ts";
+import { ServerClient } from "./server-client.ts";
 
 /** What a tunnel and any other server both list below their tables. */
 type Findings = Pick<Statusz, "now" | "problems" | "notices" | "losses" | "denied"> &
   Partial<Pick<Statusz, "regions">>;
 
 /** Exits with 1 if a region has a problem, or if the server does not respond. Notices do not count. */
-export async function status(server: ServerClient, { flags }: Invocation, out: Out): Promise<number> {
+export async function status({ flags }: Invocation, out: Out): Promise<number> {
   const { server: name, price, json, all } = flags;
+  const server = await ServerClient.find(flags).catch((error: Error) => {
+    if (error instanceof AbsentTunnelError) return error;
+    throw error;
+  });
+  if (server instanceof AbsentTunnelError) {
+    out.line(json === "true" ? JSON.stringify({ problems: server.problems }, null, 2) : server.message);
+    return EXIT_REFUSED;
+  }
   const found = await server
     .getForEstate(`/estatez?price=${price ?? ""}`, "/statusz")
     .catch((error: Error) => {

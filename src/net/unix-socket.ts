@@ -1,7 +1,5 @@
 // Where the admin socket usually is, and whether a process listens on a Unix socket.
 
-import { existsSync, readdirSync } from "node:fs";
-
 /** The socket of a service or container, whose unit or image provides the folder. */
 export const SERVICE_SOCKET = "/run/isthmus/admin.sock";
 
@@ -13,16 +11,16 @@ export function usualSockets(): string[] {
 }
 
 /** Has a folder for each instance of isthmus-tunnel@.service. */
-const TUNNELS_FOLDER = "/run/isthmus-tunnel";
+export const TUNNELS_FOLDER = "/run/isthmus-tunnel";
 
 /** The socket of the tunnel of the nats-server whose systemd unit has this name. */
-export function tunnelSocket(name: string): string {
-  return `${TUNNELS_FOLDER}/${name}/admin.sock`;
+export function tunnelSocket(name: string, folder = TUNNELS_FOLDER): string {
+  return `${folder}/${name}/admin.sock`;
 }
 
-/** The sockets of the tunnels that systemd runs on this host. */
-export function tunnelSockets(): string[] {
-  return existsSync(TUNNELS_FOLDER) ? readdirSync(TUNNELS_FOLDER).sort().map(tunnelSocket) : [];
+/** The file in which `isthmus tunnel run` says why it is in bypass, instead of listening on `socket`. */
+export function bypassNoteOf(socket: string): string {
+  return `${socket}.bypass`;
 }
 
 /** Whether a process listens on the socket; the file alone may be left over from a killed process. Also false
