@@ -67,6 +67,7 @@ complete -c isthmus -n '__fish_seen_subcommand_from survey' -s h -l help -d 'Sho
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -l nats-conf -r -F -d 'Configuration of the nats-server, which is never edited'
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -l write -r -F -d 'File to write, with which the nats-server must start'
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -s c -l config -r -F -d 'Rules and other settings for the tunnel'
+complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -l on-failure -x -d 'What to do if the tunnel cannot start'
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -l loopback-port -x -d 'Port between the tunnel and its nats-server'
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -s t -d 'Check everything, write the file, and exit'
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -l json -d 'With -t: print what was found'

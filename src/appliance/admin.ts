@@ -89,10 +89,15 @@ export class AdminSocket {
  */
 export function socketPathOf({ socket }: AdminConfiguration): string {
   if (socket !== "auto") return socket;
-  const found = usualSockets().find((path) => isWritable(dirname(path)));
+  const found = autoSocketPath();
   if (found !== undefined) return found;
   const folders = `neither ${dirname(SERVICE_SOCKET)} nor the home folder is writable`;
   throw new Error(`admin: auto has no folder, because ${folders}; write the path of the socket instead`);
+}
+
+/** The path of `admin: auto`; undefined if this user may write to none of the default folders. */
+export function autoSocketPath(): string | undefined {
+  return usualSockets().find((path) => isWritable(dirname(path)));
 }
 
 function isWritable(folder: string): boolean {

@@ -280,7 +280,7 @@ export class IsthmusServer {
       if (refusal !== null && this.core?.pair?.isForwarding === true)
         this.log.warn(`The stop interrupts messages: ${refusal}`);
       await this.#started.losses.stop(() => this.#driver.stop(STOP_GRACE_MILLIS));
-    }
+    } else this.#driver.stopListening();
     await this.#adminSocket?.stop();
     await this.#started?.monitor.stop();
     this.#runFiles.remove();

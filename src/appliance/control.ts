@@ -21,7 +21,7 @@ import { SecretWatch } from "./secrets/secret-watch.ts";
  * cannot be read. `hasServerRestarted`: the nats-server beside a tunnel has read its file anew.
  */
 export type Load = (
-  instead: Pick<LoadRequest, "text" | "texts"> & { readonly hasServerRestarted?: boolean },
+  instead: Pick<LoadRequest, "text" | "texts" | "isReload"> & { readonly hasServerRestarted?: boolean },
 ) => Promise<Loaded>;
 
 /** secrets: the files with secrets. restart: those, and all of the file of a tunnel's nats-server. */
@@ -138,7 +138,7 @@ export class Control {
       this.server.requireRunning();
       const before = this.#secrets.states();
       const kept = { texts: this.#texts, hasServerRestarted: what === "restart" };
-      const next = await this.#queueLoad(what === "file" ? {} : kept);
+      const next = await this.#queueLoad(what === "file" ? { isReload: true } : kept);
       const applied = { ...(await this.server.reload(next)), ...newWarnings(this.#warnings, next) };
       this.watchSecrets(next, before);
       this.#failed.secrets = false;

@@ -18,6 +18,8 @@ const NAMES = {
 /** Exit code of Go's runtime after it has printed its stacks. */
 const QUIT_CODE = 2;
 
+const IDLE_MILLIS = 3_600_000;
+
 /** What the handlers need of the server. */
 interface Signalled {
   readonly log: Log;
@@ -51,6 +53,21 @@ export function handleSignals(server: Signalled, exit: (code: number) => void): 
     process.stderr.write(`SIGQUIT: quit\n${printableLines(JSON.stringify(server.state(), null, 2))}\n`);
     exit(QUIT_CODE);
   });
+}
+
+/** Keeps a process without a server alive until SIGINT or SIGTERM, and ignores the other signals that a
+ *  server handles. It replaces the handlers of a server that has failed to start. */
+export function idleUntilStopped(): Promise<void> {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  for (const signal of Object.keys(NAMES)) {
+    process.removeAllListeners(signal);
+    process.on(signal, () => {
+      if (signal === "SIGINT" || signal === "SIGTERM") resolve();
+    });
+  }
+  // Signal handlers alone do not keep the event loop running.
+  const timer = setInterval(() => {}, IDLE_MILLIS);
+  return promise.finally(() => clearInterval(timer));
 }
 
 /** Handles uncaught exceptions in timers, promises and runtime callbacks. Such an exception is logged and the

@@ -2,14 +2,15 @@
 // and writes the server's file and the certificate of the loopback hop.
 
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import { mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { dirname, resolve } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import type { GatewayConfiguration } from "../config/blocks/gateway.ts";
 import { buildTls } from "../config/blocks/tls.ts";
-import { readFile } from "../config/load.ts";
+import { readFile, readText } from "../config/load.ts";
 import type { ClusterFile } from "../config/nats-conf/cluster-file.ts";
-import { serverFileText } from "../config/nats-conf/server-file.ts";
+import { hopAddressIn, OWN_FILE, serverFileText } from "../config/nats-conf/server-file.ts";
 import type { Loaded } from "../config/read/read.ts";
 import { type BoundAddress, formatAddress } from "../config/schema/address.ts";
 import { causeOf, listenError } from "../lib/system-error.ts";
@@ -17,16 +18,13 @@ import { issue, newKey } from "../net/tls/issue.ts";
 import { hopAddress } from "../tunnel/common/loopback.ts";
 import { gatewayAddress } from "./gateway-address.ts";
 
-/** The first line of each file that a tunnel has written begins with this. */
-const OWN_FILE = "# Written by isthmus";
-
 /**
  * Writes the nats-server's file to `path`, and the certificate of the loopback hop beside it. Returns a
  * function that completes each loaded configuration with what was found here. Throws an Error that names the
- * address or file which cannot be used.
+ * address or file which cannot be used. `conf` is null if a nats-server runs with the file, which then stays.
  */
 export async function prepareHost(
-  conf: ClusterFile,
+  conf: ClusterFile | null,
   gateway: GatewayConfiguration,
   path: string,
 ): Promise<(loaded: Loaded) => Loaded> {
@@ -35,11 +33,10 @@ export async function prepareHost(
   // A nats-server advertises a name as it is written, and its certificate may be for that name only.
   const advertise = gatewayAddress(gateway.listen.host === "0.0.0.0" ? { ...gateway, listen } : gateway);
   const [certFile, keyFile] = [`${path}.crt`, `${path}.key`];
-  const before = readFile(path);
-  if (resolve(path) === resolve(conf.source.file) || ("text" in before && !before.text.startsWith(OWN_FILE)))
-    throw new Error(`--write ${path}: a tunnel has not written this file; choose a new one`);
+  if (conf === null) requireSameHop(path, gateway);
+  else requireOwnFile(path, conf.source.file);
   keepCertificate(certFile, keyFile, hopAddress(gateway.tunnel!.hop!, gateway.name).host);
-  replaceFile(path, serverFileText(conf, gateway, { path, certFile, keyFile, advertise }));
+  if (conf !== null) replaceFile(path, serverFileText(conf, gateway, { path, certFile, keyFile, advertise }));
   const files = { cert_file: certFile, key_file: keyFile, ca_file: certFile };
   const choices = { insecure: false, min_version: "1.3", allow_insecure_cipher_suites: false } as const;
   const hopTls = buildTls({ ...files, ...choices, timeout: gateway.authTimeoutMillis });
@@ -55,6 +52,21 @@ export async function prepareHost(
   };
 }
 
+/** Throws an Error if `path` is a file of the user. */
+export function requireOwnFile(path: string, natsConf: string): void {
+  const before = readFile(path);
+  const isForeign = "text" in before ? !before.text.startsWith(OWN_FILE) : existsSync(path);
+  if (isForeign || resolve(path) === resolve(natsConf))
+    throw new Error(`--write ${path}: a tunnel has not written this file; choose a new one`);
+}
+
+function requireSameHop(path: string, { name, tunnel }: GatewayConfiguration): void {
+  if (isDeepStrictEqual(hopAddressIn(readText(path)), hopAddress(tunnel!.hop!, name))) return;
+  throw new Error(
+    "the running nats-server has another gateway name, address or --loopback-port; stop it first",
+  );
+}
+
 /** Several tunnels may write into one folder. */
 function stateFolderBeside(path: string): string {
   const folder = `${resolve(path)}.state`;
@@ -64,7 +76,7 @@ function stateFolderBeside(path: string): string {
 
 /** Returns the address on which a nats-server listens. Go takes IPv6 too for 0.0.0.0, and the first IPv4
  *  address of a name. */
-async function boundAddress({ host, port }: BoundAddress): Promise<BoundAddress> {
+export async function boundAddress({ host, port }: BoundAddress): Promise<BoundAddress> {
   if (host === "0.0.0.0")
     return { host: whyNoListener({ host: "::", port: 0 }) === null ? "::" : host, port };
   const all = await Bun.dns.lookup(host, { backend: "system" }).catch((error: Error) => {
@@ -116,7 +128,7 @@ function fits(cert: string, key: string, host: string): boolean {
 }
 
 /** A reader sees the old text or the new one, and only our user may read it. */
-function replaceFile(path: string, text: string): void {
+export function replaceFile(path: string, text: string): void {
   const draft = `${path}.new`;
   try {
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
@@ -124,6 +136,6 @@ function replaceFile(path: string, text: string): void {
     writeFileSync(draft, text, { flag: "wx", mode: 0o600, flush: true });
     renameSync(draft, path);
   } catch (error) {
-    throw new Error(`--write: ${path} cannot be written: ${causeOf(error as Error)}`);
+    throw new Error(`${path} cannot be written: ${causeOf(error as Error)}`);
   }
 }

@@ -5,8 +5,9 @@ import type { Load } from "../appliance/control.ts";
 import { handleSignals, handleUncaughtErrors } from "../appliance/process-events.ts";
 import { SETTINGS } from "../config/blocks/config.ts";
 import { ADMIN_SOCKET } from "../config/blocks/process.ts";
-import { type LoadOptions, loadConfiguration } from "../config/load.ts";
+import { loadConfiguration } from "../config/load.ts";
 import { loadInWorker } from "../config/load-in-worker.ts";
+import type { LoadRequest } from "../config/load-worker.ts";
 import type { Overrides } from "../config/read/overrides.ts";
 import type { Loaded } from "../config/read/read.ts";
 import { type Key, readScalar } from "../config/schema/schema.ts";
@@ -124,12 +125,17 @@ export async function serve(invocation: Invocation, out: Out): Promise<number> {
   else if (flags["t"] === "true") {
     if (file === null) throw new Error("-t requires a configuration file; write -c <file>");
     return check(invocation, out, options.overrides);
-  } else await runServer(loadConfiguration(file, options), loaderOf(file, options), file, exit);
+  } else {
+    const loaded = loadConfiguration(file, options);
+    const server = new IsthmusServer(loaded, loaderOf(file, options), file);
+    await startServer(server, loaded, exit);
+    await server.ended;
+  }
   return 0;
 }
 
 /** Returns the function with which a running server loads its configuration again. */
-export function loaderOf(file: string | null, options: LoadOptions): Load {
+export function loaderOf(file: string | null, options: Omit<LoadRequest, "file">): Load {
   return (instead) =>
     loadInWorker(
       { file, ...instead, ...options, environment: { ...options.environment } },
@@ -138,18 +144,15 @@ export function loaderOf(file: string | null, options: LoadOptions): Load {
 }
 
 /** Signal handlers are installed before the first listener opens, so that every stop is clean. */
-export async function runServer(
+export async function startServer(
+  server: IsthmusServer,
   loaded: Loaded,
-  load: Load,
-  file: string | null,
   exit: Invocation["exit"],
 ): Promise<void> {
-  const server = new IsthmusServer(loaded, load, file);
   handleSignals(server, exit);
   handleUncaughtErrors(server, exit);
   await Promise.race([server.start(), server.ended]);
   server.control.watchSecrets(loaded);
-  await server.ended;
 }
 
 /** The settings that the flags override; a later flag wins. Throws an Error that names an invalid one. */

@@ -1,24 +1,44 @@
-// `isthmus tunnel run`: runs a tunnel at the gateway address of the nats-server on this host.
+// `isthmus tunnel run`: runs a tunnel at the gateway address of the nats-server on this host. If the tunnel
+// cannot start, the server either runs with plain gateways (bypass) or does not start.
 
+import { existsSync, rmSync } from "node:fs";
+import { autoSocketPath } from "../appliance/admin.ts";
+import { IsthmusServer } from "../appliance/appliance.ts";
+import { enterBypass, removeServerFile, runningServerOf, type ServerFiles } from "../appliance/bypass.ts";
 import type { Load } from "../appliance/control.ts";
+import { idleUntilStopped } from "../appliance/process-events.ts";
 import { TlsContexts } from "../appliance/secrets/tls-contexts.ts";
-import { prepareHost } from "../appliance/tunnel-host.ts";
-import { loadClusterFile, loadConfiguration } from "../config/load.ts";
+import { prepareHost, replaceFile } from "../appliance/tunnel-host.ts";
+import { type Additions, loadClusterFile, loadConfiguration, readAndMark } from "../config/load.ts";
 import { lameDuckMillisOf, monitorUrlOf } from "../config/nats-conf/server-file.ts";
+import { hasRules } from "../config/nats-conf/tunnel-additions.ts";
 import { formatAddress } from "../config/schema/address.ts";
 import { formatDiagnostic } from "../config/schema/diagnostic.ts";
+import { printableLines } from "../lib/printable.ts";
+import { bypassNoteOf, isListening } from "../net/unix-socket.ts";
 import type { CheckedTunnel } from "../systemd/preflight.ts";
 import { LOOPBACK_PORT } from "../tunnel/common/loopback.ts";
 import type { Flag, Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
-import { loaderOf, overridesOf, runServer, SERVER_FLAGS } from "./serve.ts";
+import { loaderOf, overridesOf, SERVER_FLAGS, startServer } from "./serve.ts";
 
 const PORT_MAX = 65_535;
+
+const IN_BYPASS =
+  "This host is in bypass: the tunnel could not start, so the nats-server uses plain gateways.";
+const WAY_OUT =
+  "To leave the bypass, correct the cause, stop both the nats-server and the tunnel, and start them again.";
 
 export const TUNNEL_RUN_FLAGS: readonly Flag[] = [
   { names: ["--nats-conf"], takes: "file", says: "Configuration of the nats-server, which is never edited" },
   { names: ["--write"], takes: "file", says: "File to write, with which the nats-server must start" },
   { names: ["-c", "--config"], takes: "file", says: "YAML file with rules, links, monitoring and logging" },
+  {
+    names: ["--on-failure"],
+    takes: "bypass|stop",
+    pattern: /^(?:bypass|stop)$/,
+    says: "What to do if the tunnel cannot start (default: stop if it has rules)",
+  },
   {
     names: ["--loopback-port"],
     takes: "port",
@@ -30,38 +50,118 @@ export const TUNNEL_RUN_FLAGS: readonly Flag[] = [
   ...SERVER_FLAGS.filter(({ names }) => ["-m", "--admin", "-P", "-l", "-D"].includes(names[0]!)),
 ];
 
-/** Runs the tunnel until it is stopped. Nothing is written unless the configuration is valid. */
-export async function tunnelRun({ flags, environment, exit }: Invocation, out: Out): Promise<number> {
-  const { "nats-conf": natsConf, write, config: file = null } = flags;
-  if (natsConf === undefined || write === undefined)
+interface TunnelRun extends ServerFiles, Invocation {
+  /** The file of `-c`. */
+  readonly file: string | null;
+  /** The file whose existence permits a bypass; see `readAndMark`. */
+  readonly marker: string;
+  readonly additions: Additions;
+  /** The path of the admin socket; null if there is none. */
+  readonly socket: string | null;
+}
+
+/** Runs the tunnel, or waits in bypass, until the process is stopped. */
+export async function tunnelRun(invocation: Invocation, out: Out): Promise<number> {
+  const { flags, environment } = invocation;
+  const { "nats-conf": natsConf, write: path, config: file = null } = flags;
+  if (natsConf === undefined || path === undefined)
     throw new Error("name both files: --nats-conf /etc/nats/nats.conf --write /var/lib/nats/tunneled.conf");
+  const marker = `${path}.may-bypass`;
+  const additions = readAndMark(file, marker, environment);
+  const admin = flags["admin"] ?? additions.adminSocket;
+  const socket = admin === "auto" ? (autoSocketPath() ?? null) : admin;
+  const run: TunnelRun = { ...invocation, natsConf, path, file, marker, additions, socket };
+  if (flags["t"] === "true") return check(run, out);
+  // The files belong to that process, which is most likely the same tunnel.
+  if (socket !== null && (await isListening(socket)))
+    throw new Error(`another process is listening on ${socket}`);
+  const server = await start(run).catch((error: Error) => error);
+  if (server instanceof Error) await bypassOrThrow(run, server.message, out);
+  else await server.ended;
+  return 0;
+}
+
+/** Loads and checks the configuration, and writes the nats-server's file unless a server runs with it. */
+async function prepare(run: TunnelRun) {
+  const { flags, environment, natsConf, file, additions } = run;
+  if (additions.error !== null) throw additions.error;
   const loopbackPort = Number(flags["loopback-port"] ?? LOOPBACK_PORT);
   if (loopbackPort > PORT_MAX) throw new Error(`--loopback-port: a port is at most ${PORT_MAX}`);
   const conf = loadClusterFile(natsConf, environment);
   const tunnel = { natsConf, startTexts: conf.texts, loopbackPort };
   const options = { environment, overrides: overridesOf(flags), tunnel };
-  const loaded = loadConfiguration(file, options);
-  const gateway = loaded.configuration.gateway!;
+  const loaded = loadConfiguration(file, { ...options, texts: additions.texts });
   // Throws for a certificate that cannot be used.
   new TlsContexts(loaded.configuration);
-  const complete = await prepareHost(conf, gateway, write);
-  if (flags["t"] !== "true") {
-    const load: Load = ({ hasServerRestarted, ...instead }) => {
-      if (hasServerRestarted) tunnel.startTexts = loadClusterFile(natsConf, environment).texts;
-      return loaderOf(file, options)(instead).then(complete);
-    };
-    await runServer(complete(loaded), load, file, exit);
-    return 0;
-  }
+  const running = await runningServerOf(run);
+  if (running === "bypass")
+    throw new Error("The nats-server is running in bypass, and has the gateway address until it stops.");
+  const complete = await prepareHost(running === null ? conf : null, loaded.configuration.gateway!, run.path);
+  return { conf, options, loaded, complete };
+}
+
+async function check(run: TunnelRun, out: Out): Promise<number> {
+  const { conf, loaded } = await prepare(run);
+  const gateway = loaded.configuration.gateway!;
   const checked: CheckedTunnel = {
     region: gateway.name,
     listen: formatAddress(gateway.listen),
     regions: gateway.remotes.filter(({ urls }) => urls.length > 0).map(({ name }) => name),
     monitor: monitorUrlOf(conf.root),
     lame_duck_millis: lameDuckMillisOf(conf.root),
+    has_rules: hasRules(gateway),
   };
   out.write("stderr", loaded.warnings.map((warning) => `${formatDiagnostic(warning)}\n`).join(""));
-  if (flags["json"] === "true") out.line(JSON.stringify(checked));
-  else out.line(`A tunnel can take ${checked.listen} for "${checked.region}"; start nats-server -c ${write}`);
+  const advice = `start nats-server -c ${run.path}`;
+  if (run.flags["json"] === "true") out.line(JSON.stringify(checked));
+  else out.line(`A tunnel can take ${checked.listen} for "${checked.region}"; ${advice}`);
   return 0;
+}
+
+/** If this rejects, no listener is left open. */
+async function start(run: TunnelRun): Promise<IsthmusServer> {
+  const { natsConf, environment, file, socket } = run;
+  if (socket !== null) rmSync(bypassNoteOf(socket), { force: true });
+  const { options, complete, ...prepared } = await prepare(run);
+  const load: Load = ({ hasServerRestarted, ...instead }) => {
+    if (hasServerRestarted) options.tunnel.startTexts = loadClusterFile(natsConf, environment).texts;
+    return loaderOf(file, { ...options, marker: run.marker })(instead).then(complete);
+  };
+  const loaded = complete(prepared.loaded);
+  const server = new IsthmusServer(loaded, load, file);
+  try {
+    await startServer(server, loaded, run.exit);
+    return server;
+  } catch (error) {
+    await server.stop();
+    throw error;
+  }
+}
+
+/** Waits in bypass until the process is stopped. Throws an Error with the cause if there is no bypass. */
+async function bypassOrThrow(run: TunnelRun, cause: string, out: Out): Promise<void> {
+  const failure = (outcome: string) => new Error(`the tunnel cannot start:\n${cause}\n${outcome}`);
+  const onFailure = run.flags["on-failure"] ?? (run.additions.mayBypass ? "bypass" : "stop");
+  const running = await runningServerOf(run);
+  if (running === "tunnel") throw failure("The running nats-server has no gateways until the tunnel starts.");
+  if (running === "bypass" && onFailure === "stop")
+    throw failure("The running nats-server stays in bypass, where no rules apply, until it is stopped.");
+  try {
+    if (onFailure === "stop") removeServerFile(run);
+    else if (running === null) enterBypass(run);
+  } catch (error) {
+    throw failure((error as Error).message);
+  }
+  if (onFailure === "stop") throw failure(`No nats-server can start with ${run.path} until the tunnel does.`);
+  const text = `${IN_BYPASS}\n${cause}\n${WAY_OUT}\n`;
+  const note = run.socket === null ? null : bypassNoteOf(run.socket);
+  const stopped = idleUntilStopped();
+  try {
+    if (note !== null) replaceFile(note, text);
+  } catch (error) {
+    out.write("stderr", printableLines(`${(error as Error).message}\n`));
+  }
+  out.write("stderr", printableLines(text));
+  await stopped;
+  if (note !== null && existsSync(note)) rmSync(note);
 }

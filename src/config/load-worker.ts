@@ -1,6 +1,6 @@
 // The thread of load-in-worker.ts: loads one configuration, and sends the result.
 
-import { type LoadOptions, loadConfiguration, loadText, REQUEST_FILE } from "./load.ts";
+import { type LoadOptions, loadConfiguration, loadText, REQUEST_FILE, readAndMark } from "./load.ts";
 import type { Loaded } from "./read/read.ts";
 import { ConfigurationError, type Diagnostic } from "./schema/diagnostic.ts";
 
@@ -8,6 +8,9 @@ export interface LoadRequest extends LoadOptions {
   readonly file: string | null;
   /** If set, this text is loaded instead of the file. */
   readonly text?: string | undefined;
+  /** The bypass marker of a tunnel. Only a reload updates it, not a plan or a check of the files. */
+  readonly marker?: string;
+  readonly isReload?: boolean;
 }
 
 /** Messages between threads keep only plain data, so a ConfigurationError is sent as its diagnostics. */
@@ -15,8 +18,13 @@ export type LoadResult = { readonly loaded: Loaded } | { readonly diagnostics: r
 
 addEventListener("message", ({ data }) => postMessage(load(data)));
 
-function load({ file, text, ...options }: LoadRequest): LoadResult {
+function load({ file, text, marker, isReload, ...options }: LoadRequest): LoadResult {
   try {
+    if (isReload && marker !== undefined) {
+      const { texts, error } = readAndMark(file, marker, options.environment);
+      if (error !== null) throw error;
+      options.texts = texts;
+    }
     return {
       loaded: text === undefined ? loadConfiguration(file, options) : loadText(text, REQUEST_FILE, options),
     };

@@ -1,12 +1,24 @@
 // Loads configuration files; the only file in this folder that accesses the disk.
 
 import { createHash } from "node:crypto";
-import { closeSync, fstatSync, mkdirSync, openSync, readSync, statSync, writeFileSync } from "node:fs";
+import {
+  closeSync,
+  existsSync,
+  fstatSync,
+  lstatSync,
+  mkdirSync,
+  openSync,
+  readSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { dirname } from "node:path";
+import { causeOf } from "../lib/system-error.ts";
 import { ClusterFile } from "./nats-conf/cluster-file.ts";
 import { type Imported, importNatsConf } from "./nats-conf/import.ts";
 import { readAdditions, readTunnel } from "./nats-conf/tunnel.ts";
-import { isAdditions } from "./nats-conf/tunnel-additions.ts";
+import { hasRules, isAdditions, mentionsRules } from "./nats-conf/tunnel-additions.ts";
 import { readNatsConf } from "./nats-conf/written.ts";
 import type { Overrides } from "./read/overrides.ts";
 import { type ConfigurationSource, type Loaded, readConfiguration } from "./read/read.ts";
@@ -69,6 +81,64 @@ export function loadAnyFile(
     };
   const loaded = withFiles(undefined, (disk) => readAdditions(text, { file, environment, ...disk }));
   return { ...loaded, isAdditions: true };
+}
+
+/** The file of `isthmus tunnel run -c`, as far as it can be judged without nats.conf. */
+export interface Additions {
+  /** The text that was judged, by its path. The load must use it, because the file may change meanwhile. */
+  readonly texts: ReadonlyMap<string, string>;
+  /** Why the load must fail: the file cannot be read, or the marker cannot be removed. */
+  readonly error: ConfigurationError | null;
+  /** Whether the tunnel goes into bypass by default if it cannot start. */
+  readonly mayBypass: boolean;
+  /** The admin socket as written; null if the file has none, or is invalid. */
+  readonly adminSocket: string | null;
+}
+
+/**
+ * Reads a tunnel's own file, and updates the empty file `marker`, which records that the tunnel has no rules.
+ * The marker is created if `file` is null, or valid and without rules. It is removed if the file has rules,
+ * even if the file is invalid. Otherwise it stays as it is, so that losing a file with rules never permits a
+ * bypass. Never throws.
+ */
+export function readAndMark(
+  file: string | null,
+  marker: string,
+  environment: EnvironmentVariables,
+): Additions {
+  const texts = new Map<string, string>();
+  const read = file === null ? new Uint8Array() : readBounded(file, FILE_BYTES_MAX);
+  const name = file ?? NO_FILE;
+  let error: ConfigurationError | null = null;
+  let valid: Loaded["configuration"] | null = null;
+  try {
+    const text = decoded(name, read);
+    texts.set(name, text);
+    valid = withFiles(undefined, (disk) =>
+      readAdditions(text, { file: name, environment, ...disk }),
+    ).configuration;
+  } catch (thrown) {
+    // The load reports the mistakes in a text, together with those in nats.conf.
+    if (texts.size === 0) error = thrown as ConfigurationError;
+  }
+  const adminSocket = valid?.admin?.socket ?? null;
+  const lossyText = typeof read === "string" ? "" : new TextDecoder().decode(read);
+  if (valid === null ? mentionsRules(lossyText) : hasRules(valid.gateway!))
+    return { texts, error: removeMarker(marker) ?? error, mayBypass: false, adminSocket };
+  // If this fails, the tunnel only loses its permission to bypass.
+  if (valid !== null) writeNewFile(marker, "", 0o700);
+  return { texts, error, mayBypass: file === null || existsSync(marker), adminSocket };
+}
+
+function removeMarker(marker: string): ConfigurationError | null {
+  try {
+    // On a read-only file system, even the removal of a missing file fails.
+    if (lstatSync(marker, { throwIfNoEntry: false }) !== undefined) rmSync(marker);
+    return null;
+  } catch (error) {
+    const why = "would permit a bypass in spite of the rules, and cannot be removed";
+    return unusable(marker, `${why}: ${causeOf(error as Error)}`);
+  }
 }
 
 /** Loads a configuration from text; diagnostics use `name` as the file name. Throws ConfigurationError. */
@@ -153,9 +223,9 @@ export function loadClusterFile(file: string, environment: EnvironmentVariables)
  * Creates a file readable only by its owner, and its folder if there is none. Returns the reason if that
  * fails, for example because the file exists; else null.
  */
-export function writeNewFile(file: string, text: string): string | null {
+export function writeNewFile(file: string, text: string, folderMode = 0o777): string | null {
   try {
-    mkdirSync(dirname(file), { recursive: true });
+    mkdirSync(dirname(file), { recursive: true, mode: folderMode });
     writeFileSync(file, text, { flag: "wx", mode: 0o600 });
     return null;
   } catch (error) {
@@ -184,7 +254,10 @@ export function readFile(file: string): FileText {
 
 /** Throws ConfigurationError if the file cannot be read, is too large, or is not UTF-8. */
 export function readText(file: string): string {
-  const outcome = readBounded(file, FILE_BYTES_MAX);
+  return decoded(file, readBounded(file, FILE_BYTES_MAX));
+}
+
+function decoded(file: string, outcome: Uint8Array | string): string {
   if (typeof outcome === "string") throw unusable(file, outcome);
   try {
     return new TextDecoder("utf-8", { fatal: true }).decode(outcome);

@@ -22,6 +22,7 @@ export interface CheckedTunnel {
   /** The URL of the nats-server's monitoring; null if nats.conf has none. */
   readonly monitor: string | null;
   readonly lame_duck_millis: number;
+  readonly has_rules: boolean;
 }
 
 /** The arguments with which the nats-server will start, after systemd has replaced their variables. */

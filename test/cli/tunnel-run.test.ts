@@ -1,7 +1,7 @@
-// `isthmus tunnel run -t`: what it makes of nats.conf and of its own file, and what it refuses.
+// `isthmus tunnel run`: what it makes of nats.conf and of its own file, and what it refuses.
 
 import { afterAll, describe, expect, test } from "bun:test";
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { loadClusterFile, loadConfiguration } from "../../src/config/load.ts";
@@ -17,7 +17,7 @@ const WEST = 'gateways: [{ name: west, urls: ["nats://w1:7222", "nats://w2:7222"
 const gateway = (more = "") => `gateway {\n name: east\n port: 7222\n ${WEST}\n ${more}\n}\n`;
 
 /** Writes the files into a new folder. The one named `tunnel.yaml` is passed as `-c`. */
-async function check(files: Readonly<Record<string, string>>, environment = {}, ...more: string[]) {
+async function check(files: Readonly<Record<string, string | Buffer>>, environment = {}, ...more: string[]) {
   const folder = mkdtempSync(join(root, "host-"));
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
   const [conf, written] = [join(folder, "nats.conf"), join(folder, "state", "nats.conf")];
@@ -64,6 +64,7 @@ describeUnless(whyNoLinux(), "tunnel run", () => {
       regions: ["west"],
       monitor: "http://10.0.0.1:8222/nats",
       lame_duck_millis: 40_000,
+      has_rules: false,
     });
   });
 
@@ -89,7 +90,7 @@ describeUnless(whyNoLinux(), "tunnel run", () => {
     const yaml = `http: 127.0.0.1:8221\ngateway: { link: { max_rate: 1MB }, gateways: ${entries} }`;
     const { conf, words, stdout, stderr } = await check({ "nats.conf": gateway(), "tunnel.yaml": yaml });
     expect(stderr).toContain('lists no region "south"');
-    expect(JSON.parse(stdout).regions).toEqual(["west"]);
+    expect(JSON.parse(stdout)).toMatchObject({ regions: ["west"], has_rules: true });
     const tunnel = { natsConf: conf, startTexts: loadClusterFile(conf, {}).texts, loopbackPort: 7219 };
     const loaded = loadConfiguration(words.at(-1)!, { environment: {}, tunnel }).configuration.gateway!;
     expect([...loaded.rules.remotes.keys()]).toEqual(["west", "south"]);
@@ -112,6 +113,64 @@ describeUnless(whyNoLinux(), "tunnel run", () => {
         /^tunnel.yaml:1:\d+ gateway\S+: warning: nats.conf has no account SHOPP; did you mean SHOP\?$/;
       expect(stderr.split("\n").slice(0, -1)).toEqual(Array(count).fill(expect.stringMatching(warning)));
       expect(exitCode).toBe(0);
+    },
+  );
+
+  describe("the marker that permits a bypass", () => {
+    const entry = (keys: string) => `gateway: { gateways: [{ name: west, ${keys} }] }`;
+
+    test.each<[string, string | Buffer | null, "created" | "removed" | "kept"]>([
+      ["no rules", "http: 127.0.0.1:8221 # deny: [a]", "created"],
+      ["the accounts of a lane", entry("link: { lanes: [{ name: a, accounts: [A] }] }"), "created"],
+      ["deny", entry("deny: [a]"), "removed"],
+      ["an empty table of accounts", entry("accounts: {}"), "removed"],
+      ["a rule for one direction", entry("import: { deny: [a] }"), "removed"],
+      ["a rule for all regions", entry("deny: [a]").replace("west", '"*"'), "removed"],
+      ["a rule and an unknown key", `${entry("deny: [a]")}\nhtp: 1`, "removed"],
+      ["a rule at the wrong level", "gateway:\n  Deny: [a]", "removed"],
+      ["a rule in broken YAML", entry("deny: [a"), "removed"],
+      ["a rule in Latin-1", Buffer.from(`# Zürich\n${entry("deny: [a]")}`, "latin1"), "removed"],
+      ["an unknown key", "htp: 1", "kept"],
+      ["broken YAML", "gateway: {", "kept"],
+      ["no file", null, "kept"],
+    ])("with %s, even if nats.conf is broken", async (_, yaml, outcome) => {
+      const { words, written } = await check({ "nats.conf": "gateway {", "tunnel.yaml": yaml ?? "" });
+      if (yaml === null) rmSync(words.at(-1)!);
+      const marker = `${written}.may-bypass`;
+      for (const existed of [false, true]) {
+        if (existed) await Bun.write(marker, "");
+        else rmSync(marker, { force: true });
+        expect((await commandLine(words)).exitCode).toBe(1);
+        expect(existsSync(marker)).toBe(outcome === "kept" ? existed : outcome === "created");
+      }
+    });
+
+    test("is created without a file of -c", async () => {
+      const { written } = await check({ "nats.conf": "gateway {" });
+      expect(readFileSync(`${written}.may-bypass`, "utf8")).toBe("");
+    });
+
+    test("stops a tunnel with rules if it cannot be removed, and permits no bypass then", async () => {
+      const { words, written } = await check({ "nats.conf": gateway(), "tunnel.yaml": entry("deny: [a]") });
+      mkdirSync(`${written}.may-bypass`);
+      const { exitCode, stderr } = await commandLine(words.filter((word) => word !== "-t"));
+      expect([exitCode, existsSync(written)]).toEqual([1, false]);
+      expect(stderr).toMatch(/may-bypass.* cannot be removed/);
+    });
+  });
+
+  test.each([
+    ["--on-failure stop", "", ["--on-failure", "stop"]],
+    ["rules", "gateway: { gateways: [{ name: west, deny: [a] }] }", []],
+  ])(
+    "with %s, a failed start removes the file of the last one, but a failed check does not",
+    async (_, yaml, flags) => {
+      const { words, written } = await check({ "nats.conf": gateway(), "tunnel.yaml": yaml });
+      rmSync(words.at(-1)!);
+      expect([(await commandLine([...words, ...flags])).exitCode, existsSync(written)]).toEqual([1, true]);
+      const { exitCode, stderr } = await commandLine([...words.filter((word) => word !== "-t"), ...flags]);
+      expect([exitCode, existsSync(written)]).toEqual([1, false]);
+      expect(stderr).toMatch(/cannot start:\n.*tunnel\.yaml.* no such file\nNo nats-server can start/);
     },
   );
 
@@ -166,10 +225,15 @@ describeUnless(whyNoLinux(), "tunnel run", () => {
 
     test("to overwrite a file of the user", async () => {
       const { conf, words } = await check({ "nats.conf": gateway(), "other.conf": "port: 4222" });
-      for (const file of [conf, conf.replace("nats.conf", "other.conf")])
-        expect((await commandLine([...words, "--write", file])).stderr).toContain(
-          "has not written this file",
-        );
+      const run = words.filter((word) => word !== "-t");
+      for (const file of [conf, conf.replace("nats.conf", "other.conf")]) {
+        const text = readFileSync(file, "utf8");
+        for (const command of [words, run, [...run, "--on-failure", "stop"]])
+          expect((await commandLine([...command, "--write", file])).stderr).toContain(
+            "has not written this file",
+          );
+        expect(readFileSync(file, "utf8")).toBe(text);
+      }
     });
   });
 });

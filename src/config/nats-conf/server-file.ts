@@ -9,6 +9,9 @@ import { type BoundAddress, formatAddress, parseListen } from "../schema/address
 import { parseDurationMillis } from "../schema/units.ts";
 import type { ClusterFile, ConfKey } from "./cluster-file.ts";
 
+/** The first line of each file that a tunnel has written begins with this. */
+export const OWN_FILE = "# Written by isthmus";
+
 /** The keys that say how the nats-server dials and writes. They stay as they are written. */
 const KEPT_KEYS = ["connect_retries", "connect_backoff", "write_deadline", "write_timeout"];
 
@@ -58,14 +61,30 @@ export function serverFileText(conf: ClusterFile, gateway: GatewayConfiguration,
     ...entries,
     "]",
   ];
-  // nats-server joins even an absolute path to the folder of the including file.
-  const included = relative(dirname(resolve(file.path)), resolve(conf.source.file));
-  return `# Written by isthmus tunnel run at each start. Edit the included file instead.
-include ${quoted(included)}
+  return `${OWN_FILE} tunnel run at each start. Edit the included file instead.
+${includeLine(conf.source.file, file.path)}
 ${conf.root.get("reconnect_error_reports").exists ? "" : REPORTS_LINE}
 ${block.name} {
 ${lines.map((line) => `  ${line}\n`).join("")}}
 `;
+}
+
+/** Returns the text of the file at `path` for a bypass, which changes nothing in `natsConf`. */
+export function bypassFileText(natsConf: string, path: string): string {
+  return `${OWN_FILE} tunnel run, which could not start. The server uses plain gateways.
+${includeLine(natsConf, path)}
+`;
+}
+
+/** Returns where the server listens on the loopback hop, given the text of its file; null for a bypass. */
+export function hopAddressIn(text: string): BoundAddress | null {
+  const [, host, port] = /^ {2}listen: "([\d.]+):(\d+)"$/m.exec(text) ?? [];
+  return host === undefined ? null : { host, port: Number(port) };
+}
+
+/** nats-server joins even an absolute path to the folder of the including file. */
+function includeLine(natsConf: string, path: string): string {
+  return `include ${quoted(relative(dirname(resolve(path)), resolve(natsConf)))}`;
 }
 
 function keptLine({ name, value, text }: ConfKey): string[] {

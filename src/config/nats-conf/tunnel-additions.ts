@@ -2,6 +2,7 @@
 // the keys that nats.conf cannot have, so that there is one source for each setting.
 
 import { isMap, isSeq, parseDocument } from "yaml";
+import type { GatewayConfiguration } from "../blocks/gateway.ts";
 import { RULES } from "../blocks/gateway-subjects.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { alternative, type ValueKind } from "../schema/schema.ts";
@@ -24,6 +25,20 @@ export function isAdditions(text: string): boolean {
   const has = (value: unknown, keys: readonly string[]) => isMap(value) && keys.some((key) => value.has(key));
   if (has(gateway, ["name", "listen", "host", "port", "tunnel"])) return false;
   return !(isSeq(entries) && entries.items.some((entry) => has(entry, ["url", "urls"])));
+}
+
+/** Whether any key restricts which messages cross. */
+export function hasRules({ rules }: GatewayConfiguration): boolean {
+  return rules.others !== null || rules.remotes.size > 0;
+}
+
+/** The key of a rule, at any depth, in block or flow style. */
+const RULE_KEY = new RegExp(`(?:^|[\\s{\\[,])["']?(?:${Object.keys(RULES).join("|")})["']?\\s*:`, "i");
+
+/** Whether an invalid file seems to have rules. It errs on the side of rules, because the mistake may be a
+ *  rule at the wrong level or broken YAML around it. So the `accounts` of a lane count too. */
+export function mentionsRules(text: string): boolean {
+  return text.split("\n").some((line) => !line.trimStart().startsWith("#") && RULE_KEY.test(line));
 }
 
 /** Returns the value of nats.conf with the additions. The reader reports an addition of a wrong type. */

@@ -184,7 +184,8 @@ function routePortsOf(cluster: ConfKey): number[] {
   return [...new Set(ports)].slice(0, ROUTE_PORTS_MAX);
 }
 
-function listenOf(gateway: ConfKey): { host: string; port: number } {
+/** The address in a `gateway` or `cluster` block. The host is "" and the port 0 if they are not written. */
+export function listenOf(gateway: ConfKey): { host: string; port: number } {
   const written = gateway.get("listen").text;
   const parsed = parseListen(/^\d+$/.test(written) ? Number(written) : written);
   const listen = "value" in parsed ? parsed.value : null;
