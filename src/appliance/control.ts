@@ -13,19 +13,20 @@ import type { History } from "../monitoring/history/history.ts";
 import type { AnyCore } from "../server/any-core.ts";
 import { trafficOf } from "../status/traffic/report.ts";
 import { changesRules, ruleTrialOf } from "../status/traffic/rule-trial.ts";
+import type { OwnServerInfo } from "../tunnel/common/host.ts";
+import type { Predecessors } from "./predecessors.ts";
 import { SecretWatch } from "./secrets/secret-watch.ts";
+import type { Snapshot } from "./snapshot.ts";
 
 /**
  * Loads the configuration. It reads the file again, unless `instead` has a `text` to parse or the `texts` of
  * an earlier load. Rejects with ConfigurationError if the configuration is invalid, or with an Error if it
- * cannot be read. `hasServerRestarted`: the nats-server beside a tunnel has read its file anew.
+ * cannot be read.
  */
-export type Load = (
-  instead: Pick<LoadRequest, "text" | "texts" | "isReload"> & { readonly hasServerRestarted?: boolean },
-) => Promise<Loaded>;
+export type Load = (instead: Pick<LoadRequest, "text" | "texts" | "isReload">) => Promise<Loaded>;
 
-/** secrets: the files with secrets. restart: those, and all of the file of a tunnel's nats-server. */
-type Reloaded = "file" | "secrets" | "restart";
+/** secrets: only the files with secrets, which include the nats.conf of a tunnel. */
+type Reloaded = "file" | "secrets";
 
 /**
  * The result of a reload: its changes, or the errors of an invalid configuration, or why a valid
@@ -59,6 +60,9 @@ export class Control {
   history: History | null = null;
   /** Only a tunnel has one. */
   estate: Estate | null = null;
+  /** Only a tunnel beside its nats-server has these. */
+  snapshot: Snapshot | null = null;
+  predecessors: Predecessors | null = null;
   /**
    * `file`: the last reload of the configuration file failed. `secrets`: the last attempt since then to apply
    * changed secrets failed.
@@ -74,7 +78,7 @@ export class Control {
   readonly #trials = new TimeBudget();
   readonly #secrets = new SecretWatch((files) => {
     this.server.log.info(`A file with a password or token has changed: ${files.join(", ")}`);
-    void this.#useSecrets();
+    void this.reloadSecrets();
   });
 
   constructor(
@@ -91,7 +95,9 @@ export class Control {
    * Watches the password and token files of the configuration in use. `before`: the result of
    * `SecretWatch.states()` from before the load.
    */
-  watchSecrets({ secretFiles, texts, warnings }: Loaded, before?: ReadonlyMap<string, string>): void {
+  watchSecrets(loaded: Loaded, before?: ReadonlyMap<string, string>): void {
+    const { secretFiles, texts, warnings } = loaded;
+    this.snapshot?.applied(loaded, this.server.log);
     this.#texts = texts;
     this.#warnings = warnings;
     this.#secrets.watch(secretFiles, before);
@@ -101,7 +107,7 @@ export class Control {
    * Reloads only the secrets. The configuration file is not read again, because it may contain an unfinished
    * edit. Retries after a failure, because a certificate may have been replaced before its key.
    */
-  async #useSecrets(): Promise<void> {
+  async reloadSecrets(): Promise<void> {
     await this.#queueReload("secrets");
     for (const pause of RETRY_MILLIS) {
       if (this.#failed.secrets) await Bun.sleep(pause);
@@ -117,9 +123,10 @@ export class Control {
     return this.#nextReload;
   }
 
-  /** Applies the keys of a tunnel's nats.conf that have waited for this restart of its nats-server. */
-  serverRestarted(): void {
-    void this.#queueReload("restart");
+  /** If the nats-server has restarted, applies the keys of nats.conf that have waited for that. */
+  serverHeard(info: OwnServerInfo): void {
+    this.predecessors?.update(info);
+    if (this.snapshot?.heard(info.id, this.server.log)) void this.reloadSecrets();
   }
 
   #queueReload(what: Reloaded): Promise<ReloadResult> {
@@ -137,14 +144,13 @@ export class Control {
     const result = await attempt(async () => {
       this.server.requireRunning();
       const before = this.#secrets.states();
-      const kept = { texts: this.#texts, hasServerRestarted: what === "restart" };
-      const next = await this.#queueLoad(what === "file" ? { isReload: true } : kept);
+      const next = await this.#queueLoad(what === "file" ? { isReload: true } : { texts: this.#texts });
       const applied = { ...(await this.server.reload(next)), ...newWarnings(this.#warnings, next) };
       this.watchSecrets(next, before);
       this.#failed.secrets = false;
       return applied;
     });
-    this.#failed[what === "file" ? what : "secrets"] = !("changes" in result);
+    this.#failed[what] = !("changes" in result);
     if ("changes" in result) {
       const { changes } = result;
       const { length: count } = changes;

@@ -84,6 +84,10 @@ export class SelfChecks implements SelfCheckResults {
     return this.#files.resultFor(this.inUse().loaded).changes;
   }
 
+  get waitingKeys(): readonly string[] {
+    return this.inUse().loaded.natsConf?.waitingKeys ?? [];
+  }
+
   get refusedLogins(): RefusedLogin[] {
     return this.#logins?.refused ?? [];
   }

@@ -4,14 +4,25 @@
 import { existsSync, rmSync } from "node:fs";
 import { autoSocketPath } from "../appliance/admin.ts";
 import { IsthmusServer } from "../appliance/appliance.ts";
-import { enterBypass, removeServerFile, runningServerOf, type ServerFiles } from "../appliance/bypass.ts";
+import {
+  enterBypass,
+  removeServerFile,
+  runningServerOf,
+  type ServerFiles,
+  type ServerMode,
+} from "../appliance/bypass.ts";
 import type { Load } from "../appliance/control.ts";
+import { Predecessors } from "../appliance/predecessors.ts";
 import { idleUntilStopped } from "../appliance/process-events.ts";
 import { TlsContexts } from "../appliance/secrets/tls-contexts.ts";
+import { Snapshot } from "../appliance/snapshot.ts";
 import { prepareHost, replaceFile } from "../appliance/tunnel-host.ts";
 import { type Additions, loadClusterFile, loadConfiguration, readAndMark } from "../config/load.ts";
 import { lameDuckMillisOf, monitorUrlOf } from "../config/nats-conf/server-file.ts";
+import type { ServerSettings } from "../config/nats-conf/server-settings.ts";
+import { serverSettingsOf } from "../config/nats-conf/tunnel.ts";
 import { hasRules } from "../config/nats-conf/tunnel-additions.ts";
+import type { Loaded } from "../config/read/read.ts";
 import { formatAddress } from "../config/schema/address.ts";
 import { formatDiagnostic } from "../config/schema/diagnostic.ts";
 import { printableLines } from "../lib/printable.ts";
@@ -81,27 +92,55 @@ export async function tunnelRun(invocation: Invocation, out: Out): Promise<numbe
   return 0;
 }
 
-/** Loads and checks the configuration, and writes the nats-server's file unless a server runs with it. */
-async function prepare(run: TunnelRun) {
-  const { flags, environment, natsConf, file, additions } = run;
-  if (additions.error !== null) throw additions.error;
-  const loopbackPort = Number(flags["loopback-port"] ?? LOOPBACK_PORT);
-  if (loopbackPort > PORT_MAX) throw new Error(`--loopback-port: a port is at most ${PORT_MAX}`);
-  const conf = loadClusterFile(natsConf, environment);
-  const tunnel = { natsConf, startTexts: conf.texts, loopbackPort };
-  const options = { environment, overrides: overridesOf(flags), tunnel };
-  const loaded = loadConfiguration(file, { ...options, texts: additions.texts });
+/** Loads the configuration with these settings of nats.conf. Throws for anything that cannot be used. */
+function loadWith(run: TunnelRun, started: ServerSettings, natsConf: string | null = run.natsConf): Loaded {
+  const { texts } = run.additions;
+  const loaded = loadConfiguration(run.file, { ...optionsOf(run, started, natsConf), texts });
   // Throws for a certificate that cannot be used.
   new TlsContexts(loaded.configuration);
-  const running = await runningServerOf(run);
+  return loaded;
+}
+
+function optionsOf(
+  { flags, environment }: TunnelRun,
+  started: ServerSettings | null,
+  natsConf: string | null,
+) {
+  const loopbackPort = Number(flags["loopback-port"] ?? LOOPBACK_PORT);
+  if (loopbackPort > PORT_MAX) throw new Error(`--loopback-port: a port is at most ${PORT_MAX}`);
+  return { environment, overrides: overridesOf(flags), tunnel: { natsConf, started, loopbackPort } };
+}
+
+/** Loads nats.conf as it is now, and writes the nats-server's file unless a server runs with it. */
+async function prepare(run: TunnelRun, running: ServerMode | null) {
+  const conf = loadClusterFile(run.natsConf, run.environment);
+  const loaded = loadWith(run, serverSettingsOf(conf));
   if (running === "bypass")
     throw new Error("The nats-server is running in bypass, and has the gateway address until it stops.");
   const complete = await prepareHost(running === null ? conf : null, loaded.configuration.gateway!, run.path);
-  return { conf, options, loaded, complete };
+  return { conf, loaded, complete };
+}
+
+/**
+ * Loads the settings of the running nats-server, with the `tls` blocks of nats.conf if that file can be used.
+ * Returns null if these settings no longer work either, for example because their certificate is gone.
+ */
+async function resume(run: TunnelRun, started: ServerSettings) {
+  for (const natsConf of [run.natsConf, null]) {
+    try {
+      const loaded = loadWith(run, started, natsConf);
+      const complete = await prepareHost(null, loaded.configuration.gateway!, run.path);
+      return { loaded, complete, ignoresNatsConf: natsConf === null };
+    } catch {
+      // The next load of nats.conf reports the mistake.
+    }
+  }
+  return null;
 }
 
 async function check(run: TunnelRun, out: Out): Promise<number> {
-  const { conf, loaded } = await prepare(run);
+  if (run.additions.error !== null) throw run.additions.error;
+  const { conf, loaded } = await prepare(run, await runningServerOf(run));
   const gateway = loaded.configuration.gateway!;
   const checked: CheckedTunnel = {
     region: gateway.name,
@@ -120,22 +159,31 @@ async function check(run: TunnelRun, out: Out): Promise<number> {
 
 /** If this rejects, no listener is left open. */
 async function start(run: TunnelRun): Promise<IsthmusServer> {
-  const { natsConf, environment, file, socket } = run;
+  const { natsConf, file, marker, socket } = run;
   if (socket !== null) rmSync(bypassNoteOf(socket), { force: true });
-  const { options, complete, ...prepared } = await prepare(run);
-  const load: Load = ({ hasServerRestarted, ...instead }) => {
-    if (hasServerRestarted) options.tunnel.startTexts = loadClusterFile(natsConf, environment).texts;
-    return loaderOf(file, { ...options, marker: run.marker })(instead).then(complete);
-  };
+  if (run.additions.error !== null) throw run.additions.error;
+  const running = await runningServerOf(run);
+  const snapshot = new Snapshot(socket && `${socket}.snapshot`);
+  if (running === "tunnel") snapshot.restore();
+  const resumed = snapshot.settings && (await resume(run, snapshot.settings));
+  const { complete, ...prepared } = resumed ?? (await prepare(run, running));
   const loaded = complete(prepared.loaded);
+  const load: Load = (instead) =>
+    loaderOf(file, { ...optionsOf(run, snapshot.settings, natsConf), marker })(instead).then(complete);
   const server = new IsthmusServer(loaded, load, file);
+  snapshot.settings = loaded.natsConf!.settings;
+  server.control.snapshot = snapshot;
+  if (socket !== null)
+    server.control.predecessors = new Predecessors(socket.replace(/[^/]*$/, "predecessors"));
   try {
     await startServer(server, loaded, run.exit);
-    return server;
   } catch (error) {
     await server.stop();
     throw error;
   }
+  // This reload fails, and so reports the mistake in the log and in `status`.
+  if (resumed?.ignoresNatsConf) void server.control.reloadSecrets();
+  return server;
 }
 
 /** Waits in bypass until the process is stopped. Throws an Error with the cause if there is no bypass. */

@@ -17,7 +17,7 @@ import { dirname } from "node:path";
 import { causeOf } from "../lib/system-error.ts";
 import { ClusterFile } from "./nats-conf/cluster-file.ts";
 import { type Imported, importNatsConf } from "./nats-conf/import.ts";
-import { readAdditions, readTunnel } from "./nats-conf/tunnel.ts";
+import { readAdditions, readTunnel, type TunnelFiles } from "./nats-conf/tunnel.ts";
 import { hasRules, isAdditions, mentionsRules } from "./nats-conf/tunnel-additions.ts";
 import { readNatsConf } from "./nats-conf/written.ts";
 import type { Overrides } from "./read/overrides.ts";
@@ -45,13 +45,9 @@ export interface LoadOptions {
    * secrets, so those files are always read from disk.
    */
   readonly texts?: ReadonlyMap<string, string> | undefined;
-  /** For `isthmus tunnel run`. The loaded file then only adds to `natsConf`. `startTexts`: the texts of that
-   *  file and its includes when the nats-server started. */
-  readonly tunnel?: {
-    readonly natsConf: string;
-    readonly startTexts: ReadonlyMap<string, string>;
-    readonly loopbackPort: number;
-  };
+  /** For `isthmus tunnel run`. The loaded file then only adds to the file `natsConf`, or to `started` alone
+   *  if that is null. */
+  readonly tunnel?: Pick<TunnelFiles, "started" | "loopbackPort"> & { readonly natsConf: string | null };
 }
 
 /** Loads `file`, or the defaults if it is null. Throws only ConfigurationError, with all diagnostics. */
@@ -146,17 +142,9 @@ export function loadText(text: string, name: string, { texts, tunnel, ...options
   return withFiles(texts, (disk) => {
     const source = { file: name, ...disk, ...options };
     if (tunnel === undefined) return readConfiguration(text, source);
-    const { natsConf: file, startTexts, loopbackPort } = tunnel;
-    const atStart = (path: string): FileText => {
-      const earlier = startTexts.get(path);
-      return earlier === undefined ? readFile(path) : { text: earlier };
-    };
-    const started = new ClusterFile(startTexts.get(file)!, { ...options, file, readFile: atStart });
-    const current = loadClusterFile(file, options.environment);
-    const loaded = readTunnel({ started, current, additions: text, loopbackPort }, source);
-    // These files hold passwords, and are watched like other such files: the tunnel cannot see the signal
-    // with which its nats-server reloads them.
-    return { ...loaded, secretFiles: [...loaded.secretFiles, ...current.texts.keys()] };
+    const { natsConf, ...more } = tunnel;
+    const current = natsConf === null ? null : loadClusterFile(natsConf, options.environment);
+    return readTunnel({ ...more, current, additions: text }, source);
   });
 }
 

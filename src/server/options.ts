@@ -66,7 +66,7 @@ export interface Environment extends PeerWorld, PasswordWorld, OperatorWorld {
   /** For a tunnel; see TunnelHost. */
   setAccepting?(port: number | "listen", isAccepting: boolean): void;
   setEntrance?: TunnelHost["world"]["setEntrance"];
-  serverRestarted?(): void;
+  serverHeard?: TunnelHost["world"]["serverHeard"];
   busyMillis?(): number;
   /** Absent: the process cannot be controlled by messages. */
   readonly control?: ServerCommands;

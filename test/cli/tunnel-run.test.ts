@@ -4,7 +4,7 @@ import { afterAll, describe, expect, test } from "bun:test";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { loadClusterFile, loadConfiguration } from "../../src/config/load.ts";
+import { loadConfiguration } from "../../src/config/load.ts";
 import { commandFor, whyAbsent } from "../lab/member.ts";
 import { freePort } from "../lab/ports.ts";
 import { describeUnless, whyNoLinux } from "../lab/skip.ts";
@@ -91,7 +91,7 @@ describeUnless(whyNoLinux(), "tunnel run", () => {
     const { conf, words, stdout, stderr } = await check({ "nats.conf": gateway(), "tunnel.yaml": yaml });
     expect(stderr).toContain('lists no region "south"');
     expect(JSON.parse(stdout)).toMatchObject({ regions: ["west"], has_rules: true });
-    const tunnel = { natsConf: conf, startTexts: loadClusterFile(conf, {}).texts, loopbackPort: 7219 };
+    const tunnel = { natsConf: conf, started: null, loopbackPort: 7219 };
     const loaded = loadConfiguration(words.at(-1)!, { environment: {}, tunnel }).configuration.gateway!;
     expect([...loaded.rules.remotes.keys()]).toEqual(["west", "south"]);
     expect(loaded.remotes.map(({ urls }) => urls.length)).toEqual([2, 0]);

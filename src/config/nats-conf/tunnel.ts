@@ -15,7 +15,8 @@ import { formatAddress, parseListen } from "../schema/address.ts";
 import { ConfigurationError, type Diagnostic, type Locations } from "../schema/diagnostic.ts";
 import type { WrittenValue } from "../schema/written.ts";
 import { writtenYaml } from "../schema/yaml.ts";
-import { ClusterFile, type ConfKey } from "./cluster-file.ts";
+import { ClusterFile, ConfKey } from "./cluster-file.ts";
+import type { ServerSettings } from "./server-settings.ts";
 import { hasOperator, operatorKeyOf, systemAccountOf, systemKeyOf } from "./sidecar-logins.ts";
 import type { ConfEntry, ConfMap, ConfValue } from "./tree.ts";
 import { withAdditions } from "./tunnel-additions.ts";
@@ -30,9 +31,10 @@ const GATEWAY_KEYS = new Set([
 const ENTRY_KEYS = new Set(["name", "url", "urls", "tls"]);
 
 export interface TunnelFiles {
-  /** nats.conf as it was when the nats-server started, and as it is now. */
-  readonly started: ClusterFile;
-  readonly current: ClusterFile;
+  /** The settings of the running nats-server; null if it starts with `current`. */
+  readonly started: ServerSettings | null;
+  /** nats.conf as it is now; null if only `started` is to be used. */
+  readonly current: ClusterFile | null;
   /** The text of the YAML file; "" without one. */
   readonly additions: string;
   readonly loopbackPort: number;
@@ -48,21 +50,15 @@ const ROUTE_PORTS_MAX = 64;
  */
 export function readTunnel(files: TunnelFiles, source: ConfigurationSource): Loaded {
   const { started, current, additions, loopbackPort } = files;
-  for (const file of new Set([current, started])) {
-    check(file.root);
-    file.requireNoError();
-  }
-  const { root } = started;
-  const hop = hopOf(root.get("gateway"), loopbackPort);
-  const gateway = withTls(root.get("gateway"), current.root.get("gateway"));
-  if (!isDeepStrictEqual(plainOf(gateway), plainOf(current.root.get("gateway").value!)))
-    current.root
-      .get("gateway")
-      .warn("has changes besides tls; they take effect when the nats-server restarts");
-  const settings = settingsOf(started, gateway, hop);
-  started.requireNoError();
-  const accountNames = accountNamesOf(current.root);
-  const loaded = readWithAdditions(settings, additions, accountNames, source);
+  const onDisk = current === null ? started! : serverSettingsOf(current);
+  const { accountNames } = onDisk;
+  const gateway = withTls(gatewayKeyOf(started ?? onDisk), gatewayKeyOf(onDisk));
+  const settings = { ...(started ?? onDisk), gateway, accountNames, files: onDisk.files };
+  const waitingKeys = differingKeys(settings, onDisk);
+  const waiting = `the changes of ${waitingKeys.join(", ")} take effect when the nats-server restarts`;
+  if (waitingKeys.length > 0) current?.root.get("gateway").warn(waiting);
+  const hop = hopOf(gatewayKeyOf(settings), loopbackPort);
+  const loaded = readWithAdditions(settingsOf(settings, hop), additions, accountNames, source);
   const built = loaded.configuration.gateway!;
   const advice = [...loaded.warnings];
   for (const { name } of built.remotes.filter(({ urls }) => urls.length === 0)) {
@@ -76,21 +72,63 @@ export function readTunnel(files: TunnelFiles, source: ConfigurationSource): Loa
       severity: "warning",
     });
   }
-  const tunnel = { ...built.tunnel!, hop, accountNames, routePorts: routePortsOf(root.get("cluster")) };
+  const tunnel = { ...built.tunnel!, hop, accountNames, routePorts: settings.routePorts };
   return {
     ...loaded,
     configuration: { ...loaded.configuration, gateway: { ...built, tunnel } },
-    warnings: [...current.diagnostics, ...advice],
+    warnings: [...(current?.diagnostics ?? []), ...advice],
+    // These files hold passwords, and are watched like other such files: the tunnel cannot see the signal
+    // with which its nats-server reloads them.
+    secretFiles: [...loaded.secretFiles, ...settings.files],
+    natsConf: { settings, isNew: started === null, waitingKeys },
   };
+}
+
+/** Throws ConfigurationError with all diagnostics if a tunnel cannot apply the file. */
+export function serverSettingsOf(file: ClusterFile): ServerSettings {
+  const { root } = file;
+  check(root);
+  file.requireNoError();
+  const [name, deadline] = [root.get("server_name").value, root.get("write_deadline")];
+  const settings = {
+    gateway: root.get("gateway").value as ConfMap,
+    serverName: name?.is === "text" ? name.value : "",
+    writeDeadline: deadline.isOn ? deadline.value : undefined,
+    systemAccount: wireSystemAccount(file),
+    files: [...file.texts.keys()],
+  };
+  file.requireNoError();
+  // An unset variable in these is no error.
+  return { ...settings, routePorts: routePortsOf(root.get("cluster")), accountNames: accountNamesOf(root) };
+}
+
+/** The block has been checked, so reading it records no diagnostics. */
+function gatewayKeyOf({ gateway }: ServerSettings): ConfKey {
+  return new ConfKey(confOf(""), gateway, ["gateway"], gateway.location);
+}
+
+function confOf(text: string): ClusterFile {
+  return new ClusterFile(text, { file: "nats.conf", environment: {}, readFile: () => ({ text: "" }) });
+}
+
+function differingKeys(one: ServerSettings, other: ServerSettings): string[] {
+  const valuesOf = ({ gateway, serverName, writeDeadline, systemAccount }: ServerSettings) =>
+    new Map<string, unknown>([
+      ...gateway.entries.map(({ key, value }) => [`gateway.${key.toLowerCase()}`, plainOf(value)] as const),
+      ["server_name", serverName],
+      ["write_deadline", writeDeadline && plainOf(writeDeadline)],
+      ["system_account", systemAccount],
+    ]);
+  const [before, after] = [valuesOf(one), valuesOf(other)];
+  const keys = new Set([...before.keys(), ...after.keys()]);
+  return [...keys].filter((key) => !isDeepStrictEqual(before.get(key), after.get(key)));
 }
 
 /** Reads the YAML file without a nats.conf, so that its regions and accounts are not checked. */
 export function readAdditions(additions: string, source: ConfigurationSource): Loaded {
-  const text = "gateway { name: this-region, port: 7222 }";
-  const conf = new ClusterFile(text, { file: "nats.conf", environment: {}, readFile: () => ({ text: "" }) });
-  const gateway = conf.root.get("gateway");
-  const settings = settingsOf(conf, gateway.value as ConfMap, hopOf(gateway, LOOPBACK_PORT));
-  return readWithAdditions(settings, additions, null, source);
+  const settings = serverSettingsOf(confOf("gateway { name: this-region, port: 7222 }"));
+  const hop = hopOf(gatewayKeyOf(settings), LOOPBACK_PORT);
+  return readWithAdditions(settingsOf(settings, hop), additions, null, source);
 }
 
 function readWithAdditions(
@@ -232,8 +270,8 @@ function plainOf(value: ConfValue): unknown {
 }
 
 /** Returns the tunnel's own configuration, in the syntax of nats-server. */
-function settingsOf(file: ClusterFile, gateway: ConfMap, hop: LoopbackHop): ConfMap {
-  const { root } = file;
+function settingsOf(settings: ServerSettings, hop: LoopbackHop): ConfMap {
+  const { gateway, serverName, writeDeadline, systemAccount } = settings;
   const at = { location: gateway.location, variable: null };
   const mapOf = (values: Readonly<Record<string, ConfValue | string | undefined>>): ConfMap => {
     const entries = Object.entries(values).flatMap(([key, given]) => {
@@ -243,14 +281,13 @@ function settingsOf(file: ClusterFile, gateway: ConfMap, hop: LoopbackHop): Conf
     });
     return { is: "map", entries, ...at };
   };
-  const server = hopAddress(hop, root.get("gateway").get("name").text);
-  const tunnel = mapOf({ urls: `nats://${formatAddress(server)}`, system_account: wireSystemAccount(file) });
+  const server = hopAddress(hop, hop.own);
+  const tunnel = mapOf({ urls: `nats://${formatAddress(server)}`, system_account: systemAccount });
   // `write_timeout` says what the nats-server does when its own writes block.
   const kept = gateway.entries.filter(({ key }) => key.toLowerCase() !== "write_timeout");
-  const name = root.get("server_name").value;
   return mapOf({
-    server_name: (name?.is === "text" && name.value) || undefined,
-    write_deadline: root.get("write_deadline").isOn ? root.get("write_deadline").value : undefined,
+    server_name: serverName || undefined,
+    write_deadline: writeDeadline,
     gateway: { ...gateway, entries: [...kept, ...mapOf({ tunnel }).entries] },
   });
 }

@@ -125,6 +125,7 @@ export const REMEDIES = {
   "reload failed": "on that server, isthmus plan shows what is wrong; correct the file, and reload",
   "file unusable": "correct the file before the next reload or restart; isthmus check shows what is wrong",
   "file not reloaded": "on that server, isthmus plan shows the changes, and isthmus reload applies them",
+  "restart pending": "restart that nats-server when the changes should take effect, or undo them",
   "next login fails":
     "before anything reconnects, check that each side's certificate is signed by a CA in the other's ca_file, and read its log",
   "certificate expires": "replace the certificate and its key; no reload is needed",

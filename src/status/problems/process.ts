@@ -21,7 +21,14 @@ export function* processProblems({ reloadFailed, notAfter }: Running, date: Mill
 }
 
 export function* selfCheckProblems(
-  { unusableFiles, pendingChanges, refusedLogins, stoppedTraffic, routeFaults }: SelfCheckResults,
+  {
+    unusableFiles,
+    pendingChanges,
+    waitingKeys,
+    refusedLogins,
+    stoppedTraffic,
+    routeFaults,
+  }: SelfCheckResults,
   { core, running }: { readonly core: AnyCore; running(): Running },
 ): Iterable<Found> {
   const { clock } = core.world;
@@ -35,6 +42,10 @@ export function* selfCheckProblems(
     const rates = `from ${before.toFixed(1)} to ${after.toFixed(1)} a second`;
     const reason = `${which} have fallen ${rates} since a reload has narrowed the rules`;
     yield { kind: "rule stops traffic", account, about, reason, since: timeText(clock, since) };
+  }
+  if (waitingKeys.length > 0) {
+    const reason = `the changes of ${waitingKeys.join(", ")} in nats.conf are not in use yet`;
+    yield { kind: "restart pending", reason };
   }
   // After a failed reload, skip the checks of the files on disk: "reload failed" already covers them.
   if (running().reloadFailed) return;

@@ -10,6 +10,8 @@ export interface SelfCheckResults {
   readonly unusableFiles: readonly string[];
   /** What a reload would change. */
   readonly pendingChanges: readonly Change[];
+  /** The edited keys of a tunnel's nats.conf that only a restart of the nats-server applies. */
+  readonly waitingKeys: readonly string[];
   readonly refusedLogins: readonly RefusedLogin[];
   readonly routeFaults: readonly RouteFault[];
   readonly stoppedTraffic: readonly TrafficStop[];

@@ -37,6 +37,7 @@ const NOTICE_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
   "leaf nodes not preferred",
   "cluster has gateways",
   "file not reloaded",
+  "restart pending",
 ]);
 
 /** Kinds that appear for a while during every upgrade or rollout. */

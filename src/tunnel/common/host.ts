@@ -21,6 +21,14 @@ export interface HopEntrance {
   readonly cluster: string;
 }
 
+export interface OwnServerInfo {
+  /** It is new after each start. */
+  readonly id: string;
+  /** The advertised gateway addresses of the server and of its whole cluster, as `host:port`. */
+  readonly address: string;
+  readonly clusterAddresses: readonly string[];
+}
+
 export interface TunnelHost extends SessionBase {
   readonly world: {
     readonly clock: Clock;
@@ -36,8 +44,8 @@ export interface TunnelHost extends SessionBase {
     setAccepting?(port: number | "listen", isAccepting: boolean): void;
     /** Opens a region's listener on the loopback hop, or closes it for null. Returns the error, or null. */
     readonly setEntrance?: ((region: string, entrance: HopEntrance | null) => string | null) | undefined;
-    /** The nats-server of this host has started again, and has read its file anew. */
-    serverRestarted?(): void;
+    /** Is called for each INFO in which the nats-server of this host describes itself. */
+    readonly serverHeard?: ((info: OwnServerInfo) => void) | undefined;
   };
   readonly logins: {
     readonly passwords: {

@@ -32,10 +32,15 @@ export class Home extends Destination {
   heard(info: Fields, now: Millis): void {
     const { gateway, command, serverId: id, serverName, version } = gatewayInfo(info);
     if (gateway !== this.name || command !== 0) return;
-    if (this.tunnel.options.hop !== null) this.learn(realUrlsIn(info), true);
+    const address = text(info, "gateway_url");
+    if (this.tunnel.options.hop !== null) {
+      const clusterAddresses = realUrlsIn(info);
+      this.learn(clusterAddresses, true);
+      if (id !== "") this.tunnel.host.world.serverHeard?.({ id, address, clusterAddresses });
+    }
     if (id === this.server?.id || id === "") return;
     const names = { name: printableName(serverName || id), version: printableName(version) };
     const asksForLogin = info.get("auth_required") === true;
-    this.server = { id, ...names, address: text(info, "gateway_url"), asksForLogin, since: now };
+    this.server = { id, ...names, address, asksForLogin, since: now };
   }
 }

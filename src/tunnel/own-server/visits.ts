@@ -78,7 +78,6 @@ export class Visits {
   /** The server has greeted a socket with this id, which is new after each of its starts. */
   reached(serverId: string, now: Millis): void {
     if (serverId === this.#serverId) return;
-    if (this.#serverId !== "") this.tunnel.host.world.serverRestarted?.();
     this.#serverId = serverId;
     this.#introduced = new WeakMap();
     this.#servers = 0;

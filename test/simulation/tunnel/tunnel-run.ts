@@ -38,7 +38,7 @@ export class TunnelRun extends SimulatedTunnel {
   protected override configuration(): Configuration {
     const { conf, host } = this;
     const additions = JSON.stringify(this.additions);
-    const files = { started: conf, current: conf, additions, loopbackPort: LOOPBACK_PORT };
+    const files = { started: null, current: conf, additions, loopbackPort: LOOPBACK_PORT };
     return readTunnel(files, { file: host, environment: {} }).configuration;
   }
 

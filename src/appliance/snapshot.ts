@@ -1,0 +1,76 @@
+// Remembers the gateway settings with which the nats-server of this host has started, also across a restart
+// of its tunnel. An edit of nats.conf must wait for the server's restart, as it does without a tunnel.
+
+import { rmSync } from "node:fs";
+import { readFile } from "../config/load.ts";
+import type { ServerSettings } from "../config/nats-conf/server-settings.ts";
+import type { Loaded } from "../config/read/read.ts";
+import type { Log } from "../lib/log.ts";
+import { replaceFile } from "./tunnel-host.ts";
+
+/** After an upgrade, the file is from the previous version. Raise this whenever ServerSettings or the tree
+ *  of a parsed nats.conf changes; a file in another format is ignored. */
+const FORMAT = 1;
+
+export class Snapshot {
+  /** null from a start of the nats-server until the tunnel has applied nats.conf again. */
+  settings: ServerSettings | null = null;
+  /** "" until the server has greeted the tunnel. */
+  #serverId = "";
+
+  /** `path` is null if the settings are kept only in memory. */
+  constructor(private readonly path: string | null) {}
+
+  /** Reads the file, unless it is missing or damaged. Call it only while a nats-server uses the tunnel. */
+  restore(): void {
+    const file = this.path === null ? null : readFile(this.path);
+    if (file === null || "problem" in file) return;
+    try {
+      const { format, serverId, settings } = JSON.parse(file.text, revive);
+      if (format === FORMAT) [this.#serverId, this.settings] = [serverId, settings];
+    } catch {
+      // The tunnel then reads nats.conf.
+    }
+  }
+
+  /** Returns true if this is not the server that the settings are from, so that nats.conf must be applied. */
+  heard(serverId: string, log: Log): boolean {
+    if (serverId === this.#serverId) return false;
+    const hasRestarted = this.#serverId !== "";
+    this.#serverId = serverId;
+    if (hasRestarted) this.settings = null;
+    this.#save(log);
+    return hasRestarted;
+  }
+
+  /** Call it with each configuration that is in use, so that a withdrawn pin does not return at a restart. */
+  applied({ natsConf }: Loaded, log: Log): void {
+    // This load began before the server restarted, and another one follows.
+    if (this.settings === null && !natsConf!.isNew) return;
+    this.settings = natsConf!.settings;
+    this.#save(log);
+  }
+
+  #save(log: Log): void {
+    const { path, settings } = this;
+    if (path === null || settings === null) return;
+    try {
+      // No file is better than an outdated one.
+      rmSync(path, { force: true });
+      replaceFile(path, JSON.stringify({ format: FORMAT, serverId: this.#serverId, settings }, replace));
+    } catch (error) {
+      log.warn(`A restart of the tunnel will apply all edits of nats.conf: ${(error as Error).message}`);
+    }
+  }
+}
+
+/** Leaves out the comments of nats.conf, which may hold other secrets. */
+function replace(key: string, value: unknown): unknown {
+  if (key === "comments") return [];
+  if (key === "trailing") return null;
+  return typeof value === "bigint" ? `${value}` : value;
+}
+
+function revive(_key: string, value: { is?: string; value?: string } | null): unknown {
+  return value?.is === "integer" ? { ...value, value: BigInt(value.value!) } : value;
+}

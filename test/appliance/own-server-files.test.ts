@@ -1,0 +1,103 @@
+// The files that a tunnel keeps about its nats-server: the snapshot of its settings, and its predecessors.
+
+import { afterAll, beforeEach, describe, expect, test } from "bun:test";
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Predecessors } from "../../src/appliance/predecessors.ts";
+import { Snapshot } from "../../src/appliance/snapshot.ts";
+import { loadConfiguration } from "../../src/config/load.ts";
+import { SystemClock } from "../../src/lib/clock.ts";
+import { Log } from "../../src/lib/log.ts";
+import { Authority } from "../lab/certificates.ts";
+
+const root = mkdtempSync(join(tmpdir(), "isthmus-own-server-"));
+afterAll(() => rmSync(root, { recursive: true }));
+
+let [path, conf, included] = ["", "", ""];
+beforeEach(() => {
+  const folder = mkdtempSync(join(root, "host-"));
+  [path, conf, included] = [`${folder}/kept`, `${folder}/nats.conf`, `${folder}/gateway.conf`];
+});
+
+describe("the snapshot", () => {
+  const log = new Log({ write() {} }, new SystemClock(), "error");
+
+  function writeConf(keys: string): void {
+    const others =
+      'authorization { token: client-secret }\ncluster { routes: ["nats://r:route-secret@e2:6222"] }';
+    writeFileSync(conf, `${others}\ninclude gateway.conf\n`);
+    const login = "# comment-secret\nauthorization { user: gw, password: $PASSWORD } # comment-secret";
+    writeFileSync(included, `gateway {\nname: east\n${login}\n${keys}\n}`);
+  }
+
+  function load(snapshot: Snapshot, password: string, natsConf: string | null = conf) {
+    const tunnel = { natsConf, started: snapshot.settings, loopbackPort: 7219 };
+    const loaded = loadConfiguration(null, { environment: { PASSWORD: password }, tunnel });
+    snapshot.applied(loaded, log);
+    return loaded;
+  }
+
+  function restored(): Snapshot {
+    const snapshot = new Snapshot(path);
+    snapshot.restore();
+    return snapshot;
+  }
+
+  test("keeps the values of variables and includes until another server has started", () => {
+    writeConf("port: 7222");
+    const first = restored();
+    const { configuration } = load(first, "old");
+    expect(first.heard("ONE", log)).toBe(false);
+    writeConf("port: 7223");
+    const second = restored();
+    expect(second.heard("ONE", log)).toBe(false);
+    const resumed = load(second, "new");
+    expect(resumed.configuration).toEqual(configuration);
+    expect(resumed.natsConf!.waitingKeys).toEqual(["gateway.authorization", "gateway.port"]);
+
+    const third = restored();
+    expect(third.heard("TWO", log)).toBe(true);
+    third.applied(resumed, log);
+    expect(load(third, "new").settings.gateway).toMatchObject({
+      port: 7223,
+      authorization: { password: "new" },
+    });
+  });
+
+  test("keeps the last pins that were applied, for a start without nats.conf", () => {
+    const tls = new Authority(root, "gateways").tls("east");
+    const [stays, leaves] = ["a".repeat(64), "b".repeat(64)];
+    for (const pins of [[stays, leaves], [stays]]) {
+      writeConf(`port: 7222\ntls: ${JSON.stringify({ ...tls, pinned_certs: pins })}`);
+      load(restored(), "old");
+    }
+    const { settings, secretFiles } = load(restored(), "new", null);
+    expect(settings.gateway).toMatchObject({ tls: { pinned_certs: [stays] } });
+    expect(secretFiles).toEqual([conf, included]);
+  });
+
+  test("holds no secret but the gateway logins, and only its user can read it", () => {
+    writeConf("port: 7222");
+    load(restored(), "gateway-secret");
+    expect(readFileSync(path, "utf8").match(/\w+-secret/g)).toEqual(["gateway-secret"]);
+    expect(statSync(path).mode & 0o777).toBe(0o600);
+  });
+
+  test.each(["{", "null", '{"format":0,"settings":{}}'])("is ignored if it is %s", (text) => {
+    writeFileSync(path, text);
+    expect(restored().settings).toBeNull();
+  });
+});
+
+test("the predecessors are sorted and well-formed, and are written only when they change", () => {
+  const clusterAddresses = ["e3:7222", "e2:7222", "e1:7223", "e1:7222", "[fd00::1]:7222", "-x:1", "a b:1"];
+  const update = (address: string) => new Predecessors(path).update({ id: "ONE", address, clusterAddresses });
+  update("e2:7222");
+  expect(readFileSync(path, "utf8")).toBe("fd00::1 7222\ne1 7222\ne1 7223\n");
+  const { ino } = statSync(path);
+  update("e2:7222");
+  expect(statSync(path).ino).toBe(ino);
+  update("[fd00::1]:7222");
+  expect(readFileSync(path, "utf8")).toBe("");
+});
