@@ -4,6 +4,11 @@
 #   skopeo copy oci-archive:isthmus-0.7.0-image.tar docker-daemon:isthmus:0.7.0
 #   docker compose -f compose-tunnel.yaml up --detach
 #   docker compose -f compose-tunnel.yaml exec tunnel isthmus status
+#
+# If the tunnel cannot start, the nats-server runs with plain gateways, and `isthmus status` says why. If you pass a file with
+# `-c`, a tunnel that has rules, or cannot read that file, stops instead, and the nats-server does not start. Add
+# `--on-failure bypass` or `--on-failure stop` to choose. To leave a bypass, or to apply a change of the `gateway` block, run
+# `docker compose down` and then `up`: with `restart`, the two containers are never stopped at the same time.
 name: nats
 
 # The tunnel reads the nats-server's files as that server does. Put the variables of nats.conf here, under `environment`.
@@ -32,19 +37,22 @@ services:
     <<: *both
     image: isthmus:0.7.0
     pull_policy: never
-    command: [tunnel, run, --nats-conf, /etc/nats/nats.conf, --write, /var/lib/isthmus/nats.conf, --admin, /run/isthmus/admin.sock]
+    command: [tunnel, run, --nats-conf, /etc/nats/nats.conf, --write, /run/isthmus/nats.conf, --admin, /run/isthmus/admin.sock]
     # Docker reports a frozen tunnel as unhealthy, but does not restart it.
     healthcheck: { test: [CMD, isthmus, healthcheck, --live], interval: 30s, start_period: 30s, start_interval: 1s }
-    volumes: ["./nats:/etc/nats:ro", "tunnel:/var/lib/isthmus"]
-    tmpfs: ["/run/isthmus:mode=1777"]
+    volumes: ["./nats:/etc/nats:ro", "run:/run/isthmus", "tunnel:/var/lib/isthmus"]
 
   nats:
     <<: *both
     image: nats:2.15-alpine
-    command: [-c, /var/lib/isthmus/nats.conf]
-    # A healthy tunnel has written that file. Compose stops the tunnel last.
+    command: [-c, /run/isthmus/nats.conf]
+    # A healthy tunnel has written that file, also in bypass. Compose stops the tunnel last.
     depends_on: { tunnel: { condition: service_healthy } }
     # For JetStream, add the volume of its store_dir.
-    volumes: ["./nats:/etc/nats:ro", "tunnel:/var/lib/isthmus:ro"]
+    volumes: ["./nats:/etc/nats:ro", "run:/run/isthmus:ro"]
 
-volumes: { tunnel: {} }
+volumes:
+  tunnel: {}
+  # This volume is in memory, and keeps its files while either container runs. Docker ignores `depends_on` after a reboot, so
+  # the nats-server must not find the file of an earlier start.
+  run: { driver_opts: { type: tmpfs, device: tmpfs, o: mode=1777 } }

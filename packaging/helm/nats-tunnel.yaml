@@ -8,6 +8,7 @@
 #     enabled: false       # takes the tunnels out again
 #     image: {}            # with the keys of the chart's container.image; global.image applies too
 #     config: {}           # the file of `isthmus tunnel run -c`: rules, links, monitoring
+#     onFailure: bypass    # if a tunnel cannot start: bypass (plain gateways) or stop; the default is stop if config has rules
 #     merge: {}            # is merged into the tunnel's container: resources, ports
 isthmus:
   enabled: true
@@ -27,8 +28,8 @@ isthmus:
       {{- $set := (include "nats.loadMergePatch" (merge $file $values.statefulSet) | fromYaml).spec }}
       {{- $pod := $set.template.spec }}
 
-      {{- range keys (omit $isthmus "enabled" "image" "config" "merge") }}
-      {{- fail (printf "isthmus.%s: there is no such value; write enabled, image, config or merge" .) }}
+      {{- range keys (omit $isthmus "enabled" "image" "config" "onFailure" "merge") }}
+      {{- fail (printf "isthmus.%s: there is no such value; write enabled, image, config, onFailure or merge" .) }}
       {{- end }}
       {{- if semverCompare "<1.29.0-0" .Capabilities.KubeVersion.Version }}
       {{- fail "isthmus: a sidecar container needs Kubernetes 1.29 or later" }}
@@ -67,10 +68,18 @@ isthmus:
       {{- if not (has .name $claims) }}{{ $mounts = append $mounts . }}{{ end }}
       {{- end }}
 
+      {{- /* A new pod cannot know what an invalid file used to hold. A rule counts at any level, but the accounts of a lane are no rule. */}}
+      {{- $withoutLanes := regexReplaceAll `"lanes":\[(\{[^{}]*\},?)*\]` (toJson $isthmus.config) "" }}
+      {{- $hasRules := regexMatch `(?i)"(allow|deny|export|import|accounts)":` $withoutLanes }}
+      {{- $onFailure := $isthmus.onFailure | default (ternary "stop" "bypass" $hasRules) }}
+      {{- if not (has $onFailure (list "bypass" "stop")) }}
+      {{- fail "isthmus.onFailure: write bypass or stop" }}
+      {{- end }}
+
       {{- $written := "/var/lib/isthmus/nats.conf" }}
       {{- $files := list "--nats-conf" (index $nats.args $argument) "--write" $written "-c" "/etc/nats-config/isthmus.yaml" }}
       {{- /* The default port is privileged, to keep out other users of a host. A pod has none. */}}
-      {{- $files = concat $files (list "--loopback-port" "7219") }}
+      {{- $files = concat $files (list "--loopback-port" "7219" "--on-failure" $onFailure) }}
       {{- /* A command needs no open port, but a tenth of a second of processor time, so it runs seldom. */}}
       {{- $check := dict "exec" (dict "command" (list "isthmus" "healthcheck" "--live" "--timeout" "10")) "timeoutSeconds" 15 }}
       {{- $tunnel := mergeOverwrite
@@ -91,7 +100,7 @@ isthmus:
       {{- $patch := list
         (dict "op" "add" "path" "/spec/template/spec/initContainers" "value" (append ($pod.initContainers | default list) $tunnel))
         (dict "op" "add" "path" "/spec/template/spec/volumes/-" "value" (dict "name" "isthmus" "emptyDir" dict))
-        (dict "op" "add" "path" "/spec/template/spec/volumes/-" "value" (dict "name" "isthmus-run" "emptyDir" dict))
+        (dict "op" "add" "path" "/spec/template/spec/volumes/-" "value" (dict "name" "isthmus-run" "emptyDir" (dict "medium" "Memory")))
         (dict "op" "add" "path" (print $natsPath "/volumeMounts/-") "value" (merge (dict "readOnly" true) $state))
         (dict "op" "replace" "path" (print $natsPath "/args/" $argument) "value" $written)
       }}

@@ -1,5 +1,6 @@
 // Tunnels on a real node: a running super-cluster of NATS's own chart gets them under traffic as the guide
-// says, loses a pod and a tunnel, renews a certificate, and goes back. `bun run test kubernetes` runs it.
+// says, goes into bypass, loses a pod and a tunnel, renews a certificate, and goes back.
+// `bun run test kubernetes` runs it.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { X509Certificate } from "node:crypto";
@@ -39,6 +40,12 @@ const PAYLOAD = "the same words again and again, ".repeat(128);
 const MESSAGES = 100;
 /** A link with so short a round trip is compressed only if it has a price. */
 const WITH_TUNNELS = ["-f", TUNNEL_VALUES, "--set-json", "isthmus.config.gateway.link.price_per_gb=0.02"];
+const NO_BYPASS = ["--set", "isthmus.onFailure=stop"];
+const MISTAKE = ["--set", "isthmus.config.htp=8221"];
+
+function denying(deny: string): string[] {
+  return ["--set-json", `isthmus.config.gateway.gateways=${JSON.stringify([{ name: "west", deny }])}`];
+}
 
 const isthmusIn = (region: string, pod: string, ...words: string[]) =>
   cluster.kubectl(region, "exec", pod, "-c", "isthmus", "--", "isthmus", ...words);
@@ -145,27 +152,39 @@ describeUnless(whyNoCluster(), "tunnels in the pods of NATS's chart", () => {
     await jetStream("$JS.API.STREAM.CREATE.ORDERS", stream);
   });
 
-  test("a tunnel that cannot start stops the upgrade at the first pod, and a rollback repairs that", async () => {
+  test("a tunnel with rules that cannot start stops the upgrade at the first pod, and a rollback repairs that", async () => {
     const before = await livesOf("east");
     await keepsOrder(async () => {
-      const flags = ["--reuse-values", "--wait", "--timeout", "30s", "--set", "isthmus.config.htp=8221"];
+      const flags = ["--reuse-values", "--wait", "--timeout", "30s", ...MISTAKE, ...denying("private.>")];
       const failed = await cluster.helm("east", "upgrade", "nats", NATS_CHART, ...WITH_TUNNELS, ...flags);
       expect(failed).toEqual({ code: 1, out: expect.stringContaining("UPGRADE FAILED") });
       const log = async () => (await cluster.kubectl("east", "logs", "nats-2", "-c", "isthmus")).out;
       await until("its log says why", async () => /isthmus\.yaml:\d+.*htp/.test(await log()), WAIT_MILLIS);
+      const [server] = (await cluster.pods("east"))[2]!.status!.containerStatuses!;
+      expect(server!.state).toHaveProperty("waiting");
       expect(await cluster.helm("east", "rollback", "nats", "--wait", "--timeout", "3m")).toEqual(SUCCESS);
     });
     expect((await livesOf("east")).slice(0, 2)).toEqual(before.slice(0, 2));
   });
 
+  test("without rules, its nats-server runs with plain gateways, and status says why", async () => {
+    await keepsOrder(() => upgrade("east", ...WITH_TUNNELS, ...MISTAKE));
+    const out = expect.stringMatching(/in bypass.*isthmus\.yaml:\d+.*htp/s);
+    for (const pod of PODS) expect(await isthmusIn("east", pod, "status")).toEqual({ code: 1, out });
+    expect(await wireShare()).toBeGreaterThan(1);
+    await keepsOrder(async () => {
+      expect(await cluster.helm("east", "rollback", "nats", "--wait", "--timeout", "4m")).toEqual(SUCCESS);
+    });
+  });
+
   test("one region gets them with one command, while the other has none", async () => {
-    await keepsOrder(() => upgrade("east", ...WITH_TUNNELS));
+    await keepsOrder(() => upgrade("east", ...WITH_TUNNELS, ...NO_BYPASS));
     await useTunnels("east");
     expect(await wireShare()).toBeGreaterThan(1);
   });
 
   test("once the other has them too, each server's messages cross compressed", async () => {
-    await keepsOrder(() => upgrade("west", ...WITH_TUNNELS));
+    await keepsOrder(() => upgrade("west", ...WITH_TUNNELS, ...NO_BYPASS));
     await compressesAll();
     for (const region of REGIONS) {
       const restarts = (await livesOf(region)).map(({ restarts }) => restarts);
@@ -224,8 +243,7 @@ describeUnless(whyNoCluster(), "tunnels in the pods of NATS's chart", () => {
 
   test("a new rule needs no restart", async () => {
     const before = await livesOf("east");
-    const rule = { gateway: { gateways: [{ name: "west", deny: "private.>" }] } };
-    await upgrade("east", "--set-json", `isthmus.config=${JSON.stringify(rule)}`);
+    await upgrade("east", ...denying("private.>"));
     const secrets = await collect(clients[1]!, "private.>");
     const isDenied = async (): Promise<boolean> => {
       for (const pod of PODS) expect(await isthmusIn("east", pod, "reload")).toEqual(SUCCESS);

@@ -25,7 +25,6 @@ interface Service {
   readonly command: readonly string[];
   readonly working_dir: string;
   readonly volumes: readonly string[];
-  readonly tmpfs?: readonly string[];
   readonly healthcheck: { readonly test: readonly string[] };
 }
 
@@ -40,12 +39,9 @@ afterAll(async () => {
 guardProcesses();
 
 /** A path in a container becomes one below `dir`. Throws unless the service mounts it. */
-function here({ volumes, tmpfs = [] }: Service, word: string): string {
+function here({ volumes }: Service, word: string): string {
   if (!word.startsWith("/")) return word;
-  const targets = [
-    ...volumes.map((each) => each.split(":")[1]!),
-    ...tmpfs.map((each) => each.split(":")[0]!),
-  ];
+  const targets = volumes.map((each) => each.split(":")[1]!);
   const target = targets.find((each) => `${word}/`.startsWith(`${each}/`));
   if (target === undefined) throw new Error(`${word} is in no volume`);
   mkdirSync(join(dir, target), { recursive: true });
@@ -59,9 +55,10 @@ async function start(name: string, service: Service, program: readonly string[],
   return started.at(-1)!;
 }
 
-test("it runs the image of this version, and both programs mount the same volumes", () => {
+test("it runs the image of this version, and the nats-server can read the tunnel's volumes except for its state", () => {
   expect(new Set(text.match(/(?<=isthmus[:-])\d[\d.]+/g))).toEqual(new Set([PRODUCT_VERSION]));
-  expect(nats.volumes).toEqual(tunnel.volumes.map((each) => each.replace(/(:ro)?$/, ":ro")));
+  const shared = tunnel.volumes.filter((each) => !each.endsWith(":/var/lib/isthmus"));
+  expect(nats.volumes).toEqual(shared.map((each) => each.replace(/(:ro)?$/, ":ro")));
 });
 
 testUnless(
@@ -83,15 +80,16 @@ testUnless(
     started.push(await startWithFile(natsServer, files[1]!));
     // This network is not the container's own, and its commands would not find the socket.
     const port = ["--loopback-port", `${freePort()}`];
+    const noBypass = ["--on-failure", "stop"];
     const admin = ["--admin", here(tunnel, "/run/isthmus/admin.sock")];
-    const first = await start("tunnel", tunnel, ISTHMUS_COMMAND, ...port);
+    const first = await start("tunnel", tunnel, ISTHMUS_COMMAND, ...port, ...noBypass);
     expect(await isthmus(...tunnel.healthcheck.test.slice(2), ...admin)).toMatchObject({ code: 0 });
     await start("nats", nats, natsServer);
     const clients = await Promise.all(regions.map(({ listen }) => connect({ servers: listen })));
     try {
       await allReach(...clients);
       await first.kill();
-      await start("tunnel", tunnel, ISTHMUS_COMMAND, ...port);
+      await start("tunnel", tunnel, ISTHMUS_COMMAND, ...port, ...noBypass);
       await allReach(...clients);
       await until("the link is in time", async () => {
         const { links }: Estatez = JSON.parse((await isthmus("status", "--json", ...admin)).out);

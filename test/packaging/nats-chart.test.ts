@@ -76,7 +76,10 @@ describeUnless(whyNo("helm", helm), "the values for NATS's chart", () => {
     const tunnel = { name: "isthmus", image: `registry.example.com/isthmus:${PRODUCT_VERSION}` };
     expected.pod.initContainers ??= [];
     expected.pod.initContainers.push(expect.objectContaining({ ...tunnel, restartPolicy: "Always" }));
-    expected.pod.volumes!.push({ name: "isthmus", emptyDir: {} }, { name: "isthmus-run", emptyDir: {} });
+    expected.pod.volumes!.push(
+      { name: "isthmus", emptyDir: {} },
+      { name: "isthmus-run", emptyDir: { medium: "Memory" } },
+    );
     expected.files["isthmus.yaml"] = "{}";
     expect(actual.error).toBe("");
     expect(actual.manifests).toEqual(expected.manifests);
@@ -89,6 +92,22 @@ describeUnless(whyNo("helm", helm), "the values for NATS's chart", () => {
     expect(tunnel).toMatchObject({ env, envFrom, securityContext });
     const mounted = ["isthmus", "isthmus-run", "config", "pid", "tls-ca", "gateway-tls", "operator"];
     expect(tunnel.volumeMounts!.map(({ name }) => name)).toEqual(mounted);
+  });
+
+  const withEntry = (keys: object) => ({ config: { gateway: { gateways: [{ name: "west", ...keys }] } } });
+  const lanes = [{ name: "a", accounts: ["A"] }, { name: "b" }];
+
+  test.each([
+    ["bypass", "the accounts of a lane", withEntry({ link: { lanes } })],
+    ["stop", "a rule after a lane", withEntry({ link: { lanes }, other: { deny: ["a"] } })],
+    ["stop", "an empty table of accounts", withEntry({ accounts: {} })],
+    ["stop", "that choice", { onFailure: "stop" }],
+    ["bypass", "that choice in spite of a rule", { onFailure: "bypass", ...withEntry({ deny: ["a"] }) }],
+  ])("pass --on-failure %s for %s", (expected, _, isthmus) => {
+    expect(named(render(TUNNEL, { isthmus }).pod, "isthmus").args!.slice(-2)).toEqual([
+      "--on-failure",
+      expected,
+    ]);
   });
 
   test("change nothing while they are not enabled", () => {
@@ -113,6 +132,7 @@ describeUnless(whyNo("helm", helm), "the values for NATS's chart", () => {
     ["this release has no gateway", "--set=config.gateway.enabled=false"],
     ["needs Kubernetes 1.29 or later", "--kube-version=1.28.9"],
     ["the container nats must have --config", "--set=container.merge.args={--config=/nats.conf}"],
+    ["isthmus.onFailure: write bypass or stop", "--set=isthmus.onFailure=pass"],
     ["isthmus.confg: there is no such value", "--set=isthmus.confg.http=8221"],
   ])("refuse a release that cannot work: %s", (message, flag) => {
     expect(render(TUNNEL, flag).error).toContain(message);
