@@ -85,7 +85,7 @@ export class SelfChecks implements SelfCheckResults {
   }
 
   get waitingKeys(): readonly string[] {
-    return this.inUse().loaded.natsConf?.waitingKeys ?? [];
+    return this.inUse().loaded.waitingKeys ?? [];
   }
 
   get refusedLogins(): RefusedLogin[] {

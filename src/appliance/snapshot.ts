@@ -1,9 +1,8 @@
 // Remembers the gateway settings with which the nats-server of this host has started, also across a restart
 // of its tunnel. An edit of nats.conf must wait for the server's restart, as it does without a tunnel.
 
-import { rmSync } from "node:fs";
 import { readFile } from "../config/load.ts";
-import type { ServerSettings } from "../config/nats-conf/server-settings.ts";
+import type { LoadedTunnel, ServerSettings } from "../config/nats-conf/server-settings.ts";
 import type { Loaded } from "../config/read/read.ts";
 import type { Log } from "../lib/log.ts";
 import { replaceFile } from "./tunnel-host.ts";
@@ -44,10 +43,11 @@ export class Snapshot {
   }
 
   /** Call it with each configuration that is in use, so that a withdrawn pin does not return at a restart. */
-  applied({ natsConf }: Loaded, log: Log): void {
+  applied(loaded: Loaded, log: Log): void {
+    const { serverSettings, isOfNewServer } = loaded as LoadedTunnel;
     // This load began before the server restarted, and another one follows.
-    if (this.settings === null && !natsConf!.isNew) return;
-    this.settings = natsConf!.settings;
+    if (this.settings === null && !isOfNewServer) return;
+    this.settings = serverSettings;
     this.#save(log);
   }
 
@@ -55,11 +55,13 @@ export class Snapshot {
     const { path, settings } = this;
     if (path === null || settings === null) return;
     try {
-      // No file is better than an outdated one.
-      rmSync(path, { force: true });
       replaceFile(path, JSON.stringify({ format: FORMAT, serverId: this.#serverId, settings }, replace));
     } catch (error) {
       log.warn(`A restart of the tunnel will apply all edits of nats.conf: ${(error as Error).message}`);
+      // An outdated file could bring back a withdrawn pin.
+      void Bun.file(path)
+        .delete()
+        .catch(() => {});
     }
   }
 }

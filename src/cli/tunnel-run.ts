@@ -19,7 +19,7 @@ import { Snapshot } from "../appliance/snapshot.ts";
 import { prepareHost, replaceFile } from "../appliance/tunnel-host.ts";
 import { type Additions, loadClusterFile, loadConfiguration, readAndMark } from "../config/load.ts";
 import { lameDuckMillisOf, monitorUrlOf } from "../config/nats-conf/server-file.ts";
-import type { ServerSettings } from "../config/nats-conf/server-settings.ts";
+import type { LoadedTunnel, ServerSettings } from "../config/nats-conf/server-settings.ts";
 import { serverSettingsOf } from "../config/nats-conf/tunnel.ts";
 import { hasRules } from "../config/nats-conf/tunnel-additions.ts";
 import type { Loaded } from "../config/read/read.ts";
@@ -171,7 +171,7 @@ async function start(run: TunnelRun): Promise<IsthmusServer> {
   const load: Load = (instead) =>
     loaderOf(file, { ...optionsOf(run, snapshot.settings, natsConf), marker })(instead).then(complete);
   const server = new IsthmusServer(loaded, load, file);
-  snapshot.settings = loaded.natsConf!.settings;
+  snapshot.settings = (loaded as LoadedTunnel).serverSettings;
   server.control.snapshot = snapshot;
   if (socket !== null)
     server.control.predecessors = new Predecessors(socket.replace(/[^/]*$/, "predecessors"));

@@ -54,7 +54,7 @@ describe("the snapshot", () => {
     expect(second.heard("ONE", log)).toBe(false);
     const resumed = load(second, "new");
     expect(resumed.configuration).toEqual(configuration);
-    expect(resumed.natsConf!.waitingKeys).toEqual(["gateway.authorization", "gateway.port"]);
+    expect(resumed.waitingKeys).toEqual(["gateway.authorization", "gateway.port"]);
 
     const third = restored();
     expect(third.heard("TWO", log)).toBe(true);

@@ -1,5 +1,6 @@
 // The settings that a tunnel takes over from its nats-server. They are plain data, which a snapshot can keep.
 
+import type { Loaded } from "../read/read.ts";
 import type { ConfMap, ConfValue } from "./tree.ts";
 
 /** All that a tunnel takes from nats.conf, with its variables and includes resolved. */
@@ -14,11 +15,9 @@ export interface ServerSettings {
   readonly files: readonly string[];
 }
 
-/** How a tunnel's configuration relates to nats.conf. */
-export interface NatsConfInUse {
-  readonly settings: ServerSettings;
-  /** Whether all settings are from the current nats.conf, because the nats-server has just started. */
-  readonly isNew: boolean;
-  /** The keys whose edits wait for the next restart of the nats-server, such as `gateway.authorization`. */
-  readonly waitingKeys: readonly string[];
+/** Every load with the option `tunnel` returns this. */
+export interface LoadedTunnel extends Loaded {
+  readonly serverSettings: ServerSettings;
+  /** Whether all of them are from the current nats.conf, because the nats-server has just started. */
+  readonly isOfNewServer: boolean;
 }

@@ -16,7 +16,7 @@ import { ConfigurationError, type Diagnostic, type Locations } from "../schema/d
 import type { WrittenValue } from "../schema/written.ts";
 import { writtenYaml } from "../schema/yaml.ts";
 import { ClusterFile, ConfKey } from "./cluster-file.ts";
-import type { ServerSettings } from "./server-settings.ts";
+import type { LoadedTunnel, ServerSettings } from "./server-settings.ts";
 import { hasOperator, operatorKeyOf, systemAccountOf, systemKeyOf } from "./sidecar-logins.ts";
 import type { ConfEntry, ConfMap, ConfValue } from "./tree.ts";
 import { withAdditions } from "./tunnel-additions.ts";
@@ -48,7 +48,7 @@ const ROUTE_PORTS_MAX = 64;
  * changes only the `tls` blocks of the gateway. Other changes wait for a restart, so that an edit which is
  * meant for the next rolling restart does not disconnect a region.
  */
-export function readTunnel(files: TunnelFiles, source: ConfigurationSource): Loaded {
+export function readTunnel(files: TunnelFiles, source: ConfigurationSource): LoadedTunnel {
   const { started, current, additions, loopbackPort } = files;
   const onDisk = current === null ? started! : serverSettingsOf(current);
   const { accountNames } = onDisk;
@@ -80,7 +80,9 @@ export function readTunnel(files: TunnelFiles, source: ConfigurationSource): Loa
     // These files hold passwords, and are watched like other such files: the tunnel cannot see the signal
     // with which its nats-server reloads them.
     secretFiles: [...loaded.secretFiles, ...settings.files],
-    natsConf: { settings, isNew: started === null, waitingKeys },
+    waitingKeys,
+    serverSettings: settings,
+    isOfNewServer: started === null,
   };
 }
 

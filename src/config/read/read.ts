@@ -4,7 +4,6 @@ import { createHash } from "node:crypto";
 import { build, type Configuration, checkRules, SETTINGS, type Settings } from "../blocks/config.ts";
 import { checkOperator } from "../blocks/operator.ts";
 import { lint } from "../lint/lint.ts";
-import type { NatsConfInUse } from "../nats-conf/server-settings.ts";
 import { ConfigurationError, type Diagnostic, Locations, type Path } from "../schema/diagnostic.ts";
 import { SettingsReader } from "../schema/reader.ts";
 import type { EnvironmentVariables, FileText, WrittenValue } from "../schema/written.ts";
@@ -32,8 +31,9 @@ export interface Loaded {
   readonly secretFiles: readonly string[];
   /** The text of the configuration file, and of each other file that was read and holds no secret. */
   readonly texts: ReadonlyMap<string, string>;
-  /** Only `isthmus tunnel run` has it. */
-  readonly natsConf?: NatsConfInUse;
+  /** For `isthmus tunnel run`: the keys of nats.conf whose edits wait for the next restart of the
+   *  nats-server, such as `gateway.authorization`. */
+  readonly waitingKeys?: readonly string[];
 }
 
 /** A file that the configuration refers to, and the key that names it. */
