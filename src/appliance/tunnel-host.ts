@@ -18,6 +18,8 @@ import { issue, newKey } from "../net/tls/issue.ts";
 import { hopAddress } from "../tunnel/common/loopback.ts";
 import { gatewayAddress } from "./gateway-address.ts";
 
+const LOOPBACK_CONNECT_MILLIS = 3_000;
+
 /**
  * Writes the nats-server's file to `path`, and the certificate of the loopback hop beside it. Returns a
  * function that completes each loaded configuration with what was found here. Throws an Error that names the
@@ -28,7 +30,7 @@ export async function prepareHost(
   gateway: GatewayConfiguration,
   path: string,
 ): Promise<(loaded: Loaded) => Loaded> {
-  checkLoopbackHop(gateway);
+  await checkLoopbackHop(gateway);
   const listen = await boundAddress(gateway.listen);
   // A nats-server advertises a name as it is written, and its certificate may be for that name only.
   const advertise = gatewayAddress(gateway.listen.host === "0.0.0.0" ? { ...gateway, listen } : gateway);
@@ -85,18 +87,44 @@ export async function boundAddress({ host, port }: BoundAddress): Promise<BoundA
   return { host: (all.find(({ family }) => family === 4) ?? all[0]!).address, port };
 }
 
-/** The nats-server may be running and have its address, so the port is tried at another one. */
-function checkLoopbackHop({ name, remotes, tunnel }: GatewayConfiguration): void {
+/** The nats-server may be running and have its address, so the ports are tried at another one. */
+async function checkLoopbackHop({ name, remotes, tunnel }: GatewayConfiguration): Promise<void> {
   const hop = tunnel!.hop!;
   const hosts = new Set(
     [name, ...remotes.map((each) => each.name)].map((each) => hopAddress(hop, each).host),
   );
+  const spare = hopAddress(hop, "");
   const why =
-    hosts.size <= remotes.length ? "two regions have the same address" : whyNoListener(hopAddress(hop, ""));
-  if (why === null) return;
+    hosts.size <= remotes.length
+      ? "two regions have the same address"
+      : (whyNoListener(spare) ?? whyNoListener({ ...spare, port: hopAddress(hop, name).port }));
   const ofPort = "choose another --loopback-port, or give Isthmus CAP_NET_BIND_SERVICE for one below 1024";
   const remedy = process.platform === "linux" ? ofPort : "tunnel run needs Linux";
-  throw new Error(`the loopback hop cannot be opened: ${why}; ${remedy}`);
+  if (why !== null) throw new Error(`the loopback hop cannot be opened: ${why}; ${remedy}`);
+  if (!(await isReachable(spare)))
+    throw new Error(
+      `the loopback address ${formatAddress(spare)} cannot be reached; ` +
+        "allow 127.0.0.0/8 in the firewall, and in the unit's IPAddressAllow",
+    );
+}
+
+/** A filter that drops packets on the loopback interface would cut off a nats-server that looks healthy. */
+async function isReachable({ host, port }: BoundAddress): Promise<boolean> {
+  const socket = { data() {} };
+  const listener = Bun.listen({ hostname: host, port, socket });
+  const reached = Promise.withResolvers<boolean>();
+  const timer = setTimeout(reached.resolve, LOOPBACK_CONNECT_MILLIS, false);
+  Bun.connect({ hostname: host, port, socket }).then(
+    (connection) => {
+      connection.terminate();
+      reached.resolve(true);
+    },
+    () => reached.resolve(false),
+  );
+  const result = await reached.promise;
+  clearTimeout(timer);
+  listener.stop(true);
+  return result;
 }
 
 function whyNoListener(address: BoundAddress): string | null {
