@@ -11,10 +11,11 @@ mount -t cgroup2 cgroup /sys/fs/cgroup
 cgroup=/sys/fs/cgroup/$name
 mkdir $cgroup
 libraries=$root/usr/lib/$(uname -m)-linux-gnu
+# Without the system call bpf, systemd would silently ignore IPAddressDeny.
 sh -c 'echo $$ >$0/cgroup.procs && exec "$@"' $cgroup \
   "$libraries"/ld-linux-*.so.? --library-path "$libraries:$libraries/systemd" "$root/usr/bin/systemd-nspawn" \
   --boot --directory="$root" --machine=$name --network-bridge=lan --register=no --keep-unit \
-  --console=pipe --link-journal=no --resolv-conf=off --kill-signal=SIGKILL </dev/null &
+  --system-call-filter=bpf --console=pipe --link-journal=no --resolv-conf=off --kill-signal=SIGKILL </dev/null &
 nspawn=$!
 trap 'trap "" TERM; kill $nspawn 2>/dev/null && wait $nspawn || true; find $cgroup -depth -type d -delete' EXIT
 trap exit TERM INT HUP

@@ -33,6 +33,7 @@ export function useFleet(): void {
 export const run = (script: string) =>
   machines.run("sh", "-ec", `PATH=$PWD:${REPO_ROOT}/packaging:$PATH\n${script}`);
 export const at = (host: string, command: string) => hosts.get(host)!.run(command);
+export const reboot = (host: string) => hosts.get(host)!.reboot();
 export const read = (path: string) => readFileSync(join(machines.dir, path), "utf8");
 export const write = (path: string, text: string) => writeFileSync(join(machines.dir, path), text);
 
@@ -51,10 +52,11 @@ export async function boot(host: string, natsConf?: string): Promise<void> {
   await machine.run("useradd nats && chown -R nats /etc/nats && systemctl daemon-reload");
 }
 
-export function prints(host: string, command: string, wanted: RegExp): Promise<unknown> {
-  const attempt = async (): Promise<boolean> => {
+/** Repeats the command until its output or its error matches, and returns that. */
+export function prints(host: string, command: string, wanted: RegExp): Promise<string> {
+  const attempt = async (): Promise<string> => {
     const said = await at(host, command).catch(String);
-    if (wanted.test(said)) return true;
+    if (wanted.test(said)) return `${said}\n`;
     await Bun.sleep(500);
     throw new Error(said);
   };

@@ -1,7 +1,7 @@
 // Debian machines with a real systemd, as containers in a network of their own. They know each other by name,
 // and stand-ins for ssh and scp reach them.
 
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { $ } from "bun";
@@ -31,6 +31,8 @@ export interface Machine {
   readonly root: string;
   /** Runs a shell command as root in /srv, and returns both outputs. Throws them if the command fails. */
   run(command: string): Promise<string>;
+  /** Shuts the machine down, and boots it again with an empty /run. */
+  reboot(): Promise<void>;
 }
 
 export class Machines {
@@ -61,20 +63,29 @@ export class Machines {
     await $`cp -a --reflink=auto ${await debianRoot()} ${root}`;
     for (const tool of tools) await $`cp --reflink=auto ${tool} ${root}/usr/local/bin/`;
     const enter = [...GUARD, "nsenter", `--net=/proc/${lan.pid}/ns/net`, "unshare", "--mount"];
-    await this.#start(host, [...enter, join(import.meta.dir, "boot.sh"), root, host], /runs systemd/);
-    const machine = { host, root, run: (command: string) => this.run("ssh", `root@${host}`, command) };
+    const address = addressOf(this.#machines.length);
+    const run = (command: string) => this.run("ssh", `root@${host}`, command);
+    const powerOn = async (): Promise<ServerProcess> => {
+      rmSync(`${root}.pid`, { force: true });
+      const command = [...enter, join(import.meta.dir, "boot.sh"), root, host];
+      const started = await this.#start(host, command, /runs systemd/);
+      await run(`ip address add ${address}/24 dev host0 && ip link set host0 up`);
+      await until(`${host} has booted`, () => run("systemctl is-active multi-user.target"), BOOT_MILLIS);
+      return started;
+    };
+    const reboot = async (): Promise<void> => {
+      await run("systemctl poweroff --no-block");
+      const systemd = `/proc/${readFileSync(`${root}.pid`, "utf8").trim()}`;
+      await until(`${host} has shut down`, () => !existsSync(systemd), BOOT_MILLIS);
+      await running.stop();
+      running = await powerOn();
+    };
+    const machine = { host, root, run, reboot };
     this.#machines.push(machine);
     const hosts = this.#machines.map((each, index) => `${addressOf(index)} ${each.host}\n`).join("");
     for (const each of this.#machines)
       writeFileSync(join(each.root, "etc/hosts"), `127.0.0.1 localhost\n${hosts}`);
-    await machine.run(
-      `ip address add ${addressOf(this.#machines.length - 1)}/24 dev host0 && ip link set host0 up`,
-    );
-    await until(
-      `${host} has booted`,
-      () => machine.run("systemctl is-active multi-user.target"),
-      BOOT_MILLIS,
-    );
+    let running = await powerOn();
     return machine;
   }
 

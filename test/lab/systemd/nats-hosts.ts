@@ -31,18 +31,17 @@ export async function startNatsHost(
   name: string,
   shape: UnitShape,
   known: readonly string[],
+  { hasJetStream = false } = {},
 ): Promise<NatsHost> {
   const region = regionOf(name);
   const isTemplate = shape === "template";
   const unit = isTemplate ? `nats@${region}` : "nats-server";
   const conf = isTemplate ? `/etc/nats/${region}.conf` : "/etc/nats-server.conf";
   await boot(name);
-  await put(name, conf, confOf(name, shape, known));
-  await put(
-    name,
-    "/etc/nats/accounts.conf",
-    "accounts { APP { users: [{ user: app, password: app }] }, SYS {} }\n",
-  );
+  const storage = hasJetStream ? "jetstream { store_dir: /var/lib/nats }\n" : "";
+  await put(name, conf, confOf(name, shape, known) + storage);
+  const account = `jetstream: ${hasJetStream ? "enabled" : "disabled"}, users: [{ user: app, password: app }]`;
+  await put(name, "/etc/nats/accounts.conf", `accounts { APP { ${account} }, SYS {} }\n`);
   await put(name, `/usr/lib/systemd/system/${unit.replace(/@.*/, "@")}.service`, unitText(shape));
   if (isTemplate) await put(name, `/etc/nats/${region}.env`, "GATEWAY_PASSWORD=secret\n");
   if (shape === "hardened") {
@@ -114,6 +113,7 @@ export async function gatewayHolders(host: string): Promise<string[]> {
 export class Mesh {
   readonly #hosts: string[] = [];
 
+  /** Call it again after a reboot. */
   async add(host: string): Promise<void> {
     const start = "systemd-run -p Restart=on-failure";
     const nats = "nats -s app:app@127.0.0.1:4222";
@@ -123,7 +123,7 @@ export class Mesh {
       host,
       `${start} ${nats} pub mesh '${host} {{Count}} {{UnixNano}}' --count 1000000 --sleep 100ms --quiet`,
     );
-    this.#hosts.push(host);
+    if (!this.#hosts.includes(host)) this.#hosts.push(host);
   }
 
   /** The numbers and times of the messages from one host that another has received. */
