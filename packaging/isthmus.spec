@@ -39,7 +39,7 @@ fi
 %preun
 [ "$1" = 0 ] || exit 0
 # If a nats-server cannot restart without its tunnel, this fails, and the package stays.
-[ -z "$(find /etc/systemd/system -name 'isthmus-tunnel@*.service.d')" ] || isthmus tunnel disable --yes || exit
+[ -z "$(find /etc/systemd/system /run/systemd/system -name 'zz-isthmus-tunnel*' 2>/dev/null)" ] || isthmus tunnel disable --yes || exit
 if [ -d /run/systemd/system ]; then
   systemctl disable --now isthmus || true
 fi
@@ -53,8 +53,8 @@ fi
 %dir %attr(0750, root, isthmus) /etc/isthmus
 %config(noreplace) /etc/isthmus/appliance.yaml
 /usr/bin/isthmus
-/usr/lib/systemd/system/isthmus.service
-/usr/lib/systemd/system/isthmus-tunnel@.service
+/usr/lib/isthmus
+/usr/lib/systemd/system/isthmus*.service
 /usr/share/bash-completion/completions/isthmus
 /usr/share/fish/vendor_completions.d/isthmus.fish
 /usr/share/zsh/site-functions/_isthmus

@@ -20,11 +20,14 @@ type Files = Readonly<Record<string, string>>;
 
 const DOCUMENTS = ["README.md", "guide", "images", "operate", "reference"].map((name) => `docs/${name}`);
 const SHARED = ["certificates.sh", "install.sh", "compose/alerts.yaml", "grafana"];
+const UNITS = ["isthmus", "isthmus-tunnel@", "isthmus-tunnel-start@", "isthmus-tunnel-watch@"];
 
 const COMMON: Files = {
   "etc/isthmus/appliance.yaml": "appliance.yaml",
-  "usr/lib/systemd/system/isthmus.service": "packaging/isthmus.service",
-  "usr/lib/systemd/system/isthmus-tunnel@.service": "packaging/isthmus-tunnel@.service",
+  "usr/lib/isthmus/tunnel-supervisor": "packaging/tunnel-supervisor",
+  ...Object.fromEntries(
+    UNITS.map((name) => [`usr/lib/systemd/system/${name}.service`, `packaging/${name}.service`]),
+  ),
   "usr/share/bash-completion/completions/isthmus": "packaging/completion/isthmus.bash",
   "usr/share/fish/vendor_completions.d/isthmus.fish": "packaging/completion/isthmus.fish",
   // install.sh tells by this copy whether the configuration was edited.

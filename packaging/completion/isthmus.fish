@@ -21,6 +21,7 @@ complete -c isthmus -n __fish_use_subcommand -a yield
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -f -a run
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -f -a enable
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -f -a disable
+complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -f -a prepare
 complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s c -l config -r -F -d 'Configuration file'
 complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s t -d 'Test configuration and exit'
 complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s a -l net -l addr -x -d 'Bind to host address'
@@ -67,7 +68,7 @@ complete -c isthmus -n '__fish_seen_subcommand_from survey' -s h -l help -d 'Sho
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -l nats-conf -r -F -d 'Configuration of the nats-server, which is never edited'
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -l write -r -F -d 'File to write, with which the nats-server must start'
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -s c -l config -r -F -d 'Rules and other settings for the tunnel'
-complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -l on-failure -x -d 'What to do if the tunnel cannot start'
+complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -l on-failure -x -d 'If the tunnel fails'
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -l loopback-port -x -d 'Port between the tunnel and its nats-server'
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -s t -d 'Check everything, write the file, and exit'
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -l json -d 'With -t: print what was found'

@@ -19,7 +19,7 @@ import { SURVEY } from "./survey.ts";
 import { tap } from "./tap.ts";
 import { traffic } from "./traffic.ts";
 import { TUNNEL_RUN_FLAGS, tunnelRun } from "./tunnel-run.ts";
-import { TUNNEL_DISABLE, TUNNEL_ENABLE } from "./tunnel-switch.ts";
+import { TUNNEL_DISABLE, TUNNEL_ENABLE, TUNNEL_PREPARE } from "./tunnel-switch.ts";
 import { WATCH, watchable } from "./watch.ts";
 
 const COUNT = { takes: "count", pattern: /^\d{1,9}$/ };
@@ -68,6 +68,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   },
   "tunnel enable": TUNNEL_ENABLE,
   "tunnel disable": TUNNEL_DISABLE,
+  "tunnel prepare": TUNNEL_PREPARE,
   status: {
     says: "Show every region and every problem, and exit with 0 or 1",
     words: [],

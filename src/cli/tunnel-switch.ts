@@ -1,14 +1,20 @@
 // `isthmus tunnel enable` and `disable`: show what will happen to a nats-server under systemd, and do it.
+// systemd itself runs `isthmus tunnel prepare`.
 
+import { droppedRestrictions } from "../systemd/confinement.ts";
 import { disableTunnel, needsRestart, type Progress, seconds } from "../systemd/disable.ts";
-import { namesWithDropIns, placesOf } from "../systemd/drop-ins.ts";
-import { type EnablePlan, enableTunnel, planEnable } from "../systemd/enable.ts";
-import { findNatsUnit, readNatsUnit } from "../systemd/nats-unit.ts";
-import { isSystemdRunning } from "../systemd/systemctl.ts";
-import type { Command, Flag, Invocation } from "./command.ts";
+import { choicesOf, namesWithTunnels, placesOf, type TunnelChoices } from "../systemd/drop-ins.ts";
+import { type EnablePlan, enableTunnel, planEnable, saveChoices } from "../systemd/enable.ts";
+import { findNatsUnit, OutdatedCommandError, readNatsUnit } from "../systemd/nats-unit.ts";
+import { prepareTunnel } from "../systemd/prepare.ts";
+import { isSystemdRunning, showUnit } from "../systemd/systemctl.ts";
+import { type Command, CommandError, type Flag, type Invocation } from "./command.ts";
 import { type Out, table } from "./output.ts";
 
 const TIMEOUT_SECONDS = 60;
+
+/** packaging/tunnel-supervisor cancels the start of the nats-server after this exit code. */
+const EXIT_OUTDATED_COMMAND = 3;
 
 const UNIT = { names: ["--unit"], takes: "name", pattern: /^\w[\w.@-]*$/ };
 
@@ -29,6 +35,12 @@ export const TUNNEL_ENABLE: Command = {
   flags: [
     { ...UNIT, says: "Its unit (default: the one that runs a nats-server)" },
     { names: ["-c", "--config"], takes: "file", says: "Rules and other settings for the tunnel" },
+    {
+      names: ["--on-failure"],
+      takes: "bypass|stop|auto",
+      pattern: /^(?:bypass|stop|auto)$/,
+      says: "If the tunnel fails (default: auto, which stops only with rules)",
+    },
     ...COMMON,
   ],
   run: enable,
@@ -41,12 +53,44 @@ export const TUNNEL_DISABLE: Command = {
   run: disable,
 };
 
+export const TUNNEL_PREPARE: Command = {
+  says: "Start the tunnel before its nats-server (run by systemd)",
+  words: ["<unit>"],
+  flags: [],
+  run: prepare,
+};
+
+async function prepare({ words: [name = ""] }: Invocation, out: Out): Promise<number> {
+  requireRoot();
+  if (!UNIT.pattern.test(name)) throw new Error(`${name} is not the name of a unit`);
+  try {
+    // Beside a running nats-server, the tunnel's files must stay as they are.
+    if ((await showUnit(placesOf(name).natsUnit))["MainPID"] !== "0")
+      throw new Error(`${name} is running; systemd runs this command by itself before each start`);
+    for (const line of await prepareTunnel(name)) out.line(line);
+    return 0;
+  } catch (error) {
+    throw error instanceof OutdatedCommandError
+      ? new CommandError(error.message, EXIT_OUTDATED_COMMAND)
+      : error;
+  }
+}
+
 async function enable({ flags }: Invocation, out: Out): Promise<number> {
   if (!isSystemdRunning()) throw new Error("this needs systemd; without it, see isthmus tunnel run --help");
   requireRoot();
+  const onFailure = flags["on-failure"] as TunnelChoices["onFailure"] | undefined;
+  const name = flags["unit"]?.replace(/\.service$/, "") ?? (await findNatsUnit(namesWithTunnels()));
+  const earlier = choicesOf(name);
+  if (earlier !== null && onFailure !== undefined && flags["config"] === undefined) {
+    const choices = { ...earlier, onFailure };
+    out.line(`If its tunnel fails, ${failureText(name, choices)}.`);
+    if (flags["dry-run"] !== "true") await saveChoices(name, choices);
+    return 0;
+  }
   let plan: EnablePlan;
   try {
-    plan = await planEnable(flags["unit"] ?? (await findNatsUnit()), flags["config"]);
+    plan = await planEnable(name, flags["config"], onFailure);
   } catch (error) {
     throw new Error(`nothing was changed:\n${(error as Error).message}`);
   }
@@ -66,6 +110,9 @@ function planLines({ unit, found, setup, wanted, action, ...plan }: EnablePlan):
     ["restarts", `${name} once, in lame duck mode of up to ${seconds(setup.lameDuckMillis)}`],
     ["waits for", `${regions || "the tunnel"}${guess}, and else takes the change back`],
   ];
+  const isRunning = unit.properties["MainPID"] !== "0";
+  const noRestart = isRunning ? "nothing" : `nothing: the tunnel starts when ${name} does`;
+  const dropped = droppedRestrictions(unit).join(", ");
   return table([
     ["nats-server", `${name}, in the region ${found.region}`],
     [
@@ -73,21 +120,29 @@ function planLines({ unit, found, setup, wanted, action, ...plan }: EnablePlan):
       `${[setup.natsConf, setup.config ?? []].flat().join(" and ")}, as ${unit.properties["User"] || "root"}`,
     ],
     ["tunnel", `${placesOf(name).tunnelUnit}, at ${found.listen}`],
-    ...plan.dropIns.map(([path]) => ["writes", path]),
-    ...(action === "restart" ? restart : [["starts", `nothing: the tunnel starts when ${name} does`]]),
+    ...(dropped === "" ? [] : [["not inherited", `${dropped}: these do not restrict the tunnel`]]),
+    ["on failure", failureText(name, plan.choices)],
+    ["writes", placesOf(name).natsDropIn],
+    ...(action === "restart" ? restart : [["restarts", noRestart]]),
   ]);
+}
+
+function failureText(name: string, { onFailure, hasRules }: TunnelChoices): string {
+  if (onFailure === "bypass" || (onFailure === "auto" && !hasRules))
+    return `${name} uses plain gateways${onFailure === "bypass" ? ", without any of the tunnel's rules" : ""}`;
+  return `${name} does not start, not even for local clients; --on-failure bypass changes that`;
 }
 
 async function disable({ flags }: Invocation, out: Out): Promise<number> {
   requireRoot();
   const only = flags["unit"]?.replace(/\.service$/, "");
-  const names = namesWithDropIns().filter((name) => only === undefined || name === only);
+  const names = namesWithTunnels().filter((name) => only === undefined || name === only);
   if (names.length === 0) out.line(`${only ?? "This host"} has no tunnel.`);
   for (const name of names) {
-    const { tunnelUnit, natsDropIn, tunnelDropIn, stateFolder } = placesOf(name);
+    const { tunnelUnit, natsDropIn, stateFolder } = placesOf(name);
     const isRestarted = isSystemdRunning() && needsRestart(await readNatsUnit(name));
     const rows = [
-      ...[natsDropIn, tunnelDropIn, stateFolder].map((path) => ["removes", path]),
+      ...[natsDropIn, stateFolder].map((path) => ["removes", path]),
       ["stops", tunnelUnit],
       ...(isRestarted ? [["restarts", `${name} once, in lame duck mode`]] : []),
     ];

@@ -1,15 +1,14 @@
 // Takes the tunnel away from a nats-server. It needs nothing of the tunnel or of other hosts, and continues
 // from any point at which `enable` or `disable` was killed.
 
+import { dirname } from "node:path";
 import {
-  deferredDropInText,
   type GatewayRegions,
   noteIn,
   placesOf,
   readDropIn,
   removeDropIn,
   type TunnelSetup,
-  writeDropIn,
 } from "./drop-ins.ts";
 import { awaitRegions, lastingRegions, NO_REGIONS, natsRegions } from "./gateway-watch.ts";
 import { commandLineOf, commandOf, isNatsServer, type NatsUnit, readNatsUnit } from "./nats-unit.ts";
@@ -45,8 +44,9 @@ export function needsRestart(unit: NatsUnit): boolean {
 /** Throws an Error if the nats-server cannot start without its tunnel either; its next start is without one.
  *  Gateways that do not come back are only reported, because other hosts may be down. */
 export async function disableTunnel(name: string, progress: Progress): Promise<void> {
-  const { natsDropIn, tunnelDropIn, tunnelUnit, stateFolder } = placesOf(name);
+  const { natsDropIn, tunnelDropIn, tunnelUnit, watchUnit, startUnit, ...places } = placesOf(name);
   const setup = noteIn<TunnelSetup>(readDropIn(tunnelDropIn));
+  // From now on, the next start of the nats-server stops the tunnel, and runs the server's own command.
   removeDropIn(natsDropIn);
   let hasFailed = false;
   if (isSystemdRunning()) {
@@ -58,24 +58,23 @@ export async function disableTunnel(name: string, progress: Progress): Promise<v
     const wanted = pendingRegions(name);
     if (wanted !== null) hasFailed = !(await awaitServer(name, wanted, setup?.monitor ?? null, progress));
     // Both fail for a unit that systemd has unloaded.
-    for (const verb of ["stop", "reset-failed"]) await systemctl(verb, tunnelUnit).catch(() => {});
+    for (const verb of ["stop", "reset-failed"])
+      await systemctl(verb, watchUnit, tunnelUnit, startUnit).catch(() => {});
   }
-  // The folder belongs to the nats-server's user. Unlike rmSync, rm follows no symlink that appears
-  // meanwhile.
-  await runTool("rm", "-rf", "--one-file-system", stateFolder);
+  for (const path of [places.commandDropIn, places.watchDropIn, tunnelDropIn]) removeDropIn(path);
   if (isSystemdRunning()) await endRestart(name);
-  removeDropIn(tunnelDropIn);
+  // Two of the folders belong to the nats-server's user. Unlike rmSync, rm follows no symlink that appears
+  // meanwhile.
+  const folders = [dirname(places.socket), places.stateFolder, places.startFolder];
+  await runTool("rm", "-rf", "--one-file-system", ...folders);
   if (hasFailed) throw new Error(`${name} has no tunnel now, but does not start; see journalctl -u ${name}`);
 }
 
 async function restartWithoutTunnel(unit: NatsUnit, setup: TunnelSetup | null, progress: Progress) {
   const { name } = unit;
-  const { restartDropIn } = placesOf(name);
   const isRunning = unit.properties["MainPID"] !== "0";
   const refusal = isRunning && isNatsServer(commandOf(unit)[0]) ? await natsRefusal(unit) : null;
   if (refusal !== null) {
-    writeDropIn(restartDropIn, deferredDropInText(name));
-    await systemctl("daemon-reload");
     throw new Error(
       `${name} keeps its tunnel until its next start, which would fail now; ` +
         `correct this, and run isthmus tunnel disable again:\n${refusal}`,
@@ -101,11 +100,13 @@ async function awaitServer(name: string, wanted: GatewayRegions, monitor: string
   if (wait?.connected == null) progress.say(`${name} runs. No monitoring port tells of its gateways.`);
   else if (wait.missing.length > 0)
     progress.say(`The gateway ${wait.missing.join(" and ")} is not back yet.`);
-  else {
-    const regions = wait.connected.outbound.join(", ") || "no region yet";
-    progress.say(`${name} reaches ${regions} directly, ${seconds(wait.tookMillis)} after its start.`);
-  }
+  else progress.say(reachedText(name, "with plain gateways", wait.connected, wait.tookMillis));
   return true;
+}
+
+export function reachedText(name: string, how: string, { outbound }: GatewayRegions, millis: number): string {
+  if (outbound.length === 0) return `${name} runs ${how}. As before, it is connected to no other region.`;
+  return `${name} reaches ${outbound.join(", ")} ${how}, ${seconds(millis)} after its start.`;
 }
 
 export function seconds(millis: number): string {

@@ -1,12 +1,10 @@
 // The systemd unit of a nats-server: finds it, reads it, and refuses one beside which a tunnel cannot run.
 
-import { readFileSync } from "node:fs";
+import { readFileSync, renameSync, rmSync, statSync } from "node:fs";
 import { basename } from "node:path";
+import { commandDropInText, DROP_IN_PREFIX, placesOf, readDropIn } from "./drop-ins.ts";
 import { showUnit, showUnits, systemctl, type UnitProperties } from "./systemctl.ts";
-import { type UnitFile, type UnitSetting, unitSettings, wordsOf } from "./unit-syntax.ts";
-
-/** Our drop-ins begin with this. systemd applies drop-ins in the order of their names, and ours must win. */
-export const DROP_IN_PREFIX = "zz-isthmus-tunnel";
+import { isOff, type UnitFile, type UnitSetting, unitSettings, wordsOf } from "./unit-syntax.ts";
 
 const PROGRAM = /^nats-server(?:[-_]v?\d[\w.-]*)?$/;
 
@@ -18,13 +16,15 @@ export interface NatsUnit {
   readonly settings: readonly UnitSetting[];
 }
 
-/** The name of the only unit that runs a nats-server. Throws an Error that asks for --unit otherwise. */
-export async function findNatsUnit(): Promise<string> {
+/** The name of the only unit that runs a nats-server, or is among `enabled`: a tunnel that fails closed keeps
+ *  its server from running. Throws an Error that asks for --unit otherwise. */
+export async function findNatsUnit(enabled: readonly string[]): Promise<string> {
   const units = await showUnits("--property=Id,ExecStart,MainPID", "*.service");
-  const names = units
+  const running = units
     .filter((unit) => unit["MainPID"] !== "0")
     .filter((unit) => [shownCommand(unit)[0], commandLineOf(unit)[0]].some(isNatsServer))
     .map((unit) => unit["Id"]!.replace(/\.service$/, ""));
+  const names = [...new Set([...running, ...enabled])];
   if (names.length === 1) return names[0]!;
   if (names.length > 1) throw new Error(`${names.sort().join(" and ")} run a nats-server; write --unit NAME`);
   throw new Error(
@@ -32,14 +32,38 @@ export async function findNatsUnit(): Promise<string> {
   );
 }
 
-/** Reads the unit as it will start next, so systemd first loads its files if they have changed. */
+/** systemd holds a copy of the nats-server's command that may be outdated, and cannot be made to drop it. */
+export class OutdatedCommandError extends Error {}
+
+/**
+ * Reads the unit as it will start next. systemd first loads its files if they have changed, and drops our
+ * copy of its command if that is outdated. Throws an OutdatedCommandError if it cannot.
+ */
 export async function readNatsUnit(name: string): Promise<NatsUnit> {
-  const unit = `${name.replace(/\.service$/, "")}.service`;
-  let properties = await showUnit(unit);
-  if (properties["NeedDaemonReload"] === "yes") {
-    await systemctl("daemon-reload");
-    properties = await showUnit(unit);
-  }
+  const { natsUnit, commandDropIn } = placesOf(name.replace(/\.service$/, ""));
+  const copy = readDropIn(commandDropIn);
+  const load = async (): Promise<UnitProperties> => {
+    await systemctl("daemon-reload").catch(({ message }: Error) => {
+      const text = `systemd cannot load the changes of ${natsUnit}: ${message}`;
+      throw copy === null ? new Error(text) : new OutdatedCommandError(text);
+    });
+    return showUnit(natsUnit);
+  };
+  const shown = await showUnit(natsUnit);
+  const unit = withFiles(shown["NeedDaemonReload"] === "yes" ? await load() : shown);
+  if (copy === null || copy === commandDropInText(unit)) return unit;
+  // If the reload fails, the file is put back, so that the next attempt finds it outdated again.
+  const aside = `${commandDropIn}.outdated`;
+  renameSync(commandDropIn, aside);
+  const properties = await load().catch((error) => {
+    renameSync(aside, commandDropIn);
+    throw error;
+  });
+  rmSync(aside);
+  return withFiles(properties);
+}
+
+function withFiles(properties: UnitProperties): NatsUnit {
   const paths = [properties["FragmentPath"] ?? "", ...wordsOf(properties["DropInPaths"] ?? "")];
   const files = paths
     .filter((path) => path !== "")
@@ -54,6 +78,11 @@ export function natsUnitOf(properties: UnitProperties, files: readonly UnitFile[
 
 export function startSetting({ settings }: NatsUnit): UnitSetting | undefined {
   return settings.findLast(({ key }) => key === "ExecStart");
+}
+
+/** The permissions of the file with the unit's command, whose flags may hold a password. */
+export function startFileMode(unit: NatsUnit): number {
+  return statSync(startSetting(unit)!.file).mode & 0o644;
 }
 
 /**
@@ -91,8 +120,8 @@ const UNSHARED: Readonly<Record<string, RegExp>> = {
     /^(?:Root(?:Directory|Image)|Bind(?:ReadOnly)?Paths|TemporaryFileSystem|MountImages|Extension(?:Images|Directories))$/,
   "the tunnel would not get these credentials": /^(?:Load|Set|Import)Credential(?:Encrypted)?$/,
   "the tunnel would be in another network": /^(?:PrivateNetwork|NetworkNamespacePath|BindNetworkInterface)$/,
-  "the tunnel would admit peers that this keeps out":
-    /^(?:IPAddress(?:Allow|Deny)|IP(?:In|E)gressFilterPath|RestrictNetworkInterfaces|NFTSet)$/,
+  "this may keep the nats-server from its tunnel":
+    /^(?:SocketBindDeny|AppArmorProfile|SELinuxContext|SmackProcessLabel)$/,
 };
 
 /** Programs of `ExecStartPre` that write no configuration. */
@@ -105,11 +134,8 @@ export function refusalsOf(unit: NatsUnit): string[] {
     return [`the unit ${name} is ${properties["LoadState"]}; write --unit with that of the nats-server`];
   if (properties["Transient"] === "yes") return [`${name} is a transient unit; give it a unit file`];
   if (!/^\w[\w.@-]*$/.test(name)) return [`the name ${name} may have only letters, digits and _.@-`];
-  // Of a switch, the last setting counts.
-  const isOff = (key: string): boolean =>
-    /^(?:no|false|off|0)$/i.test(settings.findLast((each) => each.key === key)!.value);
   return settings.flatMap((setting) => {
-    if (isOff(setting.key)) return [];
+    if (isOff(settings, setting.key)) return [];
     const reason = refusalOf(setting);
     return reason === undefined ? [] : [`${setting.file}:${setting.line}: ${setting.key}: ${reason}`];
   });
@@ -129,27 +155,4 @@ function refusalOf({ key, value, file }: UnitSetting): string | undefined {
     return `${program} may write files that the tunnel has read before; move it to an earlier unit, ${byHand}`;
   const reason = Object.keys(UNSHARED).find((each) => UNSHARED[each]!.test(key));
   return reason === undefined ? undefined : `${reason}; remove it, ${byHand}`;
-}
-
-/** Who a unit's commands run as, and in which environment. */
-export interface UnitContext {
-  /** `KEY=VALUE`, without escapes. */
-  readonly settings: readonly string[];
-  /** `NAME=VALUE`, without escapes. */
-  readonly variables: readonly string[];
-}
-
-export function contextOf({ properties }: NatsUnit): UnitContext {
-  const copied = ["User", "Group", "SupplementaryGroups", "PassEnvironment", "UnsetEnvironment"];
-  const files = (properties["EnvironmentFiles"] ?? "").matchAll(/^(.*) \(ignore_errors=(yes|no)\)$/gm);
-  const settings = [
-    ...copied.map((key) => `${key}=${properties[key] ?? ""}`),
-    // `systemctl show` prints "!" for the "-" that allows a missing folder.
-    `WorkingDirectory=${(properties["WorkingDirectory"] ?? "").replace(/^!/, "-")}`,
-    ...[...files].map(([, path, isOptional]) => `EnvironmentFile=${isOptional === "yes" ? "-" : ""}${path}`),
-  ];
-  return {
-    settings: settings.filter((setting) => !setting.endsWith("=")),
-    variables: wordsOf(properties["Environment"] ?? ""),
-  };
 }

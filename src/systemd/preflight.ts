@@ -1,17 +1,28 @@
-// Checks that run as the nats-server's user and in its environment, each in a transient unit. So they find
-// what the services will find, and root opens no file that this user can replace. Their output is untrusted.
+// Checks that run as the nats-server's user, in its environment and with its restrictions, each in a
+// transient unit. So they find what the services will find, and root opens no file that this user can
+// replace. Their output is untrusted.
 
-import { closeSync, mkdtempSync, openSync, readSync, rmSync, writeFileSync } from "node:fs";
+import { closeSync, mkdtempSync, openSync, readFileSync, readSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type TunnelInputs, tunnelCommand } from "./drop-ins.ts";
-import { commandOf, contextOf, type NatsUnit } from "./nats-unit.ts";
-import { runTool } from "./systemctl.ts";
+import { BUILT_IN, capabilitiesOf, inheritedRestrictions } from "./confinement.ts";
+import { contextOf, environmentFileText, placesOf, type TunnelSetup, tunnelCommand } from "./drop-ins.ts";
+import { findMonitor } from "./gateway-watch.ts";
+import { type NatsFlags, natsFlagsOf } from "./nats-flags.ts";
+import { commandOf, type NatsUnit, refusalsOf, startSetting } from "./nats-unit.ts";
+import { runTool, showUnit } from "./systemctl.ts";
+import { unitSettings } from "./unit-syntax.ts";
 
-const CHECK_SECONDS = 60;
+const CHECK_SECONDS = 20;
 const OUTPUT_BYTES_MAX = 65_536;
 
 /** `nats-server -t` also fails for warnings, with which the server starts. Source: its errors.go. */
 const WARNING = /: invalid use of field /;
+
+/** The settings of the tunnel's unit that are part of its sandbox, besides those in BUILT_IN. */
+const SANDBOX = /^(?:AmbientCapabilities|ProtectHome|Restrict\w+|SystemCallFilter|UnsetEnvironment)$/;
+
+/** The folders that systemd names in a variable, such as STATE_DIRECTORY. Source: systemd.exec(5). */
+const FOLDERS = { State: "/var/lib", Runtime: "/run", Logs: "/var/log", Configuration: "/etc" };
 
 /** What `tunnel run -t --json` prints. */
 export interface CheckedTunnel {
@@ -25,69 +36,134 @@ export interface CheckedTunnel {
   readonly has_rules: boolean;
 }
 
+export interface TunnelCheck {
+  readonly found: CheckedTunnel;
+  readonly warnings: string;
+  readonly setup: TunnelSetup;
+}
+
+/**
+ * Checks the unit, lets the tunnel check its files, and lets the nats-server check the file that the tunnel
+ * writes. "in place" uses the tunnel's own folder, so the nats-server must be stopped. Throws an Error with
+ * the diagnostics.
+ */
+export async function checkTunnel(
+  unit: NatsUnit,
+  config: string | undefined,
+  where: "in place" | "aside",
+): Promise<TunnelCheck> {
+  const refusals = refusalsOf(unit);
+  if (refusals.length > 0) throw new Error(refusals.join("\n"));
+  const sandbox = await tunnelSandbox(unit);
+  const flags = await flagsOf(unit);
+  const files = { natsConf: flags.natsConf, config };
+  const aside = `isthmus-tunnel-check-${unit.name}`;
+  const [written, folder] =
+    where === "aside"
+      ? [`/run/${aside}/nats.conf`, [`RuntimeDirectory=${aside}`, "RuntimeDirectoryPreserve=yes"]]
+      : [
+          placesOf(unit.name).written,
+          [`StateDirectory=isthmus-tunnel/${unit.name}`, "StateDirectoryMode=0700"],
+        ];
+  try {
+    const command = [...tunnelCommand(files, written), "-t", "--json"];
+    const { output, errors, failure } = await runAs(unit, command, [...sandbox, ...folder]);
+    if (failure !== null) throw new Error(failure);
+    const refusal = await natsRefusal(unit, ["-c", written]);
+    if (refusal !== null) throw new Error(`nats-server -t fails with the tunnel's file:\n${refusal}`);
+    const found: CheckedTunnel = JSON.parse(output);
+    // A flag overrides the file.
+    const monitor = flags.monitor === null ? found.monitor : await findMonitor(flags.monitor);
+    const setup = { ...files, monitor, lameDuckMillis: Number(found.lame_duck_millis) };
+    return { found, warnings: errors, setup };
+  } finally {
+    // The folder belongs to the nats-server's user. Unlike rmSync, rm follows no symlink that appears
+    // meanwhile.
+    if (where === "aside") await runTool("rm", "-rf", "--one-file-system", `/run/${aside}`);
+  }
+}
+
+/** The sandbox of the packaged unit, as properties of a transient one. */
+async function tunnelSandbox(unit: NatsUnit): Promise<string[]> {
+  const path = (await showUnit(placesOf(unit.name).tunnelUnit))["FragmentPath"];
+  if (!path) throw new Error("there is no unit isthmus-tunnel@.service; install the .deb or the .rpm");
+  const settings = unitSettings([{ path, text: readFileSync(path, "utf8") }])
+    .filter(({ key }) => BUILT_IN.test(key) || SANDBOX.test(key))
+    .map(({ key, value }) => `${key}=${value}`);
+  return [...settings, ...capabilitiesOf(unit)];
+}
+
+async function flagsOf(unit: NatsUnit): Promise<NatsFlags> {
+  const words = await natsArgumentsOf(unit);
+  try {
+    return natsFlagsOf(words);
+  } catch (error) {
+    const { file, line } = startSetting(unit)!;
+    throw new Error(`${file}:${line}: ExecStart: ${(error as Error).message}`);
+  }
+}
+
 /** The arguments with which the nats-server will start, after systemd has replaced their variables. */
-export async function natsArgumentsOf(unit: NatsUnit): Promise<string[]> {
+async function natsArgumentsOf(unit: NatsUnit): Promise<string[]> {
   const words = commandOf(unit).slice(1);
   if (!words.some((word) => word.includes("$"))) return words;
-  const { output, failure } = await runAs(unit, ["/usr/bin/printf", "%s\\0", "nats-server", ...words]);
+  const command = ["/usr/bin/printf", "%s\\0", "nats-server", ...words];
+  const { output, failure } = await runAs(unit, command, [
+    ...(await tunnelSandbox(unit)),
+    ...foldersOf(unit),
+  ]);
   if (failure !== null) throw new Error(failure);
   return output.split("\0").slice(1, -1);
 }
 
-/** Lets the tunnel check its files, and the nats-server the file that the tunnel would write. Returns the
- *  tunnel's warnings too. Throws an Error with their diagnostics. */
-export async function checkTunnel(
-  unit: NatsUnit,
-  files: TunnelInputs,
-): Promise<{ found: CheckedTunnel; warnings: string }> {
-  const folder = `isthmus-tunnel-check-${unit.name}`;
-  const written = `/run/${folder}/nats.conf`;
-  // Of these, only PrivateTmp hides files from the tunnel's own unit.
-  const settings = [
-    `RuntimeDirectory=${folder}`,
-    `Environment=STATE_DIRECTORY=/run/${folder}`,
-    "PrivateTmp=yes",
-  ];
-  const kept = [...settings, "RuntimeDirectoryPreserve=yes", "AmbientCapabilities=CAP_NET_BIND_SERVICE"];
-  try {
-    const command = [...tunnelCommand(files, written), "-t", "--json"];
-    const { output, errors, failure } = await runAs(unit, command, kept);
-    if (failure !== null) throw new Error(failure);
-    const refusal = await natsRefusal(unit, ["-c", written], kept);
-    if (refusal !== null) throw new Error(`the nats-server refuses the tunnel's file:\n${refusal}`);
-    return { found: JSON.parse(output), warnings: errors };
-  } finally {
-    // At the end of this unit, systemd removes the folder.
-    await runAs(unit, ["/bin/true"], settings);
-  }
-}
-
 /** Why the nats-server would not start with its command and `words`; null if it would. */
-export async function natsRefusal(
-  unit: NatsUnit,
-  words: readonly string[] = [],
-  settings: readonly string[] = [`Environment=STATE_DIRECTORY=/var/lib/${unit.properties["StateDirectory"]}`],
-): Promise<string | null> {
+export async function natsRefusal(unit: NatsUnit, words: readonly string[] = []): Promise<string | null> {
+  // The server creates some folders while it reads its file, so it keeps its own limits on writing.
+  const own = ["ProtectSystem", "NoNewPrivileges", "PrivateTmp", "CapabilityBoundingSet"].map(
+    (key) => `${key}=${unit.properties[key]}`,
+  );
+  const writable = folderPaths(unit).flatMap(([, paths]) => paths.map((path) => `-${path}`));
+  const settings = [
+    ...own,
+    `ReadWritePaths=${[unit.properties["ReadWritePaths"] ?? "", ...writable].join(" ").trim()}`,
+    "UnsetEnvironment=LD_PRELOAD LD_AUDIT LD_LIBRARY_PATH",
+    ...foldersOf(unit),
+  ];
   const { failure } = await runAs(unit, [...commandOf(unit), ...words, "-t"], settings);
   return failure?.split("\n").every((line) => WARNING.test(line)) === false ? failure : null;
 }
 
+function folderPaths({ properties }: NatsUnit): [kind: string, paths: string[]][] {
+  return Object.entries(FOLDERS).flatMap(([kind, parent]) => {
+    const names = properties[`${kind}Directory`];
+    return names ? [[kind, names.split(" ").map((name) => `${parent}/${name}`)]] : [];
+  });
+}
+
+/** Sets only the variables. A transient unit that had the folders would remove some of them at its end. */
+function foldersOf(unit: NatsUnit): string[] {
+  return folderPaths(unit).map(
+    ([kind, paths]) => `Environment=${kind.toUpperCase()}_DIRECTORY=${paths.join(":")}`,
+  );
+}
+
 /** systemd replaces the variables in `command`. `failure` is null if it succeeds, and else says why not. */
-async function runAs(unit: NatsUnit, command: readonly string[], more: readonly string[] = []) {
-  const { settings, variables } = contextOf(unit);
+async function runAs(unit: NatsUnit, command: readonly string[], settings: readonly string[]) {
   // `systemd-run --pipe` would need D-Bus. systemd opens these files before it changes the user.
   const folder = mkdtempSync("/run/isthmus-output-");
   const [outputFile, errorsFile] = [join(folder, "output"), join(folder, "errors")];
-  const properties = [
-    ...["Type=oneshot", `TimeoutStartSec=${CHECK_SECONDS}`, "UMask=0077", ...settings, ...more],
-    ...[`StandardOutput=file:${outputFile}`, `StandardError=file:${errorsFile}`],
-  ];
+  const environmentFile = join(folder, "environment");
   try {
+    const properties = [
+      ...["Type=oneshot", `TimeoutStartSec=${CHECK_SECONDS}`, "UMask=0077", ...settings],
+      ...[...contextOf(unit, environmentFile), ...inheritedRestrictions(unit)],
+      ...[`StandardOutput=file:${outputFile}`, `StandardError=file:${errorsFile}`],
+    ];
     for (const file of [outputFile, errorsFile]) writeFileSync(file, "", { mode: 0o600 });
+    writeFileSync(environmentFile, environmentFileText(unit), { mode: 0o600 });
     const options = [
       ...["--quiet", "--collect", `--description=Isthmus, a check for the tunnel of ${unit.name}`],
       ...properties.map((property) => `--property=${property}`),
-      ...variables.map((variable) => `--setenv=${variable}`),
     ];
     const error = await runTool("systemd-run", ...options, "--", ...command).then(
       () => null,

@@ -18,7 +18,7 @@ export function usesTunnel({ name, properties }: NatsUnit): boolean {
   return commandLineOf(properties).includes(placesOf(name).written);
 }
 
-/** Whether a command was killed before the end of its restart, or has left that to the operator. */
+/** Whether a command was killed before the end of its restart. */
 export function isRestartPending(name: string): boolean {
   return existsSync(placesOf(name).restartDropIn);
 }

@@ -38,10 +38,10 @@ export function propertiesOf(shown: string): UnitProperties {
   return properties;
 }
 
-/** The last lines that a unit has logged since a time, without repetitions. Empty if there is no journal. */
+/** The last warnings and errors of a unit since a time, without repetitions. Empty without a journal. */
 export async function lastLogLines(unit: string, since: Date, count: number): Promise<string[]> {
   const from = `--since=@${Math.floor(since.getTime() / 1_000)}`;
-  const words = ["--quiet", "--output=cat", `--lines=${count}`, from, `_SYSTEMD_UNIT=${unit}`];
+  const words = ["--quiet", "--output=cat", `--lines=${count}`, from, "--priority=warning", `--unit=${unit}`];
   const text = await runTool("journalctl", ...words).catch(() => "");
   return [...new Set(text.split("\n"))].filter((line) => line !== "");
 }

@@ -2,6 +2,8 @@
 
 /** One line of a unit, as it is written. */
 export interface UnitSetting {
+  /** `[Unit]` or `[Service]`. */
+  readonly section: string;
   readonly key: string;
   readonly value: string;
   readonly file: string;
@@ -23,11 +25,18 @@ export function unitSettings(files: readonly UnitFile[]): UnitSetting[] {
       if (content.startsWith("[")) section = content;
       const [, key, value] = /^(\w+)\s*=\s*(.*)$/.exec(content) ?? [];
       if (!/^\[(?:Unit|Service)\]$/.test(section) || key === undefined) continue;
-      if (value) settings.push({ key, value, file: path, line });
+      if (value) settings.push({ section, key, value, file: path, line });
       else settings = settings.filter((each) => each.key !== key);
     }
   }
   return settings;
+}
+
+/** Whether the last setting of this key turns a switch off. */
+export function isOff(settings: readonly UnitSetting[], key: string): boolean {
+  const { value = "" } = settings.findLast((each) => each.key === key) ?? {};
+  // For other keys, 0 is a number.
+  return /^(?:no|false|off)$/i.test(value) || (value === "0" && /^(?:Dynamic|Private|Protect)/.test(key));
 }
 
 /** Joins each line that ends with a backslash to the next one, and leaves out comments, also between them. */

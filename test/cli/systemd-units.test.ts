@@ -2,11 +2,15 @@
 
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
+import { BUILT_IN, droppedRestrictions, inheritedRestrictions } from "../../src/systemd/confinement.ts";
 import {
+  commandDropInText,
+  environmentFileText,
   natsDropInText,
   noteIn,
   placesOf,
   restartDropInText,
+  type TunnelChoices,
   type TunnelSetup,
   tunnelDropInText,
 } from "../../src/systemd/drop-ins.ts";
@@ -25,7 +29,10 @@ ExecStart={ argv[]=/usr/sbin/nats-server --pid /run/north 1.pid --config=north.c
 Environment=GATEWAY_USER=gateway "COMMENT=50% of \"\$5\""
 EnvironmentFiles=/etc/nats/north.env (ignore_errors=no)
 EnvironmentFiles=/etc/default/nats (ignore_errors=yes)
+EnvironmentFiles=/run/isthmus-tunnel-start/nats@north/arguments (ignore_errors=yes)
 WorkingDirectory=!/etc/nats
+Slice=system-nats.slice
+CapabilityBoundingSet=cap_dac_override cap_net_bind_service
 `;
 
 const SETUP: TunnelSetup = { natsConf: "north.conf", monitor: null, lameDuckMillis: 120_000 };
@@ -53,8 +60,8 @@ describe("a unit", () => {
     "LoadCredential=key:/etc/key",
     "PrivateNetwork=true",
     "NetworkNamespacePath=/run/netns/nats",
-    "IPAddressDeny=any",
-    "IPAddressAllow=10.0.0.0/8",
+    "SocketBindDeny=any",
+    "AppArmorProfile=nats",
     "ExecStartPre=-/usr/bin/confd -onetime",
     "ExecStart=/usr/bin/docker run nats",
     "ExecStart=/usr/local/bin/nats-server-start.sh",
@@ -88,6 +95,34 @@ describe("a unit", () => {
   });
 });
 
+describe("the restrictions of a unit", () => {
+  test("are inherited with the server's specifiers, unless they are turned off", () => {
+    const lines = "InaccessiblePaths=%S/%p-%i\nCPUQuota=50%\nCPUAffinity=0\nProtectHome=yes";
+    expect(inheritedRestrictions(unitOf("", { "/a.conf": lines, "/b.conf": "ProtectHome=no" }))).toEqual([
+      "Slice=system-nats.slice",
+      "InaccessiblePaths=/var/lib/nats-north",
+      "CPUQuota=50%",
+      "CPUAffinity=0",
+    ]);
+    expect(() => inheritedRestrictions(unitOf("[Service]\nReadOnlyPaths=%d"))).toThrow(":2: ReadOnlyPaths");
+  });
+
+  test("are named if the tunnel cannot have them, or does not know them", () => {
+    expect(droppedRestrictions(unitOf(unitText("hardened"), { "/a.conf": "ProtectFuture=yes" }))).toEqual([
+      ...["MemoryDenyWriteExecute", "PrivateUsers", "ProcSubset", "RestrictAddressFamilies"],
+      ...["SystemCallFilter", "ProtectFuture"],
+    ]);
+    for (const shape of ["upstream", "debian", "template"] as const)
+      expect(droppedRestrictions(unitOf(unitText(shape)))).toEqual([]);
+  });
+
+  test("count as built in only if the packaged unit has them", () => {
+    const packaged = readPage("packaging/isthmus-tunnel@.service");
+    const keys = unitOf(unitText("hardened")).settings.map(({ key }) => key);
+    expect(keys.filter((key) => BUILT_IN.test(key) && valuesOf(packaged, key).length === 0)).toEqual([]);
+  });
+});
+
 describe("the flags of a nats-server", () => {
   test("name its file and its monitoring port", () => {
     expect(natsFlagsOf(["-js", "-c", "a.conf", "--pass", "-c", "--config=b.conf", "-DV"])).toEqual({
@@ -105,18 +140,18 @@ describe("the flags of a nats-server", () => {
 });
 
 describe("the drop-in", () => {
-  test("of the tunnel has the nats-server's order, directory and variables", () => {
-    const text = tunnelDropInText(unitOf(unitText("template")), SETUP);
-    expect(text.split("\n").slice(2, 10)).toEqual([
-      "After=secrets.service",
-      "[Service]",
+  test("of the tunnel has the nats-server's directory and variables, but not their values", () => {
+    const unit = unitOf(unitText("template"));
+    const text = tunnelDropInText(unit, SETUP);
+    expect(text.split("\n").slice(2, 8)).toEqual([
       "WorkingDirectory=-/etc/nats",
+      "EnvironmentFile=/run/isthmus-tunnel-start/nats@north/environment",
       "EnvironmentFile=/etc/nats/north.env",
       "EnvironmentFile=-/etc/default/nats",
-      "Environment=GATEWAY_USER=gateway",
-      String.raw`Environment="COMMENT=50%% of \"$5\""`,
-      "CapabilityBoundingSet=CAP_DAC_READ_SEARCH",
+      "Slice=system-nats.slice",
+      "CapabilityBoundingSet=CAP_NET_BIND_SERVICE CAP_DAC_READ_SEARCH",
     ]);
+    expect(environmentFileText(unit)).toBe('GATEWAY_USER="gateway"\nCOMMENT="50% of \\"\\$5\\""\n');
     expect(noteIn<TunnelSetup>(text)).toEqual(SETUP);
   });
 
@@ -127,13 +162,20 @@ describe("the drop-in", () => {
     expect(wordsOf(valuesOf(text, "ExecStart")[0]!)[4]).toBe('a\\\nExecStartPre=+/bin/sh " ; $$HOME %%h\r');
   });
 
-  test("of the nats-server repeats its own command, also the second time", () => {
-    const text = natsDropInText(unitOf(unitText("upstream")));
+  test("with the nats-server's command repeats that of its unit, and is not read as a part of it", () => {
+    const text = commandDropInText(unitOf(unitText("upstream")));
     expect(valuesOf(text, "ExecStart")).toEqual([
-      "/usr/sbin/nats-server -c /etc/nats-server.conf -c /var/lib/isthmus-tunnel/nats@north/nats.conf",
+      "/usr/sbin/nats-server -c /etc/nats-server.conf $ISTHMUS_ARGUMENTS",
     ]);
-    const { natsDropIn } = placesOf("nats@north");
-    expect(natsDropInText(unitOf(unitText("upstream"), { [natsDropIn]: text }))).toBe(text);
+    const { commandDropIn } = placesOf("nats@north");
+    expect(commandDropInText(unitOf(unitText("upstream"), { [commandDropIn]: text }))).toBe(text);
+  });
+
+  test("that enable writes can stop the nats-server only if the tunnel may have to fail closed", () => {
+    const mayStop = (onFailure: TunnelChoices["onFailure"], config?: string) =>
+      valuesOf(natsDropInText("nats", { onFailure, config, hasRules: false }), "ExecStartPre").length > 0;
+    expect([mayStop("auto"), mayStop("bypass", "/a")]).toEqual([false, false]);
+    expect([mayStop("auto", "/a"), mayStop("stop")]).toEqual([true, true]);
   });
 
   test("for the restart replaces the unit's signal, and keeps its other commands", () => {
@@ -144,9 +186,9 @@ describe("the drop-in", () => {
   });
 
   test("has the paths of the packaged unit", () => {
-    const { natsDropIn, socket, stateFolder } = placesOf("%i");
+    const { bypassFile, socket, stateFolder } = placesOf("%i");
     const lines = readPage("packaging/isthmus-tunnel@.service").split("\n");
-    expect(lines).toContain(`ConditionPathExists=${natsDropIn}`);
+    expect(lines).toContain(`ConditionPathExists=!${bypassFile}`);
     expect(lines).toContain(`ExecReload=/usr/bin/isthmus reload --admin ${socket}`);
     expect(lines).toContain(`StateDirectory=${stateFolder.replace("/var/lib/", "")}`);
   });

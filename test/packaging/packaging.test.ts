@@ -134,3 +134,9 @@ testUnless(whyNoCertificates(), "certificates.sh tells names from addresses, and
     rmSync(folder, { recursive: true, force: true });
   }
 });
+
+const shellcheck = Bun.which("shellcheck");
+testUnless(whyNo("shellcheck", shellcheck), "shellcheck finds no fault in the tunnel's supervisor", () => {
+  const run = Bun.spawnSync([shellcheck!, join(ROOT, "packaging/tunnel-supervisor")]);
+  expect([`${run.stdout}`, run.exitCode]).toEqual(["", 0]);
+});

@@ -62,7 +62,8 @@ describeUnless(whyNoFleet, "a tunnel under systemd:", () => {
     for (const [lines, reason] of [
       ["ExecStart=\nExecStart=/bin/sh /srv/start", /test\.conf:3: ExecStart: \/bin\/sh is no nats-server/],
       ["ExecStart=\nExecStart=/usr/sbin/nats-server -js", /test\.conf:3: ExecStart: there is no -c/],
-      ["IPAddressDeny=any", /test\.conf:2: IPAddressDeny: /],
+      ["SocketBindDeny=any", /test\.conf:2: SocketBindDeny: /],
+      ["IPAddressDeny=any", /loopback/],
       ["User=nobody\nGroup=nogroup", /tls\.(?:crt|key).*permission denied/i],
     ] as const) {
       await dropIn("nats-server", lines);
@@ -88,7 +89,7 @@ describeUnless(whyNoFleet, "a tunnel under systemd:", () => {
   });
 
   test.each([
-    ["does not start", "ExecStartPre=/bin/sh -c 'echo no luck >&2; exit 1'", /has failed\.\n +no luck/],
+    ["does not start", "ExecStartPre=/bin/sh -c 'echo no luck >&2; exit 1'", /could not start\.\n +no luck/],
     [
       "reaches no region",
       "InaccessiblePaths=/etc/hosts",
@@ -98,7 +99,7 @@ describeUnless(whyNoFleet, "a tunnel under systemd:", () => {
     await dropIn(TUNNEL, lines);
     const said = await here(`${ENABLE} --timeout 5`).catch(String);
     expect(said).toMatch(reason);
-    expect(said).toMatch(/exit 1.*reaches west directly.*the change was taken back/s);
+    expect(said).toMatch(/exit 1.*reaches west with plain gateways.*the change was taken back/s);
   });
 
   test("the watchdog replaces a frozen tunnel, and the nats-server runs on", async () => {
@@ -156,7 +157,7 @@ describeUnless(whyNoFleet, "a tunnel under systemd:", () => {
     expect(await here(`${ENABLE} --unit lab`)).toMatch(/lab reaches (?:east, west|west, east) through/);
     expect(await here(`${ENABLE} --unit nats-server`)).toMatch(/reaches (?:lab, west|west, lab) through/);
     expect(await rejectionOf(here("isthmus status"))).toMatch("several tunnels run; write --admin");
-    expect((await here(DISABLE)).match(/ directly, /g)).toHaveLength(2);
+    expect((await here(DISABLE)).match(/ with plain gateways, /g)).toHaveLength(2);
     await here("systemctl stop lab");
   });
 

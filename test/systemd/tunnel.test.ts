@@ -151,7 +151,7 @@ describeUnless(whyNoFleet ?? whyMissing("2.10"), "a super-cluster:", () => {
   test("one command takes each host back, and leaves no file", async () => {
     for (const server of shuffled(servers)) {
       await change(server, "disable");
-      const folders = "/etc/systemd /run/systemd/system /var/lib/isthmus-tunnel/ /run/isthmus-tunnel/";
+      const folders = "/etc/systemd /run/systemd/system /var/lib/isthmus-tunnel/ /run/isthmus-tunnel*/";
       expect(await at(server.name, `find ${folders} -mindepth 1 -path '*isthmus*'`)).toBe("");
     }
   });

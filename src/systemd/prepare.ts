@@ -1,0 +1,49 @@
+// Starts the tunnel before each start of its nats-server, from the unit and the files as they are now. It
+// runs as root in isthmus-tunnel-start@.service. If it fails, packaging/tunnel-supervisor reports the cause,
+// and the nats-server runs its own command.
+
+import { droppedRestrictions } from "./confinement.ts";
+import {
+  choicesOf,
+  commandDropInText,
+  environmentFileText,
+  placesOf,
+  readDropIn,
+  tunnelDropInText,
+  watchDropInText,
+  writeDropIn,
+} from "./drop-ins.ts";
+import { readNatsUnit, startFileMode } from "./nats-unit.ts";
+import { checkTunnel } from "./preflight.ts";
+import { lastLogLines, systemctl } from "./systemctl.ts";
+
+const LOG_LINES = 8;
+
+/** Returns lines for the log. Throws an Error with the reason why the nats-server cannot have its tunnel. */
+export async function prepareTunnel(name: string): Promise<string[]> {
+  const places = placesOf(name);
+  const choices = choicesOf(name);
+  if (choices === null) throw new Error(`${places.natsDropIn} is damaged; run isthmus tunnel enable again`);
+  const unit = await readNatsUnit(name);
+  const { setup } = await checkTunnel(unit, choices.config, "in place");
+  writeDropIn(places.environmentFile, environmentFileText(unit), 0o600);
+  const changed = [
+    { path: places.tunnelDropIn, text: tunnelDropInText(unit, setup), mode: 0o644 },
+    { path: places.watchDropIn, text: watchDropInText(unit), mode: 0o644 },
+    { path: places.commandDropIn, text: commandDropInText(unit), mode: startFileMode(unit) },
+  ].filter(({ path, text }) => readDropIn(path) !== text);
+  for (const { path, text, mode } of changed) writeDropIn(path, text, mode);
+  // A reload also activates what the operator has staged in other units, so it happens only when needed.
+  if (changed.length > 0) await systemctl("daemon-reload");
+  const since = new Date();
+  try {
+    await systemctl("start", places.tunnelUnit);
+  } catch (error) {
+    const lines = await lastLogLines(places.tunnelUnit, since, LOG_LINES);
+    throw new Error(lines.join("\n") || (error as Error).message);
+  }
+  // Only this file makes the nats-server use the tunnel.
+  writeDropIn(places.argumentsFile, `ISTHMUS_ARGUMENTS=-c ${places.written}\n`);
+  const dropped = droppedRestrictions(unit);
+  return dropped.length === 0 ? [] : [`The tunnel does not inherit ${dropped.join(", ")}.`];
+}

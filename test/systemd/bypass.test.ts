@@ -1,0 +1,286 @@
+// A host whose tunnel fails falls back to plain gateways, and each start follows the unit as it is then.
+// Three servers with NATS's hardened unit, Debian's and the upstream one hold a replicated stream, under
+// traffic from a second region: `bun run test systemd`. Each test begins and ends with all tunnels running.
+
+import { afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { describeUnless } from "../lab/skip.ts";
+import { at, prints, reboot, useFleet, whyNoFleet } from "../lab/systemd/fleet.ts";
+import { gatewayHolders, Mesh, property, put, startNatsHost } from "../lab/systemd/nats-hosts.ts";
+import { rejectionOf } from "../lab/wait.ts";
+
+setDefaultTimeout(600_000);
+useFleet();
+
+const SHAPES = {
+  "east-1": "hardened",
+  "east-2": "debian",
+  "east-3": "upstream",
+  "west-1": "debian",
+} as const;
+const HOSTS = Object.keys(SHAPES);
+const EAST = HOSTS.slice(0, 3);
+const [HARDENED, DEBIAN] = ["east-1", "east-2"];
+
+const CONF = "/etc/nats-server.conf";
+const YAML = "/etc/nats/tunnel.yaml";
+const TUNNEL = "isthmus-tunnel@nats-server";
+const STATE = "/var/lib/isthmus-tunnel/nats-server";
+const RESTART = "systemctl restart nats-server";
+const NATS = "nats -s app:app@127.0.0.1:4222";
+const RULES = "gateway: { gateways: [{ name: west, deny: [secret] }] }";
+
+/** nats-server accepts this, and a tunnel does not. */
+const UNSUPPORTED = `sed -i 's/^  tls {/&\\n    ocsp_peer: { verify: true }/' ${CONF}`;
+const REMOVE_EXECUTABLE = "mv /usr/bin/isthmus /srv/isthmus";
+const KILL_TUNNEL = `systemctl kill --signal=KILL ${TUNNEL}`;
+
+/** Undoes all that a test may have done to a host. */
+const RESTORE = `systemctl stop occupant; umount ${STATE}
+  [ ! -e /srv/isthmus ] || mv /srv/isthmus /usr/bin/isthmus
+  cat good >${CONF}; echo 'max_backlog: 64MB' >${YAML}
+  rm -f /etc/systemd/system/*.d/test.conf /etc/systemd/system/nats.slice; systemctl daemon-reload
+  systemctl reset-failed; ${RESTART}`;
+
+const pidOf = (host: string, unit = "nats-server") => property(host, unit, "MainPID");
+const statusOf = (host: string) => at(host, "$(ls /usr/bin/isthmus /srv/isthmus 2>&-) status").catch(String);
+const commandOf = async (host: string) => at(host, `tr '\\0' ' ' </proc/${await pidOf(host)}/cmdline`);
+
+async function dropIn(host: string, unit: string, lines: string): Promise<void> {
+  await put(host, `/etc/systemd/system/${unit}.service.d/test.conf`, `[Service]\n${lines}\n`);
+  await at(host, "systemctl daemon-reload");
+}
+
+/** The times in seconds at which the host's nats-server has logged these words. */
+async function timesOf(host: string, words: string): Promise<number[]> {
+  const log = await at(host, "journalctl --unit nats-server --output short-unix");
+  return log.split("\n").flatMap((line) => (line.includes(words) ? [Number.parseFloat(line)] : []));
+}
+
+describeUnless(whyNoFleet, "with JetStream and traffic,", () => {
+  const mesh = new Mesh();
+  /** The hosts that the current test has changed. */
+  const changed = new Set<string>();
+  let lastSequence = 0;
+
+  function change(host: string, command: string): Promise<string> {
+    changed.add(host);
+    return at(host, command);
+  }
+
+  /** Checks who has the gateways, that messages pass between all hosts, and that the stream lost none. */
+  async function expectHolder(host: string, program: "isthmus" | "nats-server"): Promise<void> {
+    await prints(host, "ss -Htlnp 'sport = 7222'", new RegExp(`"${program}"`));
+    await mesh.flows();
+    expect(await gatewayHolders(host)).toEqual([program]);
+    const acknowledgement = await prints("west-1", `${NATS} request --raw orders.new x`, /"seq": ?\d+/);
+    const sequence = Number(/"seq": ?(\d+)/.exec(acknowledgement)![1]);
+    expect(sequence).toBeGreaterThan(lastSequence);
+    lastSequence = sequence;
+  }
+
+  /** Prints the time instead of checking it, because a busy machine can miss any limit. */
+  async function timed(what: string, step: () => Promise<unknown>): Promise<void> {
+    const start = performance.now();
+    await step();
+    console.log(`${what}: ${((performance.now() - start) / 1_000).toFixed(1)} s`);
+  }
+
+  beforeAll(async () => {
+    for (const [host, shape] of Object.entries(SHAPES)) {
+      await startNatsHost(host, shape, HOSTS, { hasJetStream: true });
+      await mesh.add(host);
+      await at(host, `dpkg --install isthmus_*.deb && cp ${CONF} good && echo 'max_backlog: 64MB' >${YAML}`);
+    }
+    const stream = "stream add ORDERS --subjects 'orders.*,mesh' --replicas 3 --cluster east --defaults";
+    await prints(HARDENED, `${NATS} ${stream}`, /was created/);
+    const plans = [];
+    for (const host of HOSTS) plans.push(await at(host, `isthmus tunnel enable -c ${YAML}`));
+    expect(plans[0]).toMatch(/not inherited +MemoryDenyWriteExecute, PrivateUsers.*Restarting/s);
+    expect(plans[1]).not.toContain("not inherited");
+    await expectHolder(HARDENED, "isthmus");
+  }, 900_000);
+
+  afterEach(async () => {
+    const hosts = [...changed];
+    changed.clear();
+    for (const host of hosts) await at(host, RESTORE);
+    for (const host of hosts) await expectHolder(host, "isthmus");
+  }, 600_000);
+
+  describe("a server starts with plain gateways", () => {
+    const mount = (options: string) =>
+      `systemctl stop nats-server; mount -t tmpfs -o ${options} tmpfs ${STATE}`;
+    const occupy = (port: number) =>
+      `systemctl stop nats-server; systemd-run --unit occupant nats-server -p ${port}; sleep 1`;
+
+    test.each([
+      ["its nats.conf has a key that a tunnel refuses", HARDENED, UNSUPPORTED, /conf:\d+.*ocsp_peer/],
+      ["tunnel.yaml is missing", DEBIAN, `rm ${YAML}`, /tunnel\.yaml/],
+      ["tunnel.yaml is invalid", HARDENED, `echo 'max_backlock: 1MB' >${YAML}`, /max_backlock/],
+      ["the executable is missing", DEBIAN, REMOVE_EXECUTABLE, /isthmus.*No such file/],
+      ["the loopback port is in use", HARDENED, occupy(7219), /7219.*in use/],
+      [
+        "the monitoring port is in use",
+        DEBIAN,
+        `echo 'http: 8221' >${YAML}; ${occupy(8221)}`,
+        /8221.*in use/,
+      ],
+      [
+        "the disk is full",
+        HARDENED,
+        `${mount("size=4k")}; cd ${STATE}; touch nats.conf.may-bypass; head -c 4096 /dev/zero >filler`,
+        /no space/i,
+      ],
+    ])("if %s", async (what, host, fault, cause) => {
+      await change(host, fault);
+      await timed(`The start in bypass if ${what}`, () => at(host, RESTART));
+      await expectHolder(host, "nats-server");
+      expect(await commandOf(host)).not.toContain("isthmus");
+      const status = await statusOf(host);
+      expect(status).toMatch(/exit 1.*started in bypass/s);
+      expect(status).toMatch(cause);
+      expect(await at(host, "journalctl --unit isthmus-tunnel-start@nats-server --priority err")).toMatch(
+        cause,
+      );
+    });
+
+    test("if the tunnel hangs at its start, and the other hosts report that", async () => {
+      await dropIn(DEBIAN, TUNNEL, "ExecStartPre=/bin/sleep 1h");
+      await timed("The start in bypass if the tunnel hangs", () => change(DEBIAN, RESTART));
+      await expectHolder(DEBIAN, "nats-server");
+      for (const host of [HARDENED, "west-1"])
+        await prints(host, "isthmus status", /bypass.*east-2|east-2.*bypass/);
+    });
+  });
+
+  test("each start follows the unit's binary, file and variables, also in bypass", async () => {
+    const start = "ExecStart=\nExecStart=/usr/local/bin/nats-server";
+    await change(DEBIAN, `sed 's/^server_name.*/&\\nmax_payload: 77777/' ${CONF} >/etc/other.conf`);
+    await dropIn(DEBIAN, "nats-server", `Environment=FILE=/etc/other.conf\n${start} -c \${FILE}`);
+    await at(DEBIAN, RESTART);
+    await expectHolder(DEBIAN, "isthmus");
+    expect(await commandOf(DEBIAN)).toStartWith("/usr/local/bin/nats-server -c /etc/other.conf");
+    expect(await at(DEBIAN, "curl --silent 127.0.0.1:8222/varz")).toContain('"max_payload": 77777');
+
+    await dropIn(DEBIAN, "nats-server", `${start} -c ${CONF} -D`);
+    await at(DEBIAN, `${REMOVE_EXECUTABLE}; ${RESTART}`);
+    expect(await commandOf(DEBIAN)).toBe(`/usr/local/bin/nats-server -c ${CONF} -D `);
+
+    await dropIn(DEBIAN, "nats-server", `ExecStart=\nExecStart=/bin/sh -c 'exec nats-server -c ${CONF}'`);
+    await at(DEBIAN, `mv /srv/isthmus /usr/bin/isthmus; ${RESTART}`);
+    await expectHolder(DEBIAN, "nats-server");
+    expect(await statusOf(DEBIAN)).toMatch(/test\.conf:3: ExecStart: \/bin\/sh is no nats-server/);
+  });
+
+  test("a restart of only the tunnel keeps the settings of the running server, and is no failure", async () => {
+    const pid = await pidOf(HARDENED);
+    await change(HARDENED, `sed -i 's/password: secret/password: staged/' ${CONF}; ${UNSUPPORTED}`);
+    for (let count = 0; count < 6; count++) await at(HARDENED, `systemctl restart ${TUNNEL}`);
+    await at(HARDENED, `systemctl stop ${TUNNEL}; sleep 3; systemctl start ${TUNNEL} nats-server`);
+    await at(HARDENED, KILL_TUNNEL);
+    await expectHolder(HARDENED, "isthmus");
+    expect(await pidOf(HARDENED)).toBe(pid);
+  });
+
+  test("the tunnel has its server's restrictions, and gets no code or secret from its environment", async () => {
+    await put(DEBIAN, "/etc/systemd/system/nats.slice", "[Slice]\n");
+    await put(DEBIAN, "/etc/nats/planted.js", "process.exit(9)");
+    await put(DEBIAN, "/etc/nats/environment", "BUN_OPTIONS=--preload=/etc/nats/planted.js\n");
+    const lines = [
+      "Slice=nats.slice\nInaccessiblePaths=/srv\nMemoryMax=900M\nIPAddressDeny=198.51.100.0/24",
+      "Environment=TOKEN=opensesame\nEnvironmentFile=/etc/nats/environment",
+    ];
+    await dropIn(DEBIAN, "nats-server", lines.join("\n"));
+    await change(DEBIAN, `isthmus tunnel enable --dry-run && ${RESTART}`);
+    await expectHolder(DEBIAN, "isthmus");
+    for (const key of ["Slice", "InaccessiblePaths", "MemoryMax", "IPAddressDeny"])
+      expect(await property(DEBIAN, TUNNEL, key)).toBe(await property(DEBIAN, "nats-server", key));
+    expect(await at(DEBIAN, `grep -c opensesame /proc/${await pidOf(DEBIAN, TUNNEL)}/environ`)).toBe("1\n");
+    const readable =
+      "find /run/isthmus* /run/systemd/system -type f -perm -o=r -exec grep -l opensesame {} +";
+    expect(await at(DEBIAN, `${readable} || true`)).toBe("");
+
+    const greeting = `curl -s -m 2 --http0.9 ${DEBIAN}:7222 --write-out 'connects: %{num_connects}'`;
+    await prints("west-1", greeting, /connects: 1/);
+    const [west] = (await at(DEBIAN, "getent hosts west-1")).split(" ");
+    await put(DEBIAN, "/etc/systemd/system/nats.slice", `[Slice]\nIPAddressDeny=${west}\n`);
+    await at(DEBIAN, `systemctl daemon-reload; ${RESTART}; systemctl is-active ${TUNNEL}`);
+    expect(await rejectionOf(at("west-1", greeting))).toContain("connects: 0");
+
+    await dropIn(DEBIAN, "nats-server", "IPAddressDeny=127.192.0.0/10");
+    await at(DEBIAN, RESTART);
+    await expectHolder(DEBIAN, "nats-server");
+    expect(await statusOf(DEBIAN)).toContain("loopback");
+  });
+
+  test("a tunnel with rules fails closed, also without its file, unless the operator chooses the bypass", async () => {
+    await change(DEBIAN, `echo '${RULES}' >${YAML} && systemctl reload nats-server`);
+    await prints(DEBIAN, `ls ${STATE}`, /^(?!.*may-bypass)/s);
+    for (const fault of [`rm ${YAML}`, REMOVE_EXECUTABLE]) {
+      expect(await rejectionOf(at(DEBIAN, `${fault}; ${RESTART}`))).toMatch(/nats-server\.service failed/);
+      expect(await pidOf(DEBIAN)).toBe("0");
+      expect(await statusOf(DEBIAN)).toMatch(/was not started.*fail closed/s);
+    }
+    await at(DEBIAN, `mv /srv/isthmus /usr/bin/isthmus; echo '${RULES}' >${YAML}; ${RESTART}`);
+
+    const pid = await pidOf(DEBIAN);
+    await at(DEBIAN, `${REMOVE_EXECUTABLE}; ${KILL_TUNNEL}; sleep 35; mv /srv/isthmus /usr/bin/isthmus`);
+    await expectHolder(DEBIAN, "isthmus");
+    expect(await at(DEBIAN, "isthmus tunnel enable --on-failure bypass")).toContain(
+      "without any of the tunnel's rules",
+    );
+    expect(await pidOf(DEBIAN)).toBe(pid);
+    await at(DEBIAN, `${UNSUPPORTED}; ${RESTART}`);
+    await expectHolder(DEBIAN, "nats-server");
+    await at(DEBIAN, `cat good >${CONF}; isthmus tunnel enable --on-failure auto`);
+  });
+
+  test("a tunnel that dies for good is bypassed once, also on the last host of its region", async () => {
+    const host = "east-3";
+    const restarts = async () => (await timesOf(host, "Entering lame duck mode")).length;
+    const before = await restarts();
+    await timed("The bypass of a dead tunnel", async () => {
+      await change(host, `${REMOVE_EXECUTABLE}; ${KILL_TUNNEL}`);
+      await prints(host, "ss -Htlnp 'sport = 7222'", /"nats-server"/);
+    });
+    await expectHolder(host, "nats-server");
+    expect(await statusOf(host)).toMatch(/failed repeatedly.*isthmus.*No such file/s);
+    const pid = await pidOf(host);
+    await at(
+      host,
+      `mv /srv/isthmus /usr/bin/isthmus; systemctl restart ${TUNNEL} && systemctl start nats-server`,
+    );
+    await Bun.sleep(5_000);
+    expect([await pidOf(host), await pidOf(host, TUNNEL), await restarts()]).toEqual([pid, "0", before + 1]);
+  });
+
+  test("if the tunnels of a region all crash in a loop, its servers restart one after the other", async () => {
+    const since = Date.now() / 1_000;
+    for (const host of EAST)
+      await dropIn(host, TUNNEL, "ExecStartPost=/bin/sh -c 'sleep 1; kill -KILL $MAINPID'");
+    await Promise.all(EAST.map((host) => change(host, KILL_TUNNEL)));
+    for (const host of EAST) await prints(host, "ss -Htlnp 'sport = 7222'", /"nats-server"/);
+    await expectHolder(HARDENED, "nats-server");
+    const moments = [];
+    for (const host of EAST)
+      for (const words of ["Entering lame duck mode", "Listening for gateways connections"])
+        moments.push(...(await timesOf(host, words)).filter((time) => time > since));
+    console.log(`Restarts began and ended after ${moments.map((time) => Math.round(time - since))} s`);
+    expect(moments).toHaveLength(2 * EAST.length);
+    expect(moments).toEqual(moments.toSorted((one, other) => one - other));
+  });
+
+  test.each([HARDENED, DEBIAN])(
+    "%s follows its files across a reboot, into bypass and back",
+    async (host) => {
+      await change(host, `systemctl enable nats-server; ${UNSUPPORTED}`);
+      for (const program of ["nats-server", "isthmus"] as const) {
+        await reboot(host);
+        await mesh.add(host);
+        await expectHolder(host, program);
+        await at(host, `cat good >${CONF}`);
+      }
+      changed.clear();
+    },
+  );
+});
