@@ -14,6 +14,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname } from "node:path";
+import { textOf } from "../lib/bytes.ts";
 import { causeOf } from "../lib/system-error.ts";
 import { ClusterFile } from "./nats-conf/cluster-file.ts";
 import { type Imported, importNatsConf } from "./nats-conf/import.ts";
@@ -204,7 +205,10 @@ export function importConfiguration(file: string, environment: EnvironmentVariab
 
 /** Reads the configuration of a nats-server that gets sidecars or a tunnel. Throws ConfigurationError. */
 export function loadClusterFile(file: string, environment: EnvironmentVariables): ClusterFile {
-  return new ClusterFile(readText(file), { file, environment, readFile });
+  // nats-server accepts any bytes. Those that are not UTF-8 become U+FFFD, which is refused only in a value
+  // that Isthmus uses.
+  const read = (path: string): string => textOf(readBytes(path));
+  return new ClusterFile(read(file), { file, environment, readFile: (path) => readFile(path, read) });
 }
 
 /**
@@ -231,9 +235,9 @@ export function isNatsConf(file: string): boolean {
 }
 
 /** Returns the text of a file, or why it cannot be read. */
-export function readFile(file: string): FileText {
+export function readFile(file: string, read = readText): FileText {
   try {
-    return { text: readText(file) };
+    return { text: read(file) };
   } catch (error) {
     if (!(error instanceof ConfigurationError)) throw error;
     return { problem: error.diagnostics[0]!.message };
@@ -252,6 +256,12 @@ function decoded(file: string, outcome: Uint8Array | string): string {
   } catch {
     throw unusable(file, "is not UTF-8 text");
   }
+}
+
+function readBytes(file: string): Uint8Array {
+  const outcome = readBounded(file, FILE_BYTES_MAX);
+  if (typeof outcome === "string") throw unusable(file, outcome);
+  return outcome;
 }
 
 function unusable(file: string, message: string): ConfigurationError {

@@ -29,10 +29,16 @@ describe("keys", () => {
   });
 
   test("that are repeated keep the last value, as in nats-server, and the others are reported", () => {
-    const { yaml, notes } = imported("max_payload: 1MB\nmax_pending: 2MB\nMax_Payload: 2MB");
+    const { yaml, notes } = imported("max_payload: 1MB\nmax_pending: 2MB\nmax_payload: 2MB");
     expect(bareYaml(yaml)).toEqual([EVERYWHERE, "max_payload: 2MB", "max_pending: 2MB"]);
     expect(notes).toEqual([
       "nats.conf:1:1 max_payload: warning: given again at nats.conf:3:1, and that value is used",
+    ]);
+  });
+
+  test("that are repeated in another spelling are an error, because nats-server picks one at random", () => {
+    expect(imported("max_payload: 1MB\nMax_Payload: 2MB").notes).toEqual([
+      expect.stringContaining("max_payload: given again at nats.conf:2:1 as Max_Payload, with another value"),
     ]);
   });
 

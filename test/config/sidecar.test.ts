@@ -181,6 +181,7 @@ test.each([
   ['leafnodes { port: 1 }, authorization { token: "$2a$11$x" }', "has only a hash"],
   ["U: [{user: a, password: a}], accounts { A { users: $U } }", "accounts.A.users: Isthmus needs an entry"],
   ["accounts { A { users: [{user: isthmus-A, password: a}] } }", "has the user isthmus-A already"],
+  ["# Z\uFFFDrich\nport: 4222", "nats.conf cannot be copied, because it is not UTF-8 text"],
 ])("refused: %s", (conf, reason) => {
   expect(() => plan(conf)).toThrow(reason);
 });

@@ -10,7 +10,7 @@ import {
   type Path,
 } from "../schema/diagnostic.ts";
 import { parseNatsConf } from "./parser.ts";
-import type { ConfSource, ConfValue } from "./tree.ts";
+import { type ConfSource, type ConfValue, NOT_UTF8 } from "./tree.ts";
 
 /** Inserts `text` at `offset`, which counts UTF-16 code units. */
 interface Edit {
@@ -50,6 +50,8 @@ export class ClusterFile {
 
   /** The new text of each edited file. Throws ConfigurationError if a diagnostic is an error. */
   changed(): Map<string, string> {
+    for (const [file, text] of this.texts)
+      if (text.includes(NOT_UTF8)) this.root.refuse(`${file} cannot be copied, because it is not UTF-8 text`);
     this.requireNoError();
     const files = [...this.#edits].map(([file, edits]) => {
       const lastFirst = edits.toSorted((a, b) => a.offset - b.offset).reverse();

@@ -80,6 +80,16 @@ export interface ConfFile {
   readonly head: readonly string[];
 }
 
+/** Stands in a text for bytes of the file that are not UTF-8. */
+export const NOT_UTF8 = "\uFFFD";
+
+/** Returns a value without its locations and comments, for comparisons. */
+export function contentOf(value: ConfValue): unknown {
+  if (value.is === "list") return value.items.map((item) => contentOf(item.value));
+  if (value.is !== "map") return value.value;
+  return new Map(value.entries.map((entry) => [entry.key, contentOf(entry.value)]));
+}
+
 /** A syntax error and its location; the parser throws nothing else, and `parseNatsConf` catches it. */
 export class ConfFault extends Error {
   constructor(

@@ -2,6 +2,7 @@
 // of repeated keys is used, an unknown key is allowed if it defines a variable, 0 selects the default, and a
 // listener without a host listens on all addresses.
 
+import { isDeepStrictEqual } from "node:util";
 import { SETTINGS } from "../blocks/config.ts";
 import { type ConfigurationSource, type Loaded, readWritten } from "../read/read.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
@@ -9,7 +10,15 @@ import { knownKey } from "../schema/key-names.ts";
 import { accepts, alternative, type BlockKind, type ValueKind } from "../schema/schema.ts";
 import type { WrittenValue } from "../schema/written.ts";
 import { parseNatsConf } from "./parser.ts";
-import type { ConfEntry, ConfMap, ConfScalar, ConfSource, ConfValue } from "./tree.ts";
+import {
+  type ConfEntry,
+  type ConfMap,
+  type ConfScalar,
+  type ConfSource,
+  type ConfValue,
+  contentOf,
+  NOT_UTF8,
+} from "./tree.ts";
 
 /** Reads a nats-server configuration. Throws ConfigurationError with all diagnostics if one is an error. */
 export function readNatsConf(text: string, source: ConfigurationSource & ConfSource): Loaded {
@@ -29,6 +38,7 @@ export function writtenConf(value: ConfValue, locations: Locations, select = ent
         return { is: "map", entries: entries.map((entry) => ({ ...entry, value: inner(entry) })) };
       }
       const source = value.is === "integer" ? value.source : String(value.value);
+      if (source.includes(NOT_UTF8)) locations.at(value.location, path, "is not UTF-8 text");
       const origin = value.variable === null ? null : `$${value.variable}`;
       return { is: "scalar", value: plainOf(value), source, origin };
     },
@@ -42,12 +52,16 @@ export function plainOf(value: ConfScalar): string | number | boolean {
   return Number.isSafeInteger(number) ? number : value.source;
 }
 
-/** Returns the entries of a map as nats-server understands them, and warns of repeated keys. */
+/**
+ * Returns the entries of a map as nats-server understands them, and reports repeated keys. A key of a block
+ * counts as absent if `isAbsent` is true for its last entry.
+ */
 export function entriesOf(
   map: ConfMap,
   kind: ValueKind,
   path: Path,
   locations: Locations,
+  isAbsent: (entry: ConfEntry) => boolean = () => false,
 ): readonly ConfEntry[] {
   if (kind.is !== "block") {
     // In a table such as `accounts`, a single value that is used as a variable is not an entry.
@@ -62,7 +76,7 @@ export function entriesOf(
     path,
     locations,
   );
-  const entries = last.filter((entry) => !meansDefault(entry, kind));
+  const entries = last.filter((entry) => !meansDefault(entry, kind) && !isAbsent(entry));
   return kind.names.has("listen") ? withHost({ ...map, entries }, kind) : entries;
 }
 
@@ -73,12 +87,19 @@ function lastOfEach(
   locations: Locations,
 ): ConfEntry[] {
   const byName = new Map(entries.map((entry) => [nameOf(entry.key), entry]));
+  const bySpelling = new Map(entries.map((entry) => [entry.key, entry]));
   return entries.filter((entry) => {
     const last = byName.get(nameOf(entry.key))!;
     if (last === entry) return true;
     const { file, line, column } = last.location;
-    const message = `given again at ${file}:${line}:${column}, and that value is used`;
-    locations.at(entry.location, [...path, entry.key], message, "warning");
+    const again = `given again at ${file}:${line}:${column}`;
+    // nats-server keeps the last value of each spelling, and applies the spellings in a random order.
+    const isApplied = bySpelling.get(entry.key) === entry;
+    const isConflict = isApplied && !isDeepStrictEqual(contentOf(entry.value), contentOf(last.value));
+    const outcome = isConflict
+      ? ` as ${last.key}, with another value; remove one of the two`
+      : ", and that value is used";
+    locations.at(entry.location, [...path, entry.key], again + outcome, isConflict ? "error" : "warning");
     return false;
   });
 }
