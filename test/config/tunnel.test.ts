@@ -2,6 +2,7 @@
 
 import { expect, test } from "bun:test";
 import { createAccount } from "@nats-io/nkeys";
+import { readConfiguration } from "../../src/config/read/read.ts";
 import { diagnostics } from "./support.ts";
 
 function tunnel(systemAccount: string, account: string): string {
@@ -34,4 +35,15 @@ test("a lane for the system account gets a warning", () => {
   expect(diagnostics(tunnel("SYS", "SYS"))).toEqual([
     expect.stringContaining("lanes[0].accounts[0]: warning: without effect: no lane applies to the system"),
   ]);
+});
+
+test("beside a nats-server, the TLS timeout of the gateway also applies to a region's own tls block", () => {
+  const files = "cert_file: c, key_file: k, ca_file: a";
+  const text = `gateway:
+  name: east
+  tls: { ${files}, timeout: 10s }
+  tunnel: { urls: ["nats://127.200.0.1:722"] }
+  gateways: [{ name: west, url: "nats://w1:7222", tls: { ${files} } }]`;
+  const { gateway } = readConfiguration(text, { file: "tunnel.yaml", environment: {} }).configuration;
+  expect(gateway!.remotes[0]!.tls!.timeoutMillis).toBe(10_000);
 });

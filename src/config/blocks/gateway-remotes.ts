@@ -167,7 +167,8 @@ function checkUrls(gateway: GatewayEntries, remote: RemoteSettings, path: Path, 
   const isPlain = gateway.tls === undefined && remote.tls === undefined && remote.name !== gateway.name;
   const seen = new Set<string>();
   for (const { scheme, host, port } of urlsOf(remote)) {
-    if (isPlain && scheme === "tls") {
+    // A nats-server ignores the scheme, and so must the tunnel that reads its file.
+    if (isPlain && scheme === "tls" && !isBesideServer(gateway)) {
       locations.onValue(
         remote.urls === undefined ? one : many,
         "a tls:// URL needs gateway.tls or a tls block beside it",
@@ -233,8 +234,11 @@ export function sameOperatorOf(entries: readonly RemoteSettings[]): ByRemote<boo
 
 export function buildRemote(gateway: GatewayEntries, remote: RemoteSettings) {
   const own = remote.tls ?? gateway.tls;
-  // A nats-server applies the pins of `gateway.tls` to all connections, and ignores those of an entry.
-  const tls = own && isBesideServer(gateway) ? { ...own, pinned_certs: gateway.tls?.pinned_certs } : own;
+  // A nats-server applies the pins of `gateway.tls` to all connections, and ignores those of an entry. It
+  // also applies the timeout of `gateway.tls` if an entry has none.
+  const { pinned_certs, timeout = 0 } = gateway.tls ?? {};
+  const tls =
+    own && isBesideServer(gateway) ? { ...own, pinned_certs, timeout: Math.max(own.timeout, timeout) } : own;
   return {
     name: remote.name ?? "",
     urls: urlsOf(remote),

@@ -12,8 +12,17 @@ import type { ClusterFile, ConfKey } from "./cluster-file.ts";
 /** The first line of each file that a tunnel has written begins with this. */
 export const OWN_FILE = "# Written by isthmus";
 
-/** The keys that say how the nats-server dials and writes. They stay as they are written. */
-const KEPT_KEYS = ["connect_retries", "connect_backoff", "write_deadline", "write_timeout"];
+/** The keys of `gateway` that the nats-server applies and the tunnel does not. */
+export const SERVER_KEYS = [
+  "connect_retries",
+  "connect_backoff",
+  "write_timeout",
+  "ping_interval",
+  "ping_max",
+];
+
+/** The keys that stay in the nats-server's file as they are written. */
+const KEPT_KEYS = [...SERVER_KEYS, "write_deadline"];
 
 /** While its dials are refused, a nats-server logs two lines per second for each URL, and a tunnel gives it
  *  many URLs. */

@@ -16,19 +16,35 @@ import { ConfigurationError, type Diagnostic, type Locations } from "../schema/d
 import type { WrittenValue } from "../schema/written.ts";
 import { writtenYaml } from "../schema/yaml.ts";
 import { ClusterFile, ConfKey } from "./cluster-file.ts";
+import { SERVER_KEYS } from "./server-file.ts";
 import type { LoadedTunnel, ServerSettings } from "./server-settings.ts";
 import { hasOperator, operatorKeyOf, systemAccountOf, systemKeyOf } from "./sidecar-logins.ts";
-import type { ConfEntry, ConfMap, ConfValue } from "./tree.ts";
+import { type ConfEntry, type ConfMap, type ConfValue, contentOf } from "./tree.ts";
 import { withAdditions } from "./tunnel-additions.ts";
 import { entriesOf, writtenConf } from "./written.ts";
 
 /** The keys of nats-server 2.15 that a tunnel applies. Source: opts.go, parseGateway. */
-const GATEWAY_KEYS = new Set([
+const TUNNEL_KEYS = new Set([
   ...["name", "listen", "host", "net", "port", "advertise", "authorization", "tls", "gateways"],
-  ...["reject_unknown", "reject_unknown_cluster", "connect_retries", "connect_backoff"],
-  ...["write_deadline", "write_timeout"],
+  ...["reject_unknown", "reject_unknown_cluster", "write_deadline"],
 ]);
+const GATEWAY_KEYS = new Set([...TUNNEL_KEYS, ...SERVER_KEYS]);
 const ENTRY_KEYS = new Set(["name", "url", "urls", "tls"]);
+
+/** The keys for which nats-server takes an empty text to mean that the key is not set. */
+const MAY_BE_EMPTY = new Set([
+  ...["advertise", "host", "net", "cert_file", "key_file", "ca_file"],
+  ...["user", "username", "password", "pass", "token"],
+]);
+
+const IGNORED_IN_TLS = ["handshake_first", "first", "immediate", "verify"];
+
+/** By the path of a block without indexes: the keys that nats-server accepts there and does not apply. */
+const IGNORED_KEYS: Readonly<Record<string, readonly string[]>> = {
+  "gateway.authorization": ["permissions", "default_permission", "default_permissions", "proxy_required"],
+  "gateway.tls": IGNORED_IN_TLS,
+  "gateway.gateways.tls": [...IGNORED_IN_TLS, "verify_and_map", "verify_cert_and_check_known_urls"],
+};
 
 export interface TunnelFiles {
   /** The settings of the running nats-server; null if it starts with `current`. */
@@ -116,9 +132,9 @@ function confOf(text: string): ClusterFile {
 function differingKeys(one: ServerSettings, other: ServerSettings): string[] {
   const valuesOf = ({ gateway, serverName, writeDeadline, systemAccount }: ServerSettings) =>
     new Map<string, unknown>([
-      ...gateway.entries.map(({ key, value }) => [`gateway.${key.toLowerCase()}`, plainOf(value)] as const),
+      ...gateway.entries.map(({ key, value }) => [`gateway.${key.toLowerCase()}`, contentOf(value)] as const),
       ["server_name", serverName],
-      ["write_deadline", writeDeadline && plainOf(writeDeadline)],
+      ["write_deadline", writeDeadline && contentOf(writeDeadline)],
       ["system_account", systemAccount],
     ]);
   const [before, after] = [valuesOf(one), valuesOf(other)];
@@ -141,7 +157,7 @@ function readWithAdditions(
 ): Loaded {
   const parse = (locations: Locations): WrittenValue | null => {
     const added = writtenYaml(additions, locations, source.environment);
-    return added && withAdditions(writtenConf(conf, locations, withoutClients), added, locations);
+    return added && withAdditions(writtenConf(conf, locations, appliedEntries), added, locations);
   };
   // The nats-server has run with its file as it is, so advice about that file would be noise.
   const isShown = ({ severity, file, line }: Diagnostic): boolean =>
@@ -170,9 +186,28 @@ function accountNamesOf(root: ConfKey): string[] | null {
   return [...new Set([...names, GLOBAL_ACCOUNT, systemAccountOf(root)])];
 }
 
-/** Leaves out the default address for clients, which a tunnel does not have. */
-const withoutClients: typeof entriesOf = (map, kind, path, locations) =>
-  entriesOf(map, kind, path, locations).filter(({ key }) => path.length > 0 || key !== "host");
+/** Returns the entries of a block that take effect in a nats-server, in the form that the schema accepts. */
+const appliedEntries: typeof entriesOf = (map, kind, path, locations) => {
+  const ignored = IGNORED_KEYS[path.filter((step) => typeof step === "string").join(".")] ?? [];
+  const isAbsent = ({ key, value }: ConfEntry): boolean => {
+    const name = key.toLowerCase();
+    const isZero = name === "timeout" && contentOf(value) === 0n;
+    // An unset variable is an empty text too, but the nats-server may have a value for it.
+    const isEmpty = MAY_BE_EMPTY.has(name) && contentOf(value) === "" && value.variable === null;
+    return isZero || isEmpty || ignored.includes(name);
+  };
+  const entries = entriesOf(map, kind, path, locations, isAbsent);
+  // A tunnel has no clients, and so no default address for them.
+  if (path.length === 0) return entries.filter(({ key }) => key !== "host");
+  return entries.flatMap(withoutCertificateList);
+};
+
+/** Replaces a list `certs` that has at most one item by the `cert_file` and `key_file` of that item. */
+function withoutCertificateList(entry: ConfEntry): readonly ConfEntry[] {
+  const { key, value } = entry;
+  if (!/^cert(ificate)?s$/i.test(key) || value.is !== "list" || value.items.length > 1) return [entry];
+  return value.items.flatMap((item) => (item.value.is === "map" ? item.value.entries : entry));
+}
 
 /** Refuses what a tunnel cannot do as the nats-server did. The schema checks the values afterwards. */
 function check(root: ConfKey): void {
@@ -181,9 +216,11 @@ function check(root: ConfKey): void {
     const remedy = "to connect clusters without gateways, see docs/guide/sidecar.md";
     return gateway.refuse(`is missing: a tunnel carries the gateways of a super-cluster; ${remedy}`);
   }
-  // nats-server applies keys that differ only in case in a random order.
-  if (root.keys.filter(({ name }) => name.toLowerCase() === "gateway").length > 1)
-    gateway.refuse("is written twice, in upper and lower case; merge the two blocks");
+  // nats-server applies keys that differ only in case in a random order, even if one is used as a variable.
+  const spellings = [...new Set((root.value as ConfMap).entries.map(({ key }) => key))];
+  for (const name of ["gateway", "ocsp"])
+    if (spellings.filter((key) => key.toLowerCase() === name).length > 1)
+      root.get(name).refuse("is written twice, in upper and lower case; merge the two blocks");
   readAll(gateway);
   const unknown = (block: ConfKey, known: ReadonlySet<string>): ConfKey[] =>
     block.keys.filter(({ name }) => !known.has(name.toLowerCase()));
@@ -194,7 +231,9 @@ function check(root: ConfKey): void {
   for (const entry of gateway.get("gateways").items)
     if (entry.get("url").items.length + entry.get("urls").items.length === 0)
       entry.refuse('has no URL; write urls: ["nats://host:7222"]');
-  checkStapling(root.get("ocsp"));
+  // The other modes apply only to certificates with Must-Staple, which are refused when they are read.
+  if (root.get("ocsp").get("mode").text.toLowerCase() === "always")
+    root.get("ocsp").refuse("a tunnel staples no OCSP response, and checks none");
   const limits = { max_control_line: SERVER_LINE_BYTES, max_payload: SERVER_PAYLOAD_BYTES };
   for (const [name, bytesMax] of Object.entries(limits)) {
     const key = root.get(name);
@@ -207,14 +246,6 @@ function check(root: ConfKey): void {
 function readAll(key: ConfKey): void {
   const inner = key.value?.is === "list" ? key.items : key.keys;
   for (const each of inner) readAll(each);
-}
-
-/** In the mode auto, only a certificate with the extension Must-Staple needs a staple. */
-function checkStapling(ocsp: ConfKey): void {
-  const mode = ocsp.get("mode").text.toLowerCase();
-  const why = "a tunnel staples no OCSP response, and checks none";
-  if (mode === "always" || mode === "must") ocsp.refuse(`${why}; write mode: auto in all regions first`);
-  else if (ocsp.isOn && mode !== "never") ocsp.warn(`${why}; gateway certificates must not have Must-Staple`);
 }
 
 /** The ports on which the server accepts routes, and those at which it dials the configured ones. */
@@ -264,13 +295,6 @@ function withTls(started: ConfKey, current: ConfKey): ConfMap {
   return { ...block, entries };
 }
 
-/** A value without its locations and comments. */
-function plainOf(value: ConfValue): unknown {
-  if (value.is === "list") return value.items.map((item) => plainOf(item.value));
-  if (value.is !== "map") return value.value;
-  return new Map(value.entries.map((entry) => [entry.key, plainOf(entry.value)]));
-}
-
 /** Returns the tunnel's own configuration, in the syntax of nats-server. */
 function settingsOf(settings: ServerSettings, hop: LoopbackHop): ConfMap {
   const { gateway, serverName, writeDeadline, systemAccount } = settings;
@@ -285,8 +309,7 @@ function settingsOf(settings: ServerSettings, hop: LoopbackHop): ConfMap {
   };
   const server = hopAddress(hop, hop.own);
   const tunnel = mapOf({ urls: `nats://${formatAddress(server)}`, system_account: systemAccount });
-  // `write_timeout` says what the nats-server does when its own writes block.
-  const kept = gateway.entries.filter(({ key }) => key.toLowerCase() !== "write_timeout");
+  const kept = gateway.entries.filter(({ key }) => TUNNEL_KEYS.has(key.toLowerCase()));
   return mapOf({
     server_name: serverName || undefined,
     write_deadline: writeDeadline,
