@@ -84,9 +84,21 @@ export function checkTunnel(settings: Settings, gateway: TunnelSettings, locatio
   if (gateway.tunnel.urls?.length === 0)
     locations.onValue([...HERE, "tunnel", "urls"], 'is empty; write ["nats://nats-1.east:7223"]');
   for (const [at, entry] of entries) checkEntry(gateway, entry, [...HERE, "gateways", at], locations);
+  checkCaFile([...HERE, "tls"], locations);
   checkAccountKeys(gateway, locations);
   checkOwnUrls(gateway, locations);
   checkClusterLogin(gateway, locations);
+}
+
+/**
+ * Requires `ca_file` in the tls block at `path`. Without it, a nats-server trusts the CAs of its host or
+ * container, whereas Bun also trusts its built-in public CAs, and misses those without a hash link.
+ */
+function checkCaFile(path: Path, locations: Locations): void {
+  if (!locations.isGiven(path) || !locations.isMissing([...path, "ca_file"])) return;
+  const remedy =
+    "to trust the CAs of the system, name its bundle, such as /etc/ssl/certs/ca-certificates.crt";
+  locations.onKey(path, `a tunnel needs ca_file; ${remedy}`);
 }
 
 /**
@@ -170,6 +182,7 @@ function checkEntry(gateway: TunnelSettings, entry: RemoteSettings, path: Path, 
   if (entry.tunnel_port === 0) locations.onValue(port, "must be a fixed port, the same on all tunnels");
   if (!isRegion && entry.tunnel_port !== undefined)
     locations.onKey(port, "is only for the entries of other regions; remove it");
+  if (isRegion && !entry.tls?.insecure) checkCaFile([...path, "tls"], locations);
   const accounts = Object.keys(entry.accounts ?? {}).map((account) => [...path, "accounts", account]);
   for (const rules of [path, ...accounts].flatMap((at) => [at, [...at, "export"], [...at, "import"]])) {
     const why =
