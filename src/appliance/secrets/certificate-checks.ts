@@ -1,8 +1,9 @@
 // Finds out whether peers will refuse a certificate of this server, before a handshake shows it.
 
 import type { Millis } from "../../lib/clock.ts";
-import { leadsToAuthority, missingUsageOf, validityOf } from "../../net/tls/certificate.ts";
+import { leadsToAuthority, validityOf } from "../../net/tls/certificate.ts";
 import type { TlsFiles } from "../../net/tls/options.ts";
+import { unsupportedInChain, unsupportedInOwn } from "../../net/tls/unsupported.ts";
 import { isAddress } from "../../sessions/dialing/tls-name.ts";
 import type { TlsUse } from "./tls-contexts.ts";
 
@@ -23,13 +24,15 @@ export function checkReplacement(inUse: TlsFiles, next: TlsFiles, date: Millis):
 }
 
 /**
- * Throws an Error if a gateway's certificate would work with a nats-server, but fail each handshake with the
- * Isthmus of another region. `who` is that of TlsUse.
+ * Throws an Error if the files of a gateway's tls block would admit other peers than they do with a
+ * nats-server. A tunnel must admit the same peers as its server, so it also refuses CAs that may work with
+ * some of them.
  */
-export function checkUsage({ who, tls }: Pick<TlsUse, "who" | "tls">, { cert }: TlsFiles): void {
-  const missing = cert !== null && who.startsWith("gateway") ? missingUsageOf(cert) : null;
-  if (missing === null) return;
-  throw new Error(`Isthmus in other regions would refuse ${tls.certFile}; issue it again with ${missing}`);
+export function checkSupported({ who, tls, isTunnel }: Omit<TlsUse, "context">, files: TlsFiles): void {
+  const ofOwn = who.startsWith("gateway") ? unsupportedInOwn(files) : null;
+  if (ofOwn !== null) throw new Error(`Isthmus cannot use ${tls.certFile}, because it ${ofOwn}`);
+  const ofChain = isTunnel ? unsupportedInChain(files) : null;
+  if (ofChain !== null) throw new Error(`a tunnel cannot verify peers as nats-server does: ${ofChain}`);
 }
 
 /**

@@ -7,7 +7,7 @@ import {
   aboutCertificate,
   certificateWarnings,
   checkReplacement,
-  checkUsage,
+  checkSupported,
   dateProblem,
   dateText,
   dropsAuthority,
@@ -112,7 +112,7 @@ export class CertificateWatch {
         .filter(({ context, options }) => !context.hasOptions(options));
       for (const { context, options, ...use } of renewed) {
         checkOptions(options);
-        checkUsage(use, options);
+        checkSupported(use, options);
         checkReplacement(context.files, options, dateOf(this.clock));
       }
       this.replace(one.uses, () => {

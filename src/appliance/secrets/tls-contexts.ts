@@ -11,7 +11,7 @@ import type { ResolverTls } from "../../net/account-fetch.ts";
 import { TlsContext } from "../../net/tls/context.ts";
 import { checkOptions, type TlsFiles, type TlsOptions } from "../../net/tls/options.ts";
 import type { LeafTls, ListenerTls, TlsSettings } from "../../net/tls/settings.ts";
-import { checkUsage } from "./certificate-checks.ts";
+import { checkSupported } from "./certificate-checks.ts";
 
 /** A tls block and its context. */
 export interface TlsUse {
@@ -21,6 +21,7 @@ export interface TlsUse {
   readonly context: TlsContext;
   /** The host that this server advertises to its peers; null: none is configured. */
   readonly advertised: string | null;
+  readonly isTunnel: boolean;
 }
 
 /** The contexts of all tls blocks. Throws an Error that names a block with unusable files. */
@@ -36,6 +37,7 @@ export class TlsContexts implements TlsSettings {
   readonly leafs: LeafTls;
   readonly webSocket: TlsContext | null;
   readonly #renewals: (() => void)[] = [];
+  readonly #isTunnel: boolean;
 
   /**
    * `before` has the contexts in use. Listeners keep their existing context objects, and `renew` updates
@@ -45,6 +47,7 @@ export class TlsContexts implements TlsSettings {
     { client, cluster, gateway, leaf, webSocket }: Configuration,
     private before: TlsContexts | null = null,
   ) {
+    this.#isTunnel = Boolean(gateway?.tunnel);
     this.clients = {
       context: this.#listener("clients", client.tls),
       handshakeFirst: client.tls?.handshakeFirst ?? false,
@@ -116,10 +119,11 @@ export class TlsContexts implements TlsSettings {
     try {
       const options = tlsOptions(tls);
       checkOptions(options);
-      checkUsage({ who, tls }, options);
+      const use = { who, tls, advertised, isTunnel: this.#isTunnel };
+      checkSupported(use, options);
       const context = known ?? new TlsContext(options);
       if (!context.hasOptions(options)) this.#renewals.push(() => context.renew(options));
-      this.uses.push({ who, tls, context, advertised });
+      this.uses.push({ ...use, context });
       return context;
     } catch (error) {
       throw new Error(`TLS of ${who}: ${(error as Error).message}`);

@@ -112,7 +112,7 @@ export const CHOICES = {
   }),
   curve_preferences: key(
     list(curve(), "a list of curves", "[X25519]"),
-    "Curves for the key exchange (default: X25519, CurveP256 and CurveP384).",
+    "Curves for the key exchange (default: all of them).",
   ),
 };
 

@@ -322,7 +322,7 @@ export function buildTls(tls: WrittenTls) {
     /** If empty, every certificate that passes verification is accepted. */
     pinnedCerts: tls.pinned_certs ?? [],
     ...versionAndCiphers(tls),
-    /** OpenSSL's names in order of preference; null: the runtime's default. */
+    /** OpenSSL's names in order of preference; null: all curves. */
     curves: tls.curve_preferences?.map((name) => CURVES[name]!) ?? null,
   };
 }

@@ -53,9 +53,14 @@ export function leadsToAuthority({ cert, ca }: TlsFiles): boolean {
 const SECURE_SIGNATURE = /^1\.(2\.840\.113549\.1\.1\.1[0-3]|2\.840\.10045\.4\.3\.[2-4]|3\.101\.112)$/;
 
 /** Returns why the certificates that a peer has sent must be refused, although they verify; null if they need
- *  no insecure signature. The peer's own comes first, and the others are in any order. The signature of a
- *  trusted certificate does not count. `authorities` is in PEM; null: those of the system. */
-export function refusalOfChain(sent: readonly X509Certificate[], authorities: string | null): string | null {
+ *  no insecure signature and have no weak key. The peer's own comes first, and the others are in any order.
+ *  The signature of a trusted certificate does not count. `authorities` is in PEM; null: those of the
+ *  system. */
+export function refusalOfChain(all: readonly X509Certificate[], authorities: string | null): string | null {
+  // A peer can add any certificate, but one with an unknown type of key is not part of the verified chain.
+  const sent = all.filter(hasKnownKey);
+  const weak = sent.find(hasWeakKey);
+  if (weak !== undefined) return `certificate "${subjectOf(weak)}" has an insecure key (RSA below 1024 bits)`;
   const insecure = sent.find((each) => !isSecurelySigned(each) && !each.verify(each.publicKey));
   if (insecure === undefined) return null;
   const trusted = certificatesIn(authorities ?? getCACertificates().join("\n"));
@@ -74,8 +79,23 @@ function isSecurelySigned({ signatureAlgorithmOid }: X509Certificate): boolean {
   return SECURE_SIGNATURE.test(signatureAlgorithmOid);
 }
 
-function certificatesIn(pem: string | null): X509Certificate[] {
-  const blocks = pem?.match(/-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----/gs) ?? [];
+/** If this returns false, reading `publicKey` throws. */
+export function hasKnownKey(certificate: X509Certificate): boolean {
+  try {
+    return certificate.publicKey.type === "public";
+  } catch {
+    return false;
+  }
+}
+
+/** Go refuses RSA keys of less than 1024 bits, and Bun's TLS library accepts them. */
+export function hasWeakKey({ publicKey }: X509Certificate): boolean {
+  return (publicKey.asymmetricKeyDetails?.modulusLength ?? Infinity) < 1_024;
+}
+
+/** Returns the certificates of a PEM file, without those that are commented out. Throws for a damaged one. */
+export function certificatesIn(pem: string | null): X509Certificate[] {
+  const blocks = pem?.match(/^-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----/gms) ?? [];
   return blocks.map((block) => new X509Certificate(block));
 }
 
@@ -84,24 +104,6 @@ function certificatesIn(pem: string | null): X509Certificate[] {
 function hasSigned(issuer: X509Certificate, certificate: X509Certificate): boolean {
   if (issuer.fingerprint256 === certificate.fingerprint256) return true;
   return certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
-}
-
-/** The first byte of the key usage extension, in DER read as Latin-1. Bun has no accessor for it. */
-const KEY_USAGE = /\x06\x03\x55\x1d\x0f(?:\x01\x01.)?\x04.\x03..(.)/s;
-const DIGITAL_SIGNATURE = 0x80;
-
-/** The OIDs of extended key usages. */
-const PURPOSES = { any: "2.5.29.37.0", needed: ["1.3.6.1.5.5.7.3.1", "1.3.6.1.5.5.7.3.2"] };
-
-/** Returns the usage that the first certificate in `pem` lacks, if nats-server accepts it from a peer and
- *  Bun's TLS library does not; else null. */
-export function missingUsageOf(pem: string): string | null {
-  const { raw, keyUsage: purposes = [] } = new X509Certificate(pem);
-  const bits = KEY_USAGE.exec(raw.toString("latin1"))?.[1]?.charCodeAt(0) ?? DIGITAL_SIGNATURE;
-  if ((bits & DIGITAL_SIGNATURE) === 0) return "the key usage digitalSignature";
-  const reliesOnAny =
-    purposes.includes(PURPOSES.any) && PURPOSES.needed.some((oid) => !purposes.includes(oid));
-  return reliesOnAny ? "the extended key usages serverAuth and clientAuth" : null;
 }
 
 /** SHA-256 of the public key info, hex. */

@@ -4,6 +4,7 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import { createSecureContext, type SecureContextOptions } from "node:tls";
 import type { TLSOptions } from "bun";
 import type { Millis } from "../../lib/clock.ts";
+import { certificatesIn } from "./certificate.ts";
 
 /** The contents of the files that a tls block names, in PEM. */
 export interface TlsFiles {
@@ -27,7 +28,7 @@ export interface TlsOptions extends TlsFiles {
   readonly minVersion?: "1.2" | "1.3";
   /** OpenSSL names of TLS 1.2 cipher suites; those of TLS 1.3 are fixed. Absent: the same as nats-server. */
   readonly ciphers?: readonly string[] | null;
-  /** OpenSSL names, most preferred first. Absent: Bun's default. */
+  /** OpenSSL names, most preferred first. Absent: those of nats-server that Bun has. */
   readonly curves?: readonly string[] | null;
 }
 
@@ -51,6 +52,9 @@ const CIPHERS = [
   ...["ECDHE-ECDSA-AES128-SHA", "ECDHE-RSA-AES128-SHA", "ECDHE-ECDSA-AES256-SHA", "ECDHE-RSA-AES256-SHA"],
 ];
 
+/** The default curves of nats-server that Bun has. Bun's own default lacks P-521. */
+const CURVES = ["X25519MLKEM768", "X25519", "P-256", "P-384", "P-521"];
+
 /** Version numbers of the TLS protocol. */
 const VERSIONS = { "1.2": 0x0303, "1.3": 0x0304 };
 
@@ -68,8 +72,7 @@ export function bunOptions(options: TlsOptions): TLSOptions {
   return {
     ...fileOptions(options),
     ...(chosen.length === 0 ? {} : { ciphers: chosen.join(":") }),
-    ...(curves == null ? {} : { ecdhCurve: curves.join(":") }),
-    ...{ minVersion: VERSIONS[minVersion] },
+    ...{ ecdhCurve: (curves ?? CURVES).join(":"), minVersion: VERSIONS[minVersion] },
   };
 }
 
@@ -83,7 +86,7 @@ export function nodeOptions(options: TlsOptions): SecureContextOptions {
 export function checkOptions(options: TlsOptions): void {
   const { cert, key, ca } = options;
   if (cert !== null && key !== null) checkPair(cert, key);
-  if (ca !== null) attempt("the CA certificates", () => new X509Certificate(ca));
+  if (ca !== null) attempt("the CA certificates", () => [new X509Certificate(ca), certificatesIn(ca)]);
   attempt("TLS", () => createSecureContext(nodeOptions(options)));
 }
 

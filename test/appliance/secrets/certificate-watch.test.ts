@@ -19,7 +19,7 @@ const DAY = 24 * 60 * 60 * 1_000;
 describeUnless(why, "certificates on disk", () => {
   let dir: string;
   let authority: Authority;
-  let made: Record<"old" | "renewed" | "ended" | "short" | "elsewhere" | "foreign", JsonObject>;
+  let made: Record<"old" | "renewed" | "ended" | "short" | "elsewhere" | "foreign" | "stapled", JsonObject>;
   let now: number;
   let lines: string[];
   let contexts: TlsContexts;
@@ -33,6 +33,7 @@ describeUnless(why, "certificates on disk", () => {
       renewed: authority.tls("renewed", { names, days: 200 }),
       ended: authority.tls("ended", { names, days: -1 }),
       foreign: new Authority(dir, "other").tls("foreign", { names, days: 200 }),
+      stapled: authority.tls("stapled", { names, days: 200, usage: "tlsfeature=status_request" }),
       short: authority.tls("short", { names, days: 3 }),
       elsewhere: authority.tls("gw.example.com", { names: "DNS:gw.example.org", days: 200 }),
     };
@@ -112,6 +113,7 @@ describeUnless(why, "certificates on disk", () => {
     ],
     ["an expired certificate", () => put(made.ended), /the certificate expired at 20/],
     ["a certificate of another authority", () => put(made.foreign), /not signed by an authority of ca_file/],
+    ["a certificate with Must-Staple", () => put(made.stapled), /has the extension Must-Staple/],
     ["no certificate at all", () => writeFileSync(cert(), "nothing"), /the certificate cannot be used: /],
     ["an empty key", () => writeFileSync(key(), ""), /the private key cannot be used: /],
     ["a missing file", () => rmSync(key()), /ENOENT/],

@@ -187,7 +187,7 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a tunnel beside a nats-server", 
     await server.start();
     const { exitCode, stderr } = Bun.spawnSync([...tunnel.command!, "-t"]);
     expect(exitCode).toBe(1);
-    expect(`${stderr}`).toMatch(new RegExp(`${tls["cert_file"]}; issue it again with .*${missing}`));
+    expect(`${stderr}`).toMatch(new RegExp(`${tls["cert_file"]}, because it .*${missing}`));
   });
 
   test("advertises the name on which it listens", async () => {
