@@ -1,4 +1,5 @@
 // `isthmus tunnel run`: what it makes of nats.conf and of its own file, and what it refuses.
+// ../interop/tunnel/admission.test.ts has what it refuses in nats.conf.
 
 import { afterAll, describe, expect, test } from "bun:test";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -66,6 +67,12 @@ describeUnless(whyNoLinux(), "tunnel run", () => {
       lame_duck_millis: 40_000,
       has_rules: false,
     });
+  });
+
+  test("reads a comment in Latin-1, and leaves the ping settings to the nats-server", async () => {
+    const text = `# Zürich\n${gateway('ping_interval: "5s", ping_max: 3')}`;
+    const { written } = await check({ "nats.conf": Buffer.from(text, "latin1") });
+    expect(readFileSync(written, "utf8")).toContain('ping_interval: "5s"\n  ping_max: 3\n');
   });
 
   test("a second start writes the same files, so that the nats-server can still reload", async () => {
@@ -175,31 +182,6 @@ describeUnless(whyNoLinux(), "tunnel run", () => {
   );
 
   describe("refuses before it writes", () => {
-    test.each([
-      ["port: 4222", "nats.conf gateway: is missing: a tunnel carries the gateways"],
-      [gateway().replace("7222\n", "-1\n"), "nats.conf:1:1 gateway: a tunnel needs a fixed gateway port"],
-      [gateway("future_key: 1"), "nats.conf:5:2 gateway.future_key: a tunnel cannot apply this key"],
-      [gateway("link { max_rate: 1MB }"), "nats.conf:5:2 gateway.link: a tunnel cannot apply this key"],
-      [
-        gateway("advertise: $NOT_SET"),
-        "nats.conf:5:2 gateway.advertise: Isthmus depends on this value; set NOT_SET",
-      ],
-      [gateway("gateways: [{ name: west }]"), "gateway.gateways[0]: has no URL"],
-      [
-        gateway('tls { cert_file: "/no.pem", key_file: "/no.key" }'),
-        "gateway.tls.cert_file: /no.pem: no such file",
-      ],
-      [gateway("tls { ocsp_peer: true }"), "nats.conf:5:8 gateway.tls.ocsp_peer"],
-      [`ocsp { mode: always }\n${gateway()}`, "nats.conf:1:1 ocsp: a tunnel staples no OCSP response"],
-      [`max_payload: 100MB\n${gateway()}`, "nats.conf:1:1 max_payload: a tunnel drops what is larger"],
-      [`operator: "/no.jwt"\n${gateway()}`, "nats.conf:1:1 operator: /no.jwt: no such file"],
-      [`${gateway()}Gateway { port: 7223 }`, "is written twice"],
-      ["gateway { name: ", "nats.conf:1:"],
-    ])("%j", async (text, error) => {
-      const { exitCode, stderr, written } = await check({ "nats.conf": text });
-      expect([exitCode, stderr, existsSync(written)]).toEqual([1, expect.stringContaining(error), false]);
-    });
-
     test.each([
       ["gateway: { listen: 0.0.0.0:7300 }", "tunnel.yaml:1:12 gateway.listen: does not belong in this file"],
       ["gateway: { gateways: [{ name: west, url: nats://x }] }", "gateway.gateways[0].url: does not belong"],

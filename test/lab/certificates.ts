@@ -1,6 +1,7 @@
 // Certificates for tests with TLS, signed by one test authority. They are created for each run, so that no
 // expired certificate is left in the repository.
 
+import { X509Certificate } from "node:crypto";
 import { appendFileSync, copyFileSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { JsonObject } from "./member.ts";
@@ -15,8 +16,9 @@ export class Authority {
   readonly #dir: string;
   readonly #name: string;
 
-  /** `digest`: the hash in the signature of the authority's own certificate. */
-  constructor(dir: string, name: string, signer?: Authority, digest = "sha256") {
+  /** `digest`: the hash in the signature of the authority's own certificate. `extensions`: further
+   *  extensions of that certificate, in openssl's syntax. */
+  constructor(dir: string, name: string, signer?: Authority, digest = "sha256", extensions: string[] = []) {
     this.#dir = dir;
     this.#name = name;
     const subject = ["-subj", `/CN=${name}`];
@@ -26,6 +28,7 @@ export class Authority {
       `-${digest}`,
       ...FRESH_KEY,
       ...subject,
+      ...extensions.flatMap((extension) => ["-addext", extension]),
       ...(signer === undefined ? [] : ["-CA", signer.certificate, "-CAkey", signer.#key]),
       "-days",
       "30",
@@ -47,8 +50,8 @@ export class Authority {
   /** A tls block for a server at 127.0.0.1, with a certificate for both server and client use. */
   tls(holder: string, certified: Certified = {}): JsonObject {
     const { subject = `/CN=${holder}`, names = HERE, days = 30, digest = "sha256" } = certified;
-    const { usage = "extendedKeyUsage=serverAuth,clientAuth", isRsa = false } = certified;
-    const key = isRsa ? ["-newkey", "rsa:2048", "-nodes"] : FRESH_KEY;
+    const { usage = "extendedKeyUsage=serverAuth,clientAuth" } = certified;
+    const key = certified.key === undefined ? FRESH_KEY : ["-newkey", certified.key, "-nodes"];
     const file = (suffix: string) => join(this.#dir, `${this.#name}-${holder}.${suffix}`);
     openssl(["req", ...key, "-subj", subject, "-keyout", file("key"), "-out", file("csr")]);
     const extensions = `subjectAltName=${names}\n${usage}\n`;
@@ -74,9 +77,10 @@ export class Authority {
   }
 
   /** The same from a new intermediate authority, whose certificate is signed with `digest` and follows the
-   *  holder's in cert_file. `before`: certificate files to put between the two. */
-  chained(holder: string, digest: string, ...before: string[]): JsonObject {
-    const intermediate = new Authority(this.#dir, `${this.#name}-${holder}`, this, digest);
+   *  holder's in cert_file. `before`: certificate files to put between the two. `extensions`: those of the
+   *  intermediate authority. */
+  chained(holder: string, digest: string, before: string[] = [], extensions: string[] = []): JsonObject {
+    const intermediate = new Authority(this.#dir, `${this.#name}-${holder}`, this, digest, extensions);
     const block = intermediate.tls(holder);
     for (const file of [...before, intermediate.certificate])
       appendFileSync(block["cert_file"] as string, readFileSync(file));
@@ -99,6 +103,15 @@ export class Authority {
   }
 }
 
+/** Returns a certificate in PEM with the type of its ECDSA key changed to one that does not exist. */
+export function withUnknownKey(pem: string): string {
+  const der = new X509Certificate(pem).raw.toString("hex").replace("2a8648ce3d0201", "2a8648ce3d0209");
+  const lines = Buffer.from(der, "hex")
+    .toString("base64")
+    .match(/.{1,64}/g)!;
+  return ["-----BEGIN CERTIFICATE-----", ...lines, "-----END CERTIFICATE-----\n"].join("\n");
+}
+
 const HERE = "IP:127.0.0.1,DNS:localhost";
 
 /** Properties of a certificate that differ from the defaults. */
@@ -112,7 +125,8 @@ export interface Certified {
   readonly digest?: string;
   /** Its usage extensions, in openssl's syntax. */
   readonly usage?: string;
-  readonly isRsa?: boolean;
+  /** The type of its key, as in `openssl req -newkey`. Absent: ECDSA with P-256. */
+  readonly key?: string;
 }
 
 const FRESH_KEY = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"];

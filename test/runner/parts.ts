@@ -47,7 +47,7 @@ const SLOWEST = [
   "test/interop/failover/readiness.test.ts",
   "test/interop/attacks/differential/differential.test.ts",
   "test/dashboard/page.test.ts",
-  "test/interop/tunnel/host-access.test.ts",
+  "test/interop/tunnel/admission.test.ts",
   "test/interop/failover/reload-faults.test.ts",
   "test/interop/delivery/delivery.test.ts",
   "test/interop/link/slow.test.ts",

@@ -3,6 +3,7 @@
 import { join } from "node:path";
 import { commandFor, ISTHMUS_COMMAND, type Member } from "../member.ts";
 import { freePorts } from "../ports.ts";
+import { until } from "../wait.ts";
 import type { Keys, World } from "./world.ts";
 
 /** The default port would need root. */
@@ -47,6 +48,12 @@ export class HostTunnel {
     await this.tunnel.start();
     this.server.startFile = this.written;
     await this.server.start();
+  }
+
+  /** Waits until the tunnel has found its server, and accepts peers. */
+  async untilServing(): Promise<void> {
+    const url = `${this.tunnel.monitorUrl}/readyz?now=1`;
+    await until("the tunnel has found its server", async () => (await fetch(url)).ok);
   }
 
   /** Stops both, and starts the server with its own file. */
