@@ -1,6 +1,7 @@
 // Limits the log lines of refused peers. Such a peer retries, often for hours, and each attempt logs the same
 // lines with a different port and id. The first line is written; after that, one is written at growing
-// intervals with the number of repeats.
+// intervals with the number of repeats. An attacker can also vary the address and the error, so there is
+// a limit on all errors about gateway sockets together.
 
 import type { Millis } from "../../lib/clock.ts";
 import type { Level, LogFields, LogSink } from "../../lib/log.ts";
@@ -22,6 +23,13 @@ const LINES_MAX = 256;
 /** What lines about a connection begin with: its address, its port and its id. */
 const CONNECTION = /^(\S+):\d+ - [a-z]id:\d+ - /;
 
+/** Maximum number of errors about gateway sockets that are written in a window. */
+const ERRORS_MAX = 100;
+const ERRORS_WINDOW_MILLIS = 10_000;
+
+/** The `peer` of a line about a socket, as opposed to a line about a region. */
+const SOCKET_ADDRESS = /:\d+$/;
+
 interface Line {
   readonly ip: string;
   /** When such a line was last written. The next one is written after `pause`. */
@@ -32,6 +40,9 @@ interface Line {
 
 export class RepeatedRefusalsSink implements LogSink {
   readonly #lines = new Map<string, Line>();
+  /** When the current window began, and the errors about gateway sockets since then. */
+  #windowAt: Millis = Number.NEGATIVE_INFINITY;
+  #errors = 0;
 
   constructor(private readonly to: LogSink) {}
 
@@ -39,7 +50,7 @@ export class RepeatedRefusalsSink implements LogSink {
   write(level: Level, at: Millis, message: string, fields?: LogFields): void {
     const isServer = fields?.kind === "gateway" || fields?.kind === "leaf";
     const connection = isServer && level !== "debug" && level !== "trace" ? CONNECTION.exec(message) : null;
-    if (connection === null) return this.to.write(level, at, message, fields);
+    if (connection === null) return this.#writeWithinLimit(level, at, message, fields);
     const [start, ip] = connection as unknown as [string, string];
     if (level === "info" && fields?.reason === undefined) {
       // The peer was accepted, so log its next refusal or close at once.
@@ -49,7 +60,20 @@ export class RepeatedRefusalsSink implements LogSink {
     const held = this.#heldBack(`${level} ${ip} ${message.slice(start.length)}`, ip, at);
     if (held === null) return;
     const more = held === 0 ? "" : ` (repeated ${held === 1 ? "1 time" : `${held} times`})`;
-    this.to.write(level, at, message + more, fields);
+    this.#writeWithinLimit(level, at, message + more, fields);
+  }
+
+  /** The number of omitted errors is written before the first line after their window. */
+  #writeWithinLimit(level: Level, at: Millis, message: string, fields?: LogFields): void {
+    if (Math.abs(at - this.#windowAt) >= ERRORS_WINDOW_MILLIS) {
+      const omitted = this.#errors - ERRORS_MAX;
+      if (omitted > 0) this.to.write("warn", at, `Omitted ${omitted} more errors of gateway connections`);
+      this.#windowAt = at;
+      this.#errors = 0;
+    }
+    const isLimited =
+      level === "error" && fields?.kind === "gateway" && SOCKET_ADDRESS.test(fields.peer ?? "");
+    if (!isLimited || ++this.#errors <= ERRORS_MAX) this.to.write(level, at, message, fields);
   }
 
   /**

@@ -71,3 +71,19 @@ test("over the number of stored rejections lines are written immediately", () =>
   }
   expect(lines).toHaveLength(2_000 - 256);
 });
+
+test("a flood of errors from many addresses is counted, and does not hide the errors about a region", () => {
+  const { sink, lines } = makeSink();
+  for (let i = 0; i < 10_000; i++) {
+    const ip = `10.0.${i >> 8}.${i & 0xff}`;
+    const text = i % 2 === 0 ? `${ip} - TLS gateway handshake error` : `${ip}:1 - gid:${i} - refused`;
+    sink.write("error", i / 10, text, { kind: "gateway", peer: `${ip}:1` });
+  }
+  sink.write("error", 2_000, "west is down", { kind: "gateway", peer: "west" });
+  sink.write("info", 60_000, "later");
+  expect(lines.slice(100)).toEqual([
+    "2 west is down",
+    "60 Omitted 9900 more errors of gateway connections",
+    "60 later",
+  ]);
+});
