@@ -18,8 +18,8 @@ export class DueSessions {
   }
 
   /** Yields the sessions for this tick. A session stays due for the next tick if it has pending output, if
-   *  its peer may be in another region, if it has a resumable link, or if its deadline comes before the next
-   *  sweep. `all`: the open sessions. */
+   *  its peer has logged in and may be in another region, if it has a resumable link, or if its deadline
+   *  comes before the next sweep. `all`: the open sessions. */
   *take(all: Iterable<Session>, now: Millis): Generator<Session, void> {
     if (now >= this.#sweepsAt) {
       this.#sweepsAt = now + SWEEP_MILLIS;
@@ -27,7 +27,8 @@ export class DueSessions {
     }
     for (const session of this.#sessions) {
       if (!session.ended) yield session;
-      const isBusy = session.egress.pendingBytes > 0 || session.isLongDistance || session.resumable !== null;
+      const isWanLink = session.isLongDistance && !session.isUnauthenticated;
+      const isBusy = session.egress.pendingBytes > 0 || isWanLink || session.resumable !== null;
       if (session.ended || (!isBusy && session.deadline > this.#sweepsAt)) this.#sessions.delete(session);
     }
   }

@@ -178,8 +178,7 @@ export class Listener implements PortOwner {
   #mayConnect(link: Link, socket: Socket<Link>): boolean {
     const { clock, core, connectionRates, descriptors } = this.driver;
     const rate = connectionRates[this.kind];
-    // A tunnel dials a second socket for each accepted one, and that dial must not fail or take the reserve.
-    if (descriptors.isReserved(fdOf(socket) * (core.socketsPerPeer ?? 1))) {
+    if (descriptors.isReserved(fdOf(socket))) {
       descriptors.logRefusal(clock.now(), core.world.log);
       rate.refused++;
       // Closed without an error message: waiting for the peer to read it would keep the descriptor in use.

@@ -54,8 +54,6 @@ interface GatewayCore {
 
 /** What a router and a tunnel both offer. */
 export interface ServerCore extends GatewayCore {
-  /** The sockets that each accepted gateway connection needs; absent: 1. */
-  readonly socketsPerPeer?: number;
   readonly world: { readonly log: Log };
   readonly dirties: DirtyList;
   readonly arena: Arena;

@@ -23,8 +23,6 @@ const QUIET_MILLIS: Millis = 10_000;
 
 export class TunnelCore extends BaseCore implements TunnelHost {
   readonly isTunnel = true;
-  /** A tunnel dials a second socket for each one that it accepts. */
-  readonly socketsPerPeer = 2;
   readonly arena: Arena;
   readonly replyKeys = new ReplyKeys(() => base62(this.random, KEY_CHARACTERS));
   readonly logins: TunnelHost["logins"];

@@ -13,18 +13,20 @@ import { resumableField } from "../protocol/resumable-field.ts";
 import { DRAIN_MILLIS } from "../sending/constants.ts";
 import type { CloseReason, DialFailure } from "../sessions/common/close.ts";
 import type { Address, Connection } from "../sessions/common/session.ts";
+import type { ServerUrl } from "../sessions/dialing/server-url.ts";
 import { offersResumable, optionsOf, urlKey } from "../sessions/gateway-common/options.ts";
 import type { RegionBudgets } from "../sessions/gateway-common/region-budgets.ts";
 import { DOUBT_MILLIS } from "../wan/resumable/timeouts.ts";
 import type { OwnLoad } from "./delays/own-load.ts";
 import { QueueWatch } from "./delays/queue-watch.ts";
 import type { Destination } from "./dialing/destination.ts";
+import type { GreetingEvents } from "./dialing/greeter.ts";
 import type { Departures } from "./failover/departures.ts";
 import { TunnelFailover } from "./failover/failover.ts";
 import { FarEnd } from "./failover/far-end.ts";
 import { suspectOf } from "./failover/suspect.ts";
 import { addressesTowards } from "./lines/addresses.ts";
-import { greetingField } from "./lines/greeting.ts";
+import { canReplace, greetingField } from "./lines/greeting.ts";
 import { lineOf } from "./lines/known-fields.ts";
 import { ConnectionHealth } from "./relay/interest-cache.ts";
 import { Relay, type RelayContext } from "./relay/relay.ts";
@@ -48,6 +50,7 @@ interface ConnectionContext extends AcceptedContext, RelayContext {
   readonly load: OwnLoad;
   hasDialed(from: Address, toPort: number): boolean;
   reviewPort(destination: Destination): void;
+  admitted(connection: TunnelConnection): void;
   identified(connection: TunnelConnection): void;
   forget(session: TunnelSession): void;
   ended(connection: TunnelConnection, now: Millis): void;
@@ -55,7 +58,7 @@ interface ConnectionContext extends AcceptedContext, RelayContext {
 
 export class TunnelConnection implements AcceptedOwner, DialedOwner {
   readonly accepted: AcceptedSession;
-  /** null until the other side has sent its INFO. */
+  /** null until the other side has sent its INFO on a socket of this connection. */
   dialed: DialedSession | null = null;
   /** null until the dialer has logged in. */
   relay: Relay | null = null;
@@ -72,6 +75,8 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
   ready = false;
   /** The socket that has closed first; null while both are open. */
   closedBy: TunnelSession | null = null;
+  /** The INFO that the peer got from a shared dial, and the URL of that dial; see greeter.ts. */
+  #sharedGreeting: { readonly url: ServerUrl; readonly info: Fields } | null = null;
   #dialsAt: Millis;
   #cancelDial: (() => void) | null = null;
   #closedAt: Millis = NEVER;
@@ -145,38 +150,69 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
 
   // ---- the handshake ----
 
-  /** Dials before the login, because the acceptor of a gateway connection speaks first. A limit on such dials
-   *  would let anyone who uses it up keep a region out. Each accepted socket holds one dialed socket, so a
-   *  peer gets as many connections to a nats-server as it would get without a tunnel. */
+  /** Dials before the login, because the acceptor of a gateway connection speaks first. Only on the loopback
+   *  hop is the peer known by then, from its certificate. */
   #dial(now: Millis): void {
     const { tunnel, accepted, destination } = this;
     if (tunnel.hasDialed(accepted.remote, this.localPort))
       return accepted.close("Wrong Gateway", "it is this tunnel itself");
     this.#dialsAt = NEVER;
-    const greeted = (session: DialedSession, at: Millis): void => this.#greeted(session, at);
-    this.#cancelDial = destination.reach({ greeted, failed: (why) => this.#unreached(why) }, now);
+    const events: GreetingEvents = {
+      greeted: (session, at) => {
+        this.#attach(session);
+        this.#greet(session, at);
+      },
+      shared: (session, at) => {
+        this.#sharedGreeting = { url: session.dial.url, info: session.greeting! };
+        this.#greet(session, at);
+      },
+      failed: (failure) => this.#unreached(failure),
+    };
+    this.#cancelDial = this.#isOnHop
+      ? destination.reach(events, now)
+      : destination.greeter.request(events, now);
   }
 
-  #greeted(dialed: DialedSession, now: Millis): void {
-    const { accepted } = this;
-    const { options } = this.tunnel;
+  get #isOnHop(): boolean {
+    return this.direction === "outbound" && this.tunnel.options.hop !== null;
+  }
+
+  #attach(dialed: DialedSession): void {
     this.dialed = dialed;
     dialed.connection = this;
     dialed.egress.soleSource = this.accepted.source;
-    const addresses = addressesTowards(accepted.side, dialed.greeting!, options);
-    const own = accepted.side === "wan" ? this.#ownFields : {};
-    accepted.egress.text(lineOf("INFO", dialed.greeting!, { ...addresses, ...own }));
+  }
+
+  /** Passes the first INFO of this session to the peer. */
+  #greet({ greeting, serverId }: DialedSession, now: Millis): void {
+    const { accepted } = this;
+    const addresses = addressesTowards(accepted.side, greeting!, this.tunnel.options);
+    const own = accepted.side === "wan" ? this.#ownFields(serverId) : {};
+    accepted.egress.text(lineOf("INFO", greeting!, { ...addresses, ...own }));
     accepted.handshake.on("Greeted", now);
   }
 
-  get #isServerLeaving(): boolean {
-    return this.tunnel.departures.leaving.has(this.dialed!.serverId);
+  /** Dials for a peer that has logged in after a shared INFO, and then resumes the accepted socket. The URL
+   *  may lead to another server by now, which is acceptable on the same terms as in a failover. */
+  dialOpposite(now: Millis): void {
+    const { url, info } = this.#sharedGreeting!;
+    const greeted = (session: DialedSession, at: Millis): void => {
+      this.#attach(session);
+      if (canReplace(session.greeting!, info)) this.accepted.resume(at);
+      else this.accepted.close("Destination Down", "the server has changed during the handshake");
+    };
+    const failed = (failure: DialFailure): void => this.#unreached(failure);
+    this.#cancelDial = this.destination.greeter.dial([url], { greeted, failed }, now);
   }
 
-  get #ownFields(): object {
-    const { options } = this.tunnel;
+  #ownFields(serverId: string): object {
+    const { options, departures } = this.tunnel;
     const resumable = resumableField(offersResumable(options.resumable));
-    return { ...greetingField(options, this.#isServerLeaving), ...resumable, [REPORTS_FIELD]: true };
+    return {
+      ...greetingField(options, departures.leaving.has(serverId)),
+      ...resumable,
+      [REPORTS_FIELD]: true,
+    };
   }
 
   /** Closes because no URL answers. The peer may not have logged in, so the error names no address. */
@@ -206,6 +242,7 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
   admitted(): void {
     const { tunnel, accepted, direction } = this;
     if (direction === "inbound") this.region = accepted.login!.asked.gateway;
+    tunnel.admitted(this);
     const budget = tunnel.budgets.of(this.region);
     this.wan!.region = this.region;
     this.relay = new Relay(this, accepted, this.dialed!, budget);
@@ -264,7 +301,7 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     if (this.failover?.state === "Joining") return this.failover.on("Confirmed", now);
     if (accepted.resumable !== null && accepted.login!.purpose === "connect") {
       this.farEnd = new FarEnd(this, accepted, dialed, this.relay!.toAcceptor);
-      if (this.#isServerLeaving) this.farEnd.tell("leaving");
+      if (this.tunnel.departures.leaving.has(dialed.serverId)) this.farEnd.tell("leaving");
     }
     const way = `${direction === "outbound" ? "Outbound" : "Inbound"} gateway connection`;
     const ends = `"${accepted.serverName || accepted.serverId}" to "${dialed.serverName || dialed.serverId}"`;

@@ -45,8 +45,12 @@ export class Tunnel {
   readonly regions: ReadonlyMap<string, Destination> = this.directory.all;
   /** null for a tunnel on a host of its own. */
   readonly visits: Visits | null;
-  /** All connections, from the accept until both of their sockets have ended. */
+  /** The gateway connections, from their login until both of their sockets have ended. */
   readonly connections = new Set<TunnelConnection>();
+  /** The other accepted sockets: those that have not logged in, and those of tunnels that need no
+   *  nats-server. They are kept apart because anyone can open thousands, and `connections` is searched
+   *  often. */
+  readonly pending = new Set<TunnelConnection>();
   /** What the tunnel has left out of INFO and CONNECT. The detail names the socket that received it. */
   readonly unknown: Sightings = new Sightings((part, peer) =>
     this.host.world.log.warn(`${peer} - This version does not know ${part}, and leaves it out (logged once)`),
@@ -99,7 +103,7 @@ export class Tunnel {
     const socket = host.connection({ remote, now, transport: { ...CLEAR, certificate } }, options.pendingMax);
     const direction = isTunnelPort ? "outbound" : "inbound";
     const connection = new TunnelConnection(this, direction, region ?? this.cluster, socket, port);
-    this.connections.add(connection);
+    this.pending.add(connection);
     this.#planTick(now);
     // A reload has removed the port during the TLS handshake.
     if (isTunnelPort && region === undefined) connection.accepted.close("Configuration Changed");
@@ -144,8 +148,12 @@ export class Tunnel {
   stop(): void {
     this.#isStarted = false;
     for (const destination of this.#destinations) destination.stop();
-    for (const connection of this.connections) connection.stop(this.host.now());
+    for (const connection of this.#all) connection.stop(this.host.now());
     for (const session of this.#dialed) if (session.connection === null) session.close("Server Shutdown");
+  }
+
+  get #all(): TunnelConnection[] {
+    return [...this.connections, ...this.pending];
   }
 
   get #destinations(): Destination[] {
@@ -156,9 +164,9 @@ export class Tunnel {
     if (!this.#isStarted) return NEVER;
     let earliest = Math.min(
       this.visits?.deadline ?? NEVER,
-      ...this.#destinations.map(({ nextAt }) => nextAt),
+      ...this.#destinations.map(({ deadline }) => deadline),
     );
-    for (const { deadline } of this.connections) earliest = Math.min(earliest, deadline);
+    for (const { deadline } of this.#all) earliest = Math.min(earliest, deadline);
     return earliest;
   }
 
@@ -169,7 +177,8 @@ export class Tunnel {
     this.cluster.tick(now);
     this.directory.tick(now);
     this.visits?.tick(now);
-    for (const connection of this.connections) {
+    for (const connection of this.connections) connection.tick(now);
+    for (const connection of this.pending) {
       connection.tick(now);
       if (now - connection.accepted.startedAt < DIAL_DELAY_MILLIS) this.#planTick(now);
     }
@@ -234,7 +243,7 @@ export class Tunnel {
     this.budgets.reconfigure();
     this.#applyOptions();
     this.requests.closeAll();
-    for (const connection of this.connections) this.#review(connection, before);
+    for (const connection of this.#all) this.#review(connection, before);
     for (const region of this.regions.keys()) this.#divideRate(region, this.host.now());
   }
 
@@ -324,6 +333,11 @@ export class Tunnel {
     return own?.dial.firstLine === null && own.dial.destination !== this.home;
   }
 
+  admitted(connection: TunnelConnection): void {
+    this.pending.delete(connection);
+    this.connections.add(connection);
+  }
+
   /** Ends the earlier connections of the same nats-server, and enforces the limit on a region's
    *  connections. */
   identified(connection: TunnelConnection): void {
@@ -347,6 +361,7 @@ export class Tunnel {
 
   ended(connection: TunnelConnection, now: Millis): void {
     const { accepted, dialed, ready, region, relay, destination } = connection;
+    this.pending.delete(connection);
     this.connections.delete(connection);
     if (dialed !== null) destination.release(dialed.dial);
     if (ready) {

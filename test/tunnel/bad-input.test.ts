@@ -5,7 +5,7 @@ import fc from "fast-check";
 import { REGION_CONNECTIONS_MAX, UNKNOWN_LINE_BYTES } from "../../src/lib/limits.ts";
 import { connectLine, infoLine } from "../lab/raw/raw-gateway.ts";
 import { GATEWAY_PORT } from "../simulation/server.ts";
-import { LOGIN, message, type Peer, TUNNEL_PORT, Tunneled } from "./tunneled.ts";
+import { CLUSTER_PORT, LOGIN, message, Peer, TUNNEL_PORT, Tunneled } from "./tunneled.ts";
 
 setDefaultTimeout(60_000);
 
@@ -53,20 +53,75 @@ describe("before the login", () => {
     flood(world, "gw.east", 400, answer);
     flood(world, "east", 400, answer, "gw.east", TUNNEL_PORT);
     world.pass(300);
-    expect(world.connect().dialer.got("PING").length).toBe(1);
+    const { dialer } = world.connect();
+    expect(dialer.got("PING").length).toBe(1);
+    dialer.send(message("APP a"));
+    world.pass(100);
+    expect(world.accepted.west.flatMap(({ messages }) => messages)).toEqual(["APP a"]);
   });
 
-  test("each connection causes one dial, and both end at the login timeout", () => {
+  test.each([
+    ["gw.west", GATEWAY_PORT],
+    ["gw.east", TUNNEL_PORT],
+  ])("2,000 idle peers at %s are all greeted with a few dials, and time out", (to, port) => {
     const world = new Tunneled();
     const before = world.accepted.west.length;
-    flood(world, "attacker", 1_000, "");
-    world.pass(1_000);
-    expect(world.accepted.west.length - before).toBe(1_000);
-    world.pass(2_000);
-    expect(world.west.tunnel.connections.size).toBe(0);
-    expect(world.accepted.west.slice(before).map(({ isClosed }) => isClosed)).toEqual(
-      Array(1_000).fill(true),
-    );
+    const peers: Peer[] = [];
+    for (let millis = 0; millis < 2_000; millis += 10) {
+      for (let i = 0; i < 10; i++) world.dial("attacker", to, port, (peer) => peers.push(peer));
+      world.pass(10);
+    }
+    world.pass(3_000);
+    const verbs = peers.map(({ lines, isClosed }) => `${lines.map(({ verb }) => verb)} ${isClosed}`);
+    expect(verbs).toEqual(Array(2_000).fill("INFO,-ERR true"));
+    const dials = world.accepted.west.slice(before);
+    expect(dials.length).toBeLessThan(60);
+    expect(dials.filter(({ isClosed }) => !isClosed)).toEqual([]);
+    expect([world.east.tunnel.pending.size, world.west.tunnel.pending.size]).toEqual([0, 0]);
+  });
+
+  test("a dial that times out before the login does not make the cluster count as down", () => {
+    const world = new Tunneled();
+    let dials = 0;
+    world.network.stopListening("west", CLUSTER_PORT);
+    world.network.listen("west", CLUSTER_PORT, (end) => {
+      const peer = new Peer(world, end);
+      if (++dials > 1) peer.send(infoLine({ gateway: "west" }));
+    });
+    const peer = world.open("attacker", "gw.west", GATEWAY_PORT)!;
+    world.pass(3_000);
+    expect(peer.isClosed).toBe(true);
+    expect(world.log).not.toContain("Error connecting");
+    // The second dial is the probe that decides.
+    expect(dials).toBe(2);
+  });
+
+  test("peers are not greeted in the name of a server that has stopped responding", () => {
+    const world = new Tunneled();
+    flood(world, "attacker", 100, "");
+    world.pass(300);
+    world.network.stopListening("west", CLUSTER_PORT);
+    world.network.listen("west", CLUSTER_PORT, (end) => void new Peer(world, end));
+    const late = world.open("east", "gw.west", GATEWAY_PORT)!;
+    world.pass(3_000);
+    expect([late.got("INFO"), late.isClosed]).toEqual([[], true]);
+  });
+
+  test("a login after a shared INFO is not passed to a server that lacks its features", () => {
+    const world = new Tunneled();
+    flood(world, "attacker", 100, "");
+    world.pass(50);
+    const peer = world.open("east", "gw.west", GATEWAY_PORT)!;
+    world.pass(300);
+    const older: Peer[] = [];
+    world.network.stopListening("west", CLUSTER_PORT);
+    world.network.listen("west", CLUSTER_PORT, (end) => {
+      older.push(new Peer(world, end));
+      older[0]!.send('INFO {"gateway":"west"}\r\n');
+    });
+    peer.send(connectLine(EAST) + infoLine(EAST));
+    world.pass(300);
+    expect([peer.isClosed, older[0]!.isClosed, older[0]!.lines]).toEqual([true, true, []]);
   });
 
   test("silent connections that a nats-server times out say nothing about the destination", () => {
@@ -89,7 +144,7 @@ describe("before the login", () => {
     let most = 0;
     for (let i = 0; i < 120; i++) {
       world.pass(500);
-      most = Math.max(most, world.west.tunnel.connections.size);
+      most = Math.max(most, world.west.tunnel.pending.size);
     }
     expect(most).toBeWithin(10, 200);
   });

@@ -43,7 +43,9 @@ export function faultWithoutConnection(tunnel: Tunnel, region: Destination): Del
 /** Whether a nats-server whose connection has failed is still trying this tunnel, or is about to. */
 function isRedialing(tunnel: Tunnel, region: Destination): boolean {
   const { suspect, lastCloseAt } = region;
-  const isDialing = tunnel.connections.values().some(({ destination }) => destination === region);
+  const isDialing = [...tunnel.connections, ...tunnel.pending].some(
+    ({ destination }) => destination === region,
+  );
   return suspect !== null && (isDialing || tunnel.host.now() - lastCloseAt < SILENT_MILLIS);
 }
 

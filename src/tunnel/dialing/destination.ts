@@ -17,6 +17,7 @@ import type { Side } from "../lines/addresses.ts";
 import type { DialedSession } from "../sockets/dialed-session.ts";
 import type { SocketDial } from "../sockets/owners.ts";
 import { Dial, type DialEvents } from "./dial.ts";
+import { Greeter } from "./greeter.ts";
 
 /** A URL that has failed is tried last for this long. */
 const AVOIDED_MILLIS: Millis = 30_000;
@@ -86,6 +87,7 @@ export class Destination extends ResumableRemote<never> {
   provenLogin: Pick<Connect, "user" | "pass"> | null = null;
   /** The URLs that gossip has named. */
   announced: readonly ServerUrl[] = [];
+  readonly greeter: Greeter = new Greeter(this);
   #configured: readonly ServerUrl[] = [];
   /** The configured URLs, then the announced ones. */
   #urls: readonly ServerUrl[] = [];
@@ -161,9 +163,19 @@ export class Destination extends ResumableRemote<never> {
     return `${this.side === "cluster" ? "cluster" : "gateway"} "${this.name}"`;
   }
 
-  /** Tries the URLs one after the other, the least used first. Returns a function that ends the attempts. */
+  /** Tries all URLs, the least used first. If none answers, the destination counts as down. Returns a
+   *  function that ends the attempts. */
   reach(events: DialEvents, now: Millis): () => void {
-    const left = this.inOrder(now);
+    const failed = (failure: DialFailure, at: Millis): void => {
+      this.#unreached(failure, at);
+      events.failed({ ...failure, why: this.lastError }, at);
+    };
+    return this.tryUrls(this.inOrder(now), { ...events, failed }, now);
+  }
+
+  /** Tries these URLs one after the other. Returns a function that ends the attempts. */
+  tryUrls(urls: readonly ServerUrl[], events: DialEvents, now: Millis): () => void {
+    const left = [...urls];
     let dial: Dial;
     let dialedAt = now;
     let kept: DialFailure | null = null;
@@ -174,9 +186,8 @@ export class Destination extends ResumableRemote<never> {
       // Report the most informative failure. "Dial Failed" says the least: the URL may just be a port that a
       // nats-server no longer uses.
       if (kept === null || kept.reason === "Dial Failed") kept = failure;
-      if (left.length > 0) return dialNext();
-      this.#unreached(kept, at);
-      events.failed({ ...kept, why: this.lastError }, at);
+      if (left.length > 0) dialNext();
+      else events.failed(kept, at);
     };
     const greeted = (session: DialedSession, at: Millis): void => {
       this.#reached(session, at);
@@ -246,7 +257,12 @@ export class Destination extends ResumableRemote<never> {
     this.#failedAt.set(urlKey(url), now);
   }
 
+  get deadline(): Millis {
+    return Math.min(this.nextAt, this.greeter.deadline);
+  }
+
   tick(now: Millis): void {
+    this.greeter.tick(now);
     if (now < this.nextAt || this.#cancelProbe !== null) return;
     this.nextAt = NEVER;
     const greeted = (session: DialedSession): void => {

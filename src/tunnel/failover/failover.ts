@@ -3,13 +3,12 @@
 // docs/develop/protocol/tunnel.md §6.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
-import { flag, number } from "../../protocol/documents.ts";
 import type { CloseReason, DialFailure } from "../../sessions/common/close.ts";
 import { DOUBT_MILLIS, SILENCE_MILLIS } from "../../wan/resumable/timeouts.ts";
 import { SILENT_MILLIS } from "../delays/round-trips.ts";
 import type { Destination, LastFailover } from "../dialing/destination.ts";
 import { Dial } from "../dialing/dial.ts";
-import { type Notice, noticeLine } from "../lines/greeting.ts";
+import { canReplace, type Notice, noticeLine } from "../lines/greeting.ts";
 import { ConnectionHealth } from "../relay/interest-cache.ts";
 import type { Relay } from "../relay/relay.ts";
 import type { DialedSession } from "../sockets/dialed-session.ts";
@@ -212,12 +211,7 @@ export class TunnelFailover implements SocketFailover {
 
   /** Whether the server understands all that our nats-server sends by the first INFO. */
   #fits({ greeting }: DialedSession): boolean {
-    const told = this.#told!;
-    const isAlike = (name: string): boolean => flag(greeting!, name) === flag(told, name);
-    return (
-      ["headers", "gateway_nrp", "gateway_iom"].every(isAlike) &&
-      number(greeting!, "proto") >= number(told, "proto")
-    );
+    return canReplace(greeting!, this.#told!);
   }
 
   /** Whether the connection would move to this peer, in its current state. */

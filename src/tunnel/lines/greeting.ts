@@ -4,7 +4,7 @@
 
 import { KEPT_TEXT_MAX } from "../../lib/limits.ts";
 import { printable } from "../../lib/printable.ts";
-import type { Fields } from "../../protocol/documents.ts";
+import { type Fields, flag, number } from "../../protocol/documents.ts";
 import type { TunnelOptions } from "../common/options.ts";
 
 export const TUNNEL_FIELD = "isthmus_tunnel";
@@ -58,6 +58,13 @@ export function readGreeting(info: Fields): TunnelGreeting | null {
   if (!info.has(TUNNEL_FIELD)) return null;
   const { id, name, leaving } = Object(info.get(TUNNEL_FIELD));
   return { id: textOf(id), name: textOf(name), isLeaving: leaving === true };
+}
+
+/** Whether the server that sent `info` understands all that a nats-server sends after the INFO `told`. */
+export function canReplace(info: Fields, told: Fields): boolean {
+  const isAlike = (name: string): boolean => flag(info, name) === flag(told, name);
+  const features = ["headers", "gateway_nrp", "gateway_iom"];
+  return features.every(isAlike) && number(info, "proto") >= number(told, "proto");
 }
 
 /** Returns null if the CONNECT is not from a tunnel. */

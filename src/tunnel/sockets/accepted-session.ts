@@ -91,7 +91,7 @@ export class AcceptedSession extends TunnelSession {
   /** Stops reading until resume(). A socket read that is already under way may still deliver input, which is
    *  buffered. */
   waitFor(decide: (now: Millis) => void): void {
-    this.postpone(decide, this.opposite === null ? HELD_BYTES_MAX : 2 * INPUT_BYTES);
+    this.postpone(decide, this.opposite === null && this.login === null ? HELD_BYTES_MAX : 2 * INPUT_BYTES);
   }
 
   #keeps(bytes: number): boolean {
@@ -141,6 +141,7 @@ export class AcceptedSession extends TunnelSession {
 type AcceptedStep =
   | "AwaitingGreeting"
   | "AwaitingConnect"
+  | "Dialing"
   | "Opening"
   | "AwaitingInfo"
   | "Done"
@@ -148,8 +149,9 @@ type AcceptedStep =
 
 /** Greeted: the other side's INFO has been passed to the peer. Admitted: the login is valid. Asked: the login
  *  is valid, and comes from a tunnel that resumes a link or announces a redial. Requesting: or from one that
- *  asks about our state. Open: the resumable link has begun, if there is one. */
-type AcceptedResult = "Greeted" | "Admitted" | "Asked" | "Requesting" | "Open";
+ *  asks about our state. Dialed: the connection has its dialed socket. Open: the resumable link has begun, if
+ *  there is one. */
+type AcceptedResult = "Greeted" | "Admitted" | "Asked" | "Requesting" | "Dialed" | "Open";
 
 /** Only a tunnel sends its CONNECT before it is greeted. */
 const STEPS: HandshakeTable<AcceptedStep, AcceptedResult, ActionOf<AcceptedHandshake>> = {
@@ -164,10 +166,11 @@ const STEPS: HandshakeTable<AcceptedStep, AcceptedResult, ActionOf<AcceptedHands
   AwaitingConnect: {
     ...BEFORE_LOGIN,
     CONNECT: ["AwaitingConnect", "checkLogin"],
-    Admitted: ["Opening", "admit"],
+    Admitted: ["Dialing", "awaitOpposite"],
     Asked: ["Opening", "answer"],
     Requesting: ["Responding", "awaitRequests"],
   },
+  Dialing: { Dialed: ["Opening", "admit"] },
   Opening: { Open: ["AwaitingInfo", "passLogin"], Late: ["Closed", "timeOut"] },
   AwaitingInfo: {
     CONNECT: ["Closed", "unexpected"],
@@ -202,6 +205,18 @@ class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, Accepte
     session.login = login;
     if (purpose === "ask") this.on("Requesting", now);
     else this.on(purpose === "resume" || purpose === "redial" ? "Asked" : "Admitted", now);
+  }
+
+  /** A peer that was greeted with a shared INFO has no dialed socket yet. The dial has its own timeouts. */
+  awaitOpposite(now: Millis): void {
+    const { session } = this;
+    if (session.opposite !== null) return this.on("Dialed", now);
+    this.deadline = NEVER;
+    session.waitFor((later) => {
+      this.startTimer(later);
+      this.on("Dialed", later);
+    });
+    session.connection.dialOpposite(now);
   }
 
   admit(now: Millis): void {

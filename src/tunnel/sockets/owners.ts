@@ -34,6 +34,7 @@ export interface AcceptedOwner extends SocketPair {
   } | null;
   readonly farEnd: { readonly isReturning: boolean; released(now: Millis): void } | null;
   refuse(refusal: TunnelRefusal, gateway: string, now: Millis): void;
+  dialOpposite(now: Millis): void;
   dropOpposite(): void;
   admitted(): void;
   passLogin(now: Millis): void;
