@@ -14,6 +14,7 @@ import { ESTATE_CASE } from "./estate.ts";
 import { FAILOVER_CASES } from "./failover.ts";
 import { FLOOD_CASES } from "./flood.ts";
 import { FULL_LINK_CASES } from "./full-link.ts";
+import { IDLE_PEER_CASES } from "./idle-peers.ts";
 import { LIVE_CASES } from "./live.ts";
 import { LOST_REGION_CASES, OUTAGE_CASES } from "./outages.ts";
 import { PAUSE_CASES } from "./pauses.ts";
@@ -35,6 +36,7 @@ const CASES: readonly Case[] = [
   ...LOST_REGION_CASES,
   ...FAILOVER_CASES,
   ...PAUSE_CASES,
+  ...IDLE_PEER_CASES,
   ...SURVEY_CASES,
   WAY_IN_CASE,
   COST_CASE,
