@@ -362,7 +362,8 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
    *  the destination. */
   #closeBeforeLogin({ closing, peerError }: TunnelSession): void {
     const { accepted, dialed } = this;
-    if (accepted.peerError !== null) this.#logRejection(accepted.peerError);
+    // A nats-server that has waited in vain for the INFO says that the connection is stale.
+    if (accepted.peerError !== null && closing !== "Stale Connection") this.#logRejection(accepted.peerError);
     accepted.close(closing!, peerError);
     dialed?.reset(closing!);
   }

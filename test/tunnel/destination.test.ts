@@ -1,6 +1,7 @@
 // Which URL a tunnel dials for a new connection.
 
-import { expect, spyOn, test } from "bun:test";
+import { describe, expect, spyOn, test } from "bun:test";
+import { outageAt } from "../../src/tunnel/dialing/outages.ts";
 import { infoLine } from "../lab/raw/raw-gateway.ts";
 import { GATEWAY_PORT } from "../simulation/server.ts";
 import { Failing } from "./failing.ts";
@@ -62,4 +63,45 @@ test("in a long outage, the dials of the nats-server are refused, so that it can
   const accepted = world.toWest.history.length;
   world.pass(10_000);
   expect(world.toWest.history.length).toBe(accepted);
+});
+
+describe("behind a service mesh that waits 10 s for the dialer's first byte", () => {
+  /** `act` gets each connection to west after that wait. */
+  function meshed(act: (peer: Peer, now: number) => void): Failing {
+    const world = new Failing({ tunnels: "none", servers: 1 });
+    world.network.stopListening("west1", GATEWAY_PORT);
+    world.network.listen("west1", GATEWAY_PORT, (end) => {
+      const peer = new Peer(world, end);
+      world.clock.after(10_000, () => act(peer, world.clock.now()));
+    });
+    world.toWest.dial();
+    return world;
+  }
+
+  const greet = (peer: Peer): void => peer.send(infoLine({ gateway: "west" }));
+
+  test("a nats-server connects at its first attempt", () => {
+    const world = meshed(greet);
+    world.pass(12_000);
+    expect(world.connections.size).toBe(1);
+    expect(world.trace.tail(Number.POSITIVE_INFINITY)).not.toContain('Error connecting to gateway "west"');
+  });
+
+  test("it does not have to wait for a probe after an outage", () => {
+    let backAt = Number.POSITIVE_INFINITY;
+    const world = meshed((peer, now) => (now >= backAt ? greet(peer) : peer.end.end()));
+    world.pass(25_000);
+    backAt = world.clock.now();
+    // A gateway's attempts take 10 s, with a pause of a second.
+    world.pass(11_500);
+    expect(world.connections.size).toBe(1);
+  });
+
+  test("a region that never answers is blamed, not the nats-server that waits for it", () => {
+    let greeted = 0;
+    // Only the tunnel's first probe gets an INFO.
+    const world = meshed((peer) => void (greeted++ === 0 && greet(peer)));
+    world.pass(30_000);
+    expect(outageAt(world.near.tunnel.regions.get("west")!)?.why).toContain("no INFO");
+  });
 });

@@ -6,7 +6,7 @@ import { REDIAL_MILLIS, REGION_URL_MAX } from "../../lib/limits.ts";
 import { shuffled } from "../../lib/random.ts";
 import type { Connect } from "../../protocol/connect.ts";
 import type { Fields } from "../../protocol/documents.ts";
-import type { DialFailure } from "../../sessions/common/close.ts";
+import type { DialFailure, DownReason } from "../../sessions/common/close.ts";
 import { pauseFactor } from "../../sessions/dialing/outage.ts";
 import { type LinkWords, ResumableRemote } from "../../sessions/dialing/resumable-remotes.ts";
 import type { ServerUrl } from "../../sessions/dialing/server-url.ts";
@@ -38,6 +38,9 @@ const PROBE_MILLIS: Millis = 200;
 /** The number of such probes in a minute. The absence of our nats-server is logged at that interval. */
 const ABSENT_ATTEMPTS = 300;
 
+/** The failures in which no peer has answered. Behind a proxy or a service mesh, the socket opens first. */
+const UNANSWERED: readonly DownReason[] = ["Dial Failed", "Client Closed", "Read Error", "Stale Connection"];
+
 const HOST_NAME = /^[\w.-]{1,253}$/;
 
 /** The cause of a silence. mtu: new connections are greeted, and then fall silent too. */
@@ -58,6 +61,7 @@ export interface DestinationContext extends TunnelContext {
     readonly destination: Destination;
     readonly dialed: DialedSession | null;
   }>;
+  readonly pending: Iterable<{ readonly destination: Destination }>;
   /** Is told the first INFO of each server of another region. */
   readonly directory: { heard(info: Fields, dialed: Destination, now: Millis): void };
   /** Is told when the nats-server of this host has answered; null on a host of its own. */
@@ -119,7 +123,7 @@ export class Destination extends ResumableRemote<never> {
    *  dials are refused, and several minutes if they time out. */
   get isAwaited(): boolean {
     const { tunnel, reason, outage } = this;
-    return tunnel.visits !== null && reason === "Dial Failed" && outage.attempts < ABSENT_ATTEMPTS;
+    return tunnel.visits !== null && UNANSWERED.includes(reason) && outage.attempts < ABSENT_ATTEMPTS;
   }
 
   /** If the URLs have changed, they are probed at the next tick. */

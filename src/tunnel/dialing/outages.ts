@@ -48,8 +48,12 @@ export const UNUSED = {
   why: "the tunnel reaches it, but the nats-server keeps no connection; see that server's log",
 } as const;
 
-function disuse({ unusedSince: since, tunnel }: Destination): RemoteOutage | null {
-  return tunnel.host.now() - since < REFUSAL_MILLIS ? null : { ...UNUSED, since };
+/** The nats-server is not at fault while it waits for the region's INFO. */
+function disuse(region: Destination): RemoteOutage | null {
+  const { unusedSince: since, tunnel } = region;
+  if (tunnel.host.now() - since < REFUSAL_MILLIS) return null;
+  if (![...tunnel.pending].some(({ destination }) => destination === region)) return { ...UNUSED, since };
+  return { reason: "Stale Connection", why: "no INFO has arrived on the new connection", since };
 }
 
 /** The open sockets on which the destination has accepted a login. */

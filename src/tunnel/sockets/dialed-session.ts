@@ -37,10 +37,14 @@ import type { TunnelLogin } from "./admission.ts";
 import type { DialedOwner, SocketDial, SocketFailover } from "./owners.ts";
 import { type SocketContext, TunnelSession } from "./session.ts";
 
-/** Maximum time until the peer's first INFO. A nats-server sends it at once. A tunnel across the WAN gets
- *  more time, because it must first dial its own cluster, and may wait there for a server that does not
- *  answer. */
-const GREETING_MILLIS = { cluster: 2_000, wan: 8_000 } as const;
+/** Returns the maximum time until the peer's first INFO. A nats-server of our cluster sends it at once.
+ *  Across the WAN, a service mesh may hold the connection for seconds while it waits for the dialer's first
+ *  byte. So unless we speak first, the limit is that of a nats-server with the default ping settings.
+ *  Source: watchForStaleConnection in client.go of nats-server. */
+function greetingMillisOf({ destination, firstLine }: SocketDial): Millis {
+  if (destination.side === "cluster") return 2_000;
+  return firstLine === null ? 45_000 : 8_000;
+}
 
 export interface DialedContext extends SocketContext {
   /** Is told each INFO of a nats-server of our cluster. */
@@ -84,9 +88,8 @@ export class DialedSession extends TunnelSession implements Successor {
     public dial: SocketDial,
     public local: Address,
   ) {
-    const { side } = dial.destination;
-    super(socket, tunnel, side);
-    this.#handshake = this.#begin("AwaitingInfo", socket.now + GREETING_MILLIS[side]);
+    super(socket, tunnel, dial.destination.side);
+    this.#handshake = this.#begin("AwaitingInfo", socket.now + greetingMillisOf(dial));
   }
 
   #begin(step: DialedStep, deadline: Millis): DialedHandshake {
@@ -379,7 +382,7 @@ class DialedHandshake extends Handshake<DialedSession, DialedStep, DialedResult>
 
   override timeOut(): void {
     const { session } = this;
-    session.lastError = `no INFO within ${GREETING_MILLIS[session.side] / 1_000} s`;
+    session.lastError = `no INFO within ${greetingMillisOf(session.dial) / 1_000} s`;
     session.close("Stale Connection", null, true);
   }
 }
