@@ -17,6 +17,7 @@ import { causeOf, listenError } from "../lib/system-error.ts";
 import { issue, newKey } from "../net/tls/issue.ts";
 import { hopAddress } from "../tunnel/common/loopback.ts";
 import { gatewayAddress } from "./gateway-address.ts";
+import { ServerCertificate } from "./server-certificate.ts";
 
 const LOOPBACK_CONNECT_MILLIS = 3_000;
 
@@ -37,13 +38,19 @@ export async function prepareHost(
   const [certFile, keyFile] = [`${path}.crt`, `${path}.key`];
   if (conf === null) requireSameHop(path, gateway);
   else requireOwnFile(path, conf.source.file);
-  keepCertificate(certFile, keyFile, hopAddress(gateway.tunnel!.hop!, gateway.name).host);
-  if (conf !== null) replaceFile(path, serverFileText(conf, gateway, { path, certFile, keyFile, advertise }));
+  const { host } = hopAddress(gateway.tunnel!.hop!, gateway.name);
+  keepCertificate(certFile, keyFile, host);
+  const shown = new ServerCertificate(`${path}.server.crt`, keyFile, host, gateway.tls, replaceFile);
+  const serverFile = { path, certFile: shown.path, keyFile, caFile: certFile, advertise };
+  if (conf !== null) replaceFile(path, serverFileText(conf, gateway, serverFile));
   const files = { cert_file: certFile, key_file: keyFile, ca_file: certFile };
-  const choices = { insecure: false, min_version: "1.3", allow_insecure_cipher_suites: false } as const;
-  const hopTls = buildTls({ ...files, ...choices, timeout: gateway.authTimeoutMillis });
+  // The pin replaces the usual verification, which would refuse the server's certificate once it has expired.
+  const byKey = { insecure: true, pinned_certs: [shown.pin] };
+  const choices = { min_version: "1.3", allow_insecure_cipher_suites: false } as const;
+  const hopTls = buildTls({ ...files, ...byKey, ...choices, timeout: gateway.authTimeoutMillis });
   return (loaded) => {
     const next = loaded.configuration.gateway!;
+    shown.follow(next.tls);
     // The addresses stay those of the written file.
     const { hop, clusterUrls } = gateway.tunnel!;
     const completed = { ...next, listen, advertise, tunnel: { ...next.tunnel!, hop, clusterUrls, hopTls } };

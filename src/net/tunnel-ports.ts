@@ -1,5 +1,6 @@
 // The listeners on which a tunnel accepts the gateway connections of its own cluster: one for each region.
 
+import { X509Certificate } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { Stage, type Staged, takePort } from "../lib/staged.ts";
 import type { Address, Session } from "../sessions/common/session.ts";
@@ -7,7 +8,8 @@ import type { SessionTransport } from "../sessions/common/transport.ts";
 import type { HopEntrance } from "../tunnel/common/host.ts";
 import type { Driver } from "./driver.ts";
 import { Listener } from "./listener.ts";
-import { TlsContext } from "./tls/context.ts";
+import { keyDigestOf } from "./tls/certificate.ts";
+import { type SecureSocket, TlsContext } from "./tls/context.ts";
 import { issue } from "./tls/issue.ts";
 import { SYSTEM_TLS } from "./tls/options.ts";
 import type { ListenerTls, TlsPolicy } from "./tls/settings.ts";
@@ -25,6 +27,20 @@ class TunnelListener extends Listener {
   protected override session(address: Address, { certificate }: SessionTransport): Session {
     const { core, clock } = this.driver;
     return core.acceptGateway(address, clock.now(), certificate, this.port, this.region);
+  }
+}
+
+/** The TLS of a listener on the loopback hop. It admits only the holder of the hop's key, whatever the dates
+ *  of its certificate; see appliance/server-certificate.ts. */
+class EntranceTls extends TlsContext {
+  constructor(key: string, ca: string, hosts: readonly string[]) {
+    const [cert, pinned] = [issue(key, "leaf", hosts), [keyDigestOf(new X509Certificate(ca))]];
+    super({ ...SYSTEM_TLS, cert, key, ca, verify: true, insecure: true, pinned });
+  }
+
+  /** Checks the server in the same way as when the tunnel dials it: with `insecure`, only the pin counts. */
+  override refusalOfClient(socket: SecureSocket, success: boolean, error: Error | null | undefined) {
+    return this.refusalOfServer(socket, success, error, [""]);
   }
 }
 
@@ -82,9 +98,7 @@ export class TunnelPorts {
     const hosts = [entrance.host, ...entrance.names];
     if (isDeepStrictEqual(hosts, old?.hosts)) return null;
     const { files } = this.driver.gatewayTls(entrance.cluster).context!;
-    const options = { ...SYSTEM_TLS, key: files.key, ca: files.ca, verify: true };
-    const context = new TlsContext({ ...options, cert: issue(files.key!, "leaf", hosts) });
-    const tls = { context, handshakeFirst: true };
+    const tls = { context: new EntranceTls(files.key!, files.ca!, hosts), handshakeFirst: true };
     try {
       const listener = old ?? new TunnelListener(this.driver, "gateway", tls, entrance.host, entrance.port);
       this.#onHop.set(region, Object.assign(listener, { region, hosts, tls }));

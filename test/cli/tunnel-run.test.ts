@@ -77,7 +77,7 @@ describeUnless(whyNoLinux(), "tunnel run", () => {
 
   test("a second start writes the same files, so that the nats-server can still reload", async () => {
     const { written, words } = await check({ "nats.conf": gateway() });
-    const read = () => ["", ".crt", ".key"].map((end) => readFileSync(written + end, "utf8"));
+    const read = () => ["", ".crt", ".key", ".server.crt"].map((end) => readFileSync(written + end, "utf8"));
     const first = read();
     expect((await commandLine(words)).exitCode).toBe(0);
     expect(read()).toEqual(first);

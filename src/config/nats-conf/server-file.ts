@@ -33,9 +33,10 @@ const LAME_DUCK_MILLIS = 120_000;
 
 export interface ServerFile {
   readonly path: string;
-  /** The files of the loopback hop's certificate, which is its own CA. */
+  /** The files of the server's certificate on the loopback hop, and of that hop's CA. */
   readonly certFile: string;
   readonly keyFile: string;
+  readonly caFile: string;
   /** The address at which other regions reach this host. */
   readonly advertise: BoundAddress;
 }
@@ -45,7 +46,9 @@ export function serverFileText(conf: ClusterFile, gateway: GatewayConfiguration,
   const { name, remotes, tunnel, authTimeoutMillis } = gateway;
   const hop = tunnel!.hop!;
   const block = conf.root.keys.find((key) => key.name.toLowerCase() === "gateway")!;
-  const [certFile, keyFile] = [quoted(resolve(file.certFile)), quoted(resolve(file.keyFile))];
+  const [certFile, keyFile, caFile] = [file.certFile, file.keyFile, file.caFile].map((each) =>
+    quoted(resolve(each)),
+  );
   const timeout = `timeout: ${authTimeoutMillis / 1_000}`;
   // Each region keeps its number of URLs, because a new JetStream waits for as many servers. Up to 2.12 it
   // counts their addresses instead, so a name stays. The server gets no further than the TLS handshake
@@ -64,7 +67,7 @@ export function serverFileText(conf: ClusterFile, gateway: GatewayConfiguration,
     `listen: ${quoted(formatAddress(hopAddress(hop, name)))}`,
     `advertise: ${quoted(formatAddress(file.advertise))}`,
     `authorization { ${timeout} }`,
-    `tls { cert_file: ${certFile}, key_file: ${keyFile}, ca_file: ${certFile}, ${timeout} }`,
+    `tls { cert_file: ${certFile}, key_file: ${keyFile}, ca_file: ${caFile}, ${timeout} }`,
     ...KEPT_KEYS.flatMap((key) => keptLine(block.get(key))),
     "gateways: [",
     ...entries,

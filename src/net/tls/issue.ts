@@ -3,11 +3,12 @@
 
 import { createPublicKey, generateKeyPairSync, randomBytes, sign, X509Certificate } from "node:crypto";
 import { isIPv4 } from "node:net";
+import type { Millis } from "../../lib/clock.ts";
 
 const AUTHORITY = "Isthmus loopback hop";
 
-/** From 1970 to the date that RFC 5280 reserves for "does not expire". */
-const VALIDITY = [der(0x17, "700101000000Z"), der(0x18, "99991231235959Z")];
+/** The date that RFC 5280 reserves for "does not expire". */
+export const NO_EXPIRY: Millis = Date.parse("9999-12-31T23:59:59Z");
 
 const OID = {
   commonName: "550403",
@@ -26,8 +27,13 @@ export function newKey(): string {
 
 /** Returns a certificate in PEM for these IPv4 addresses and DNS names. It has the public key of `key`, and
  *  is signed with it. The certificate of the role "authority" verifies itself and those of the role
- *  "leaf". */
-export function issue(key: string, role: "authority" | "leaf", hosts: readonly string[]): string {
+ *  "leaf". It is valid from 1970 to `expiry`, in milliseconds since then. */
+export function issue(
+  key: string,
+  role: "authority" | "leaf",
+  hosts: readonly string[],
+  expiry = NO_EXPIRY,
+): string {
   const algorithm = sequence(oid(OID.ecdsaWithSha256));
   const names = hosts.map((host) =>
     isIPv4(host) ? der(0x87, Buffer.from(host.split(".").map(Number))) : der(0x82, host),
@@ -42,13 +48,19 @@ export function issue(key: string, role: "authority" | "leaf", hosts: readonly s
     der(0x02, Buffer.of(1), randomBytes(15)),
     algorithm,
     nameOf(AUTHORITY),
-    sequence(...VALIDITY),
+    sequence(timeOf(0), timeOf(expiry)),
     nameOf(role === "leaf" ? "Isthmus tunnel" : AUTHORITY),
     createPublicKey(key).export({ type: "spki", format: "der" }),
     der(0xa3, sequence(...extensions)),
   );
   const signature = der(0x03, Buffer.of(0), sign("sha256", signed, key));
   return new X509Certificate(sequence(signed, algorithm, signature)).toString();
+}
+
+/** Years before 2050 are written with two digits. */
+function timeOf(date: Millis): Buffer {
+  const text = new Date(date).toISOString().replace(/[-T:]|\.\d+/g, "");
+  return text < "2050" ? der(0x17, text.slice(2)) : der(0x18, text);
 }
 
 function nameOf(commonName: string): Buffer {

@@ -30,7 +30,13 @@ export class TunnelRun extends SimulatedTunnel {
   /** The file of `--write`, with which the nats-server starts. */
   get serverFile(): ClusterFile {
     const advertise = { host: this.host, port: GATEWAY_PORT };
-    const file = { path: "tunneled.conf", certFile: "hop.crt", keyFile: "hop.key", advertise };
+    const file = {
+      path: "tunneled.conf",
+      certFile: "hop.crt",
+      keyFile: "hop.key",
+      caFile: "ca.crt",
+      advertise,
+    };
     const text = serverFileText(this.conf, this.configuration().gateway!, file);
     return new ClusterFile(text, { ...this.conf.source, file: file.path });
   }

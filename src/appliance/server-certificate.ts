@@ -1,0 +1,99 @@
+// The certificate that a nats-server presents on the loopback hop. Its /varz reports the expiry of that
+// certificate, and operators alert on it, so the certificate expires when the real gateway certificate does.
+//
+// The date is only for display. A server reads the file at its start and at each reload, so it may present an
+// expired certificate long after the tunnel has picked up the renewed one. The tunnel therefore recognizes
+// its server by the public key alone, which never changes, and its own certificates do not expire.
+//
+// Source: tlsCertNotAfter in monitor.go of nats-server, which reads only the first certificate of a chain.
+
+import { createPrivateKey, X509Certificate } from "node:crypto";
+import { type FSWatcher, readFileSync, watch } from "node:fs";
+import { dirname } from "node:path";
+import type { TlsConfiguration } from "../config/blocks/tls.ts";
+import type { Millis } from "../lib/clock.ts";
+import { keyDigestOf, validityOf } from "../net/tls/certificate.ts";
+import { issue, NO_EXPIRY } from "../net/tls/issue.ts";
+import { SecretWatch } from "./secrets/secret-watch.ts";
+import { stateOf } from "./secrets/watched-files.ts";
+
+/** The files of `gateway.tls`; null if the gateways have no TLS. */
+type RealFiles = Pick<TlsConfiguration, "certFile" | "keyFile"> | null;
+
+export class ServerCertificate {
+  /** The digest of the public key, as in `pinned_certs`. */
+  readonly pin: string;
+  readonly #key: string;
+  /** Notices the changes that the system does not report, such as those behind a symbolic link. */
+  readonly #poll = new SecretWatch(() => this.#update());
+  #watchers: FSWatcher[] = [];
+
+  /** Writes the certificate to `path` with `write`, for the key in `keyFile` and the server's loopback
+   *  address `host`. Throws the error of `write` unless the file already has a certificate for that key. */
+  constructor(
+    readonly path: string,
+    keyFile: string,
+    private readonly host: string,
+    private real: RealFiles,
+    private readonly write: (path: string, text: string) => void,
+  ) {
+    this.#key = readFileSync(keyFile, "utf8");
+    this.pin = keyDigestOf(new X509Certificate(this.#issue(NO_EXPIRY)));
+    if (expiryOf(path, keyFile) === null) write(path, this.#issue(NO_EXPIRY));
+    this.#update();
+  }
+
+  /** From now on, writes the certificate again whenever these files are renewed. It does so at once, because
+   *  the script that renews them usually reloads the server next. Does not keep the process alive. */
+  follow(real: RealFiles): void {
+    this.real = real;
+    const files = [real?.certFile, real?.keyFile].filter((file) => file != null);
+    this.#poll.watch(files);
+    for (const watcher of this.#watchers) watcher.close();
+    this.#watchers = files.flatMap((file) => watchFile(file, () => this.#update()) ?? []);
+    this.#update();
+  }
+
+  /** The old date stays while the real files cannot be used, as it does when a server's reload fails. */
+  #update(): void {
+    const { real, path } = this;
+    const expiry = real === null ? NO_EXPIRY : expiryOf(real.certFile!, real.keyFile!);
+    try {
+      if (expiry !== null && expiry !== validityOf(readFileSync(path, "utf8")).to)
+        this.write(path, this.#issue(expiry));
+    } catch (error) {
+      console.error(`The nats-server will report an old certificate expiry: ${(error as Error).message}`);
+    }
+  }
+
+  #issue(expiry: Millis): string {
+    return issue(this.#key, "leaf", [this.host], expiry);
+  }
+}
+
+/** Returns null if a file cannot be read, or if the certificate is not for this key. */
+function expiryOf(certFile: string, keyFile: string): Millis | null {
+  try {
+    const cert = readFileSync(certFile, "utf8");
+    const isPair = new X509Certificate(cert).checkPrivateKey(createPrivateKey(readFileSync(keyFile)));
+    return isPair ? validityOf(cert).to : null;
+  } catch {
+    return null;
+  }
+}
+
+/** Watches the file's folder, because a renewal often replaces the file. Returns null if the system refuses,
+ *  for example at its limit of inotify watches. */
+function watchFile(file: string, changed: () => void): FSWatcher | null {
+  let state = stateOf(file);
+  const check = (): void => {
+    const before = state;
+    state = stateOf(file);
+    if (state !== before) changed();
+  };
+  try {
+    return watch(dirname(file), { persistent: false }, check).on("error", check);
+  } catch {
+    return null;
+  }
+}
