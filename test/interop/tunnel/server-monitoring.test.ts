@@ -1,0 +1,115 @@
+// What the monitoring endpoints of a nats-server show behind its tunnel, and what replaces the rest.
+
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { X509Certificate } from "node:crypto";
+import { appendFileSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { commandFor, type Member } from "../../lab/member.ts";
+import { metricsAt, monitor } from "../../lab/monitoring/endpoints.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { describeUnless, whyNoLinux } from "../../lab/skip.ts";
+import { SuperCluster } from "../../lab/topology/super-cluster.ts";
+import { allReach } from "../../lab/traffic/messages.ts";
+import { until } from "../../lab/wait.ts";
+import { gatewayOf, whyNoTunnels } from "./checks.ts";
+
+setDefaultTimeout(120_000);
+guardProcesses();
+
+const DIFFERENCES = join(import.meta.dir, "../../../docs/reference/tunnel-differences.md");
+
+/** Returns the names in one column of the table, as `isthmus_…` or `/varz a.b`. A field belongs to the last
+ *  endpoint before it in its cell. */
+function namesIn(column: number): string[] {
+  const [, section] = /## Monitoring the nats-server\n(.*?)\n## /s.exec(readFileSync(DIFFERENCES, "utf8"))!;
+  return [...section!.matchAll(/^\| `.*/gm)].flatMap(([row]) => {
+    let endpoint = "";
+    return [...row.split(" | ")[column]!.matchAll(/`([^` ]+)`/g)].flatMap(([, name = ""]) => {
+      if (name.startsWith("/")) endpoint = name;
+      if (name === endpoint) return [];
+      return name.startsWith("isthmus_") ? name : `${endpoint} ${name}`;
+    });
+  });
+}
+
+/** Whether an object at any depth of the response has these nested keys. */
+function hasField(value: unknown, keys: readonly string[]): boolean {
+  if (typeof value !== "object" || value === null) return false;
+  const found = keys.reduce<unknown>((inner, key) => Object(inner)[key], value);
+  return found !== undefined || Object.values(value).some((inner) => hasField(inner, keys));
+}
+
+async function missingAt(member: Member, names: readonly string[]): Promise<string[]> {
+  const missing: string[] = [];
+  for (const name of names) {
+    const [first = "", field] = name.split(" ");
+    const exists =
+      field === undefined
+        ? new RegExp(`^${first}[{ ]`, "m").test(await metricsAt(member))
+        : hasField(await monitor(member, first.slice(1)), field.split("."));
+    if (!exists) missing.push(name);
+  }
+  return missing;
+}
+
+function expiryOf(file: unknown): number {
+  return Date.parse(new X509Certificate(readFileSync(file as string)).validTo);
+}
+
+async function shownExpiry(member: Member): Promise<number> {
+  const { gateway } = await monitor<{ gateway: { tls_cert_not_after: string } }>(member, "varz");
+  return Date.parse(gateway.tls_cert_not_after);
+}
+
+describeUnless(whyNoTunnels() ?? whyNoLinux(), "a nats-server behind its tunnel", () => {
+  test("each field that the documentation calls changed exists, and so does its replacement", async () => {
+    await using cluster = await SuperCluster.up({ tunnels: "beside", isSecure: true });
+    const { server, tunnel, written } = cluster.hosts("east")[0]!;
+    await allReach(await cluster.client("east"), await cluster.client("west"));
+    for (const [member, names] of [
+      [server, namesIn(0)],
+      [tunnel, namesIn(2)],
+    ] as const) {
+      expect(names.length).toBeGreaterThan(10);
+      // Round trips appear only after the first PONG.
+      const haveAppeared = async () => (await missingAt(member, names)).length === 0;
+      await until("all are shown", haveAppeared, 30_000).catch(() => {});
+      expect(await missingAt(member, names)).toEqual([]);
+    }
+    const { config_digest } = await monitor<{ config_digest: string }>(server, "varz");
+    const { stdout, stderr } = Bun.spawnSync([...commandFor(server.kind), "-t", "-c", written]);
+    expect(`${stdout}${stderr}`).toContain(config_digest);
+  });
+
+  test("reports the gateway certificate's expiry, and stays connected after that date", async () => {
+    await using cluster = new SuperCluster({ tunnels: "beside", isSecure: true });
+    const [authority, host] = [cluster.authority!, cluster.hosts("east")[0]!];
+    const { server, tunnel, written } = host;
+    const tls = gatewayOf(server)["tls"] as Record<string, string>;
+    // In this chain, the second certificate expires first.
+    authority.renew(tls, { days: 90 });
+    appendFileSync(tls["cert_file"]!, readFileSync(authority.certificate));
+    await Promise.all([server.start(), cluster.servers("west")[0]!.start()]);
+    const plain = await shownExpiry(server);
+    await host.enable();
+    expect([plain, await shownExpiry(server)]).toEqual([expiryOf(tls["cert_file"]), plain]);
+
+    const renew = async (days: number): Promise<number> => {
+      authority.renew(tls, { days });
+      const expiry = expiryOf(tls["cert_file"]);
+      await until("the tunnel has followed", () => expiryOf(`${written}.server.crt`) === expiry, 30_000);
+      return expiry;
+    };
+    // The server loads a date that has passed, and is not reloaded after the next renewal.
+    const past = await renew(-1);
+    await server.reload((config) => config);
+    const future = await renew(5);
+    await tunnel.restart();
+    await cluster.linked();
+    await allReach(await cluster.client("east"), await cluster.client("west"));
+    expect([await shownExpiry(server), await shownExpiry(tunnel)]).toEqual([past, future]);
+
+    await server.reload((config) => config);
+    expect(await shownExpiry(server)).toBe(future);
+  });
+});
