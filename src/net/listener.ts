@@ -5,6 +5,7 @@ import { bytesOf } from "../lib/bytes.ts";
 import { type PortOwner, REOPEN_MILLIS } from "../lib/staged.ts";
 import { authority, listenError } from "../lib/system-error.ts";
 import { errorLine } from "../protocol/fault.ts";
+import { UNKNOWN_REGION } from "../sending/turn-queue.ts";
 import { REFUSED_CERTIFICATE } from "../sessions/common/close.ts";
 import type { Address, Session } from "../sessions/common/session.ts";
 import { CLEAR, type SessionTransport } from "../sessions/common/transport.ts";
@@ -152,7 +153,7 @@ export class Listener implements PortOwner {
         // Flush inside the job, so that the write is charged to the output budget too.
         link.flush();
       });
-    outputBudget.run(begin);
+    outputBudget.run(begin, false, this.kind === "gateway" ? UNKNOWN_REGION : null);
     this.driver.planTurn();
     if (!outputBudget.isQueued(begin)) return;
     socket.pause();

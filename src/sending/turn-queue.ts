@@ -2,6 +2,10 @@
 // position in the queue, called a *place*. Every other connection has a place of its own. So a region gains
 // no time by opening more connections.
 
+/** Takes the place of a region for all gateway connections that have not logged in, so that thousands of them
+ *  delay an open link no more than one does. No region has this name. */
+export const UNKNOWN_REGION = "";
+
 export class TurnQueue<Item extends object> {
   /** The items of each place. The key is the region, or the item itself if it has no region. The places, and
    *  the items within each place, are ordered with the longest wait first. */

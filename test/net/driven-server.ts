@@ -95,9 +95,14 @@ export class DrivenServer {
     return socket;
   }
 
+  /** An inbound gateway connection that has sent nothing. */
+  gateway(): MemorySocket {
+    return new MemorySocket(this.driver, this.server.core.acceptGateway(ADDRESS, this.server.now));
+  }
+
   /** An inbound gateway connection that has logged in. Its snapshots of our interest may be unfinished. */
   inbound(gateway: string, server = gateway): MemorySocket {
-    const socket = new MemorySocket(this.driver, this.server.core.acceptGateway(ADDRESS, this.server.now));
+    const socket = this.gateway();
     const info = infoOf(gateway, { server_id: `ID${server}`, server_name: server });
     socket.send(`CONNECT ${JSON.stringify({ gateway, name: `ID${server}` })}\r\n${info}\r\n`);
     return socket;

@@ -92,6 +92,17 @@ test("so do resumable links", () => {
   expect(leaf.session.egress.pendingBytes).toBe(0);
 });
 
+test("the greetings of 2,000 unauthenticated gateways do not hold up a connection that has logged in", () => {
+  const hub = new SlowServer();
+  const client = hub.client();
+  const idle = Array.from({ length: 2_000 }, () => hub.slowWrites(hub.gateway()));
+  client.send("PING\r\n");
+  while (client.take() === "") hub.driver.turn();
+  expect(idle.filter(({ written }) => written.length > 0).length).toBeLessThan(10);
+  hub.settle();
+  expect(idle.every((socket) => socket.take().startsWith("INFO"))).toBe(true);
+});
+
 test("S2 compresses a large message in parts, and nothing gets between them", () => {
   const hub = new SlowServer();
   const [publisher, leaf] = [hub.client(), hub.leaf()];

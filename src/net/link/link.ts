@@ -6,8 +6,10 @@ import { overheadOf, TLS_RECORD } from "../../lib/wire-overhead.ts";
 import type { BatchWindow } from "../../sending/batch-window.ts";
 import { OFFERED_BYTES_MAX } from "../../sending/egress.ts";
 import { isSlowFlush, type OutputBudget } from "../../sending/output-budget.ts";
+import { UNKNOWN_REGION } from "../../sending/turn-queue.ts";
 import type { UnsentLimit } from "../../sending/unsent-limit.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
+import { Kind } from "../../sessions/common/kind.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import type { CertificateNames } from "../../sessions/common/transport.ts";
 import type { TlsDetails } from "../tls/context.ts";
@@ -80,7 +82,8 @@ export class Link extends LinkInput {
       return this.#flushNow();
     // Never defer a flush that aborts a connection, detects a slow consumer, or sends heartbeats.
     const isUrgent = session.abort || session.egress.refuses || session.isUrgent;
-    outputBudget.run(this.#flushNow, isUrgent, session.region);
+    const isUnknown = session.kind === Kind.GatewayInbound && this.isUnauthenticated;
+    outputBudget.run(this.#flushNow, isUrgent, session.region ?? (isUnknown ? UNKNOWN_REGION : null));
   }
 
   /** Whether the output budget has postponed this link's flush. The output then waits for our CPU time, not
