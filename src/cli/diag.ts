@@ -2,7 +2,9 @@
 
 import { writeFileSync } from "node:fs";
 import { withoutSecrets } from "../config/schema/secrets.ts";
+import { printableLines } from "../lib/printable.ts";
 import { PRODUCT_VERSION } from "../lib/version.ts";
+import { RESPONSE_BYTES_MAX } from "../net/http-client.ts";
 import type { Invocation } from "./command.ts";
 import { hideSubjects, withoutSubjects } from "./diag-subjects.ts";
 import type { Out } from "./output.ts";
@@ -39,6 +41,9 @@ const ADMIN_ENDPOINTS: Readonly<Record<string, string>> = {
 /** Only the owner may read the archive. */
 const MODE = 0o600;
 
+/** Limit of all files together. Unit: characters. */
+const CONTENT_LENGTH_MAX = 2 * RESPONSE_BYTES_MAX;
+
 export async function diagnose(server: ServerClient, { flags }: Invocation, out: Out): Promise<number> {
   const folder = `isthmus-diag-${new Date().toISOString().slice(0, 19).replace(/[-:]/g, "")}`;
   const file = flags["output"] ?? `${folder}.tar.gz`;
@@ -54,6 +59,7 @@ export async function diagnose(server: ServerClient, { flags }: Invocation, out:
     return 0;
   }
   try {
+    // "wx" neither replaces a file nor follows a symbolic link that another user has put there.
     writeFileSync(file, archive, { flag: "wx", mode: MODE });
   } catch (error) {
     const why = (error as { code?: string }).code === "EEXIST" ? "already exists" : (error as Error).message;
@@ -68,14 +74,21 @@ export async function diagnose(server: ServerClient, { flags }: Invocation, out:
 async function collect(server: ServerClient): Promise<{ files: Map<string, string>; missing: string[] }> {
   const files = new Map<string, string>();
   const missing = server.isAdmin ? [] : Object.keys(ADMIN_ENDPOINTS);
+  let room = CONTENT_LENGTH_MAX;
   // Request one endpoint at a time, to limit the load on a server that may have problems.
   for (const [name, path] of Object.entries({ ...ENDPOINTS, ...(server.isAdmin ? ADMIN_ENDPOINTS : {}) })) {
-    const { status, body } = await server.request(path);
+    const { status, body } = await server.request(path).catch((error: Error) => {
+      if (files.size === 0) throw error;
+      return { status: null, body: error.message };
+    });
     const isProbe = name === "healthz.json" || name === "readyz.json";
-    if (status !== 200 && !isProbe) missing.push(name);
     const content =
       name === "log.txt" && status === 200 ? (body as { lines: string[] }).lines.join("") : body;
-    files.set(name, typeof content === "string" ? withoutSubjects(content) : pretty(content));
+    const text = printableLines(typeof content === "string" ? withoutSubjects(content) : pretty(content));
+    const fits = text.length <= room;
+    if (fits) room -= text.length;
+    if (!fits || status === null || (status !== 200 && !isProbe)) missing.push(name);
+    files.set(name, fits ? text : "too large for the archive\n");
   }
   return { files, missing };
 }

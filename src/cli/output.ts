@@ -7,6 +7,9 @@ type OutputStream = "stdout" | "stderr";
 /** Moves the cursor to the upper left corner and clears the screen. */
 const CLEAR = "\x1b[H\x1b[J";
 
+/** Cells are padded to at most this width, so that one huge cell cannot multiply the size of a table. */
+const COLUMN_WIDTH_MAX = 256;
+
 /** The output of a command. */
 export class Out {
   readonly #lastWrites = { stdout: Promise.resolve(), stderr: Promise.resolve() };
@@ -52,7 +55,7 @@ export function table(rows: readonly (readonly string[])[], rightFrom = Number.P
   return rows.map((row) =>
     row
       .map((text, at) => {
-        const gap = " ".repeat(widths[at]! - Bun.stringWidth(text));
+        const gap = " ".repeat(Math.max(0, Math.min(widths[at]!, COLUMN_WIDTH_MAX) - Bun.stringWidth(text)));
         return at >= rightFrom ? gap + text : text + gap;
       })
       .filter((_, at) => widths[at]! > 0)

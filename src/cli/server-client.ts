@@ -2,6 +2,7 @@
 
 import { causeOf } from "../lib/system-error.ts";
 import { SERVER_HEADER } from "../lib/version.ts";
+import { type HttpRequest, parseJson, readText, sendRequest } from "../net/http-client.ts";
 import { isListening, SERVICE_SOCKET, usualSockets } from "../net/unix-socket.ts";
 import { requireNoAbsentTunnel, tunnelSockets } from "./absent-tunnels.ts";
 import { CommandError } from "./command.ts";
@@ -36,7 +37,7 @@ interface ServerAddress {
 export class ServerClient {
   readonly address: string;
   readonly #base: string;
-  readonly #unix: { readonly unix: string } | object;
+  readonly #unix: string | undefined;
   /** True if the user gave no address. The default address may belong to a nats-server on this host. */
   readonly #isGuessed: boolean;
 
@@ -62,11 +63,11 @@ export class ServerClient {
     this.address = admin ?? url ?? defaultUrl;
     this.#isGuessed = (admin ?? url) === undefined;
     this.#base = admin === undefined ? this.address.replace(/\/+$/, "") : "http://admin";
-    this.#unix = admin === undefined ? {} : { unix: admin };
+    this.#unix = admin;
   }
 
   get isAdmin(): boolean {
-    return "unix" in this.#unix;
+    return this.#unix !== undefined;
   }
 
   /** Throws unless this client uses the admin socket. */
@@ -75,15 +76,12 @@ export class ServerClient {
   }
 
   /** Throws CommandError if the server cannot be reached. Returns a body that is not JSON as text. */
-  async request(
-    path: string,
-    { timeoutMillis = RESPONSE_MILLIS, ...init }: RequestInit & { timeoutMillis?: number } = {},
-  ): Promise<ServerResponse> {
-    const answer = await this.open(path, AbortSignal.timeout(timeoutMillis), init);
+  async request(path: string, request: Partial<HttpRequest> = {}): Promise<ServerResponse> {
+    const answer = await this.open(path, { timeoutMillis: RESPONSE_MILLIS, ...request });
     try {
-      const text = await answer.text();
+      const text = await readText(answer);
       const isJson = answer.headers.get("content-type")?.includes("json") === true;
-      return { status: answer.status, body: isJson ? JSON.parse(text) : text };
+      return { status: answer.status, body: isJson ? parseJson(text) : text };
     } catch (error) {
       throw new CommandError(`${this.address}: ${causeOf(error as Error)}`, EXIT_UNREACHABLE);
     }
@@ -106,10 +104,11 @@ export class ServerClient {
     throw new Error(`${this.address}: ${text || `status ${status}`}`);
   }
 
-  async open(path: string, signal: AbortSignal, init: RequestInit = {}): Promise<Response> {
+  /** Returns the response with its body unread. Throws CommandError if the server cannot be reached. */
+  async open(path: string, request: HttpRequest): Promise<Response> {
     const hint = this.#isGuessed ? `; write --url URL, or ${SOCKET_FLAG}` : "";
-    const options = { ...this.#unix, ...init, signal, keepalive: false };
-    const answer = await fetch(`${this.#base}${path}`, options).catch((error: Error) => {
+    const options = { ...request, unix: this.#unix };
+    const answer = await sendRequest(`${this.#base}${path}`, options).catch((error: Error) => {
       throw new CommandError(`${this.address} cannot be reached: ${causeOf(error)}${hint}`, EXIT_UNREACHABLE);
     });
     // A proxy may replace the header, so a given address is doubted only if it lacks the path too.

@@ -1,8 +1,12 @@
 // `isthmus tap`: prints the messages on a link until a limit is reached.
 
+import { parseJson, readLines, readText } from "../net/http-client.ts";
 import type { Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 import type { ServerClient } from "./server-client.ts";
+
+/** The server ends a tap after an hour at the latest. This time limit is for a server that does not. */
+const TAP_MILLIS_MAX = 3_660_000;
 
 /** A line of the tap, described in docs/reference/endpoints.md. */
 interface Line {
@@ -32,29 +36,21 @@ export async function tap(server: ServerClient, { words, flags }: Invocation, ou
     if (flags[name] !== undefined) query.set(name, flags[name]);
   }
   if (flags["payload"] === "true") query.set("payload", "1");
-  const answer = await server.open(`/-/tap?${query}`, new AbortController().signal);
+  const answer = await server.open(`/-/tap?${query}`, { timeoutMillis: TAP_MILLIS_MAX });
   if (answer.status !== 200) {
-    const { error } = (await answer.json()) as { error: string };
+    const { error } = parseJson(await readText(answer)) as { error: string };
     throw new Error(error);
   }
   let isOver = false;
-  for await (const line of linesOf(answer)) {
-    const event = JSON.parse(line) as Line;
+  for await (const line of readLines(answer)) {
+    const event = parseJson(line) as Line;
     isOver = event.ended !== undefined;
     out.lines([flags["json"] !== "true" ? lineText(event) : line], false);
+    // Otherwise the lines would pile up in memory while the reader of a pipe is slow.
+    await out.flushed();
   }
   if (isOver) return 0;
   throw new Error("the server closed the tap");
-}
-
-async function* linesOf(answer: Response): AsyncGenerator<string> {
-  const decoder = new TextDecoder();
-  let held = "";
-  for await (const chunk of answer.body!) {
-    const lines = (held + decoder.decode(chunk, { stream: true })).split("\n");
-    held = lines.pop()!;
-    yield* lines;
-  }
 }
 
 function lineText(line: Line): string {

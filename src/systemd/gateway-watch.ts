@@ -3,11 +3,11 @@
 import { networkInterfaces } from "node:os";
 import { authority } from "../lib/system-error.ts";
 import type { Statusz } from "../monitoring-api/shapes/statusz.ts";
+import { parseJson, readText, sendRequest } from "../net/http-client.ts";
 import type { GatewayRegions } from "./drop-ins.ts";
 import type { NatsFlags } from "./nats-flags.ts";
 
 const RESPONSE_MILLIS = 2_000;
-const RESPONSE_BYTES_MAX = 4 * 1024 * 1024;
 const POLL_MILLIS = 100;
 
 /** A far server refuses a login only after the connection has begun, so a gateway must last this long. */
@@ -97,20 +97,10 @@ export async function awaitRegions(
 async function jsonAt<Body>(url: string, unix?: string): Promise<Body | null> {
   if (!/^https?:/.test(url)) return null;
   try {
-    const response = await fetch(url, {
-      ...(unix === undefined ? { tls: { rejectUnauthorized: false } } : { unix }),
-      signal: AbortSignal.timeout(RESPONSE_MILLIS),
-      redirect: "error",
-      keepalive: false,
-    });
-    const chunks: Uint8Array[] = [];
-    let bytes = 0;
-    for await (const chunk of response.body!) {
-      bytes += chunk.length;
-      if (bytes > RESPONSE_BYTES_MAX) return null;
-      chunks.push(chunk);
-    }
-    return response.ok ? JSON.parse(Buffer.concat(chunks).toString()) : null;
+    const request = { unix, tls: { rejectUnauthorized: false }, timeoutMillis: RESPONSE_MILLIS };
+    const response = await sendRequest(url, request);
+    const text = await readText(response);
+    return response.ok ? (parseJson(text) as Body) : null;
   } catch {
     return null;
   }
