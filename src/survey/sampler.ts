@@ -56,7 +56,6 @@ export class Sampler {
   constructor(
     private readonly connection: NatsConnection,
     private readonly system: SystemClient,
-    private readonly deliverSubjects: ReadonlySet<string>,
   ) {
     this.server = serverAt(connection);
   }
@@ -149,8 +148,7 @@ export class Sampler {
       const client = connz.at("connections", "0");
       return client.at("subscriptions_list_detail").items.flatMap((subscription) => {
         const subject = subscription.at("subject").text;
-        const isLeftOut = this.deliverSubjects.has(subject) || this.#withReplies.has(subject);
-        if (isLeftOut || NOT_SAMPLED.test(subject)) return [];
+        if (this.#withReplies.has(subject) || NOT_SAMPLED.test(subject)) return [];
         if (subscription.at("qgroup").exists || subscription.at("max").exists) return [];
         const [messages, bytes] = [subscription.at("msgs").number, client.at("out_bytes").number];
         const at = connz.at("now").time;

@@ -40,7 +40,8 @@ export function stateOf(
     if (rtt >= RTT_MILLIS_MAX) signs.push(`a round trip of ${duration(rtt)}`);
     if (lostCount > 0 && watch.slowConsumers.has(link.from)) signs.push("a slow consumer");
   }
-  const isFull = signs.length > 0;
+  const mayBeOurLoad = watch.system.regionsOverBudget.some((region) => [link.from, link.to].includes(region));
+  const isFull = signs.length > 0 && !mayBeOurLoad;
   if (lostCount > 0) signs.push(`${many(lostCount, "connection")} lost`);
   const hasStopped = [link.from, link.to]
     .flatMap((region) => watch.gateways.serversOf(region))

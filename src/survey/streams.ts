@@ -46,8 +46,6 @@ export interface Transfer {
 export class Streams {
   /** How many streams and consumers were not listed, because they are too many. */
   skippedCount = 0;
-  /** Those of the push consumers. */
-  readonly deliverSubjects = new Set<string>();
   readonly #streams = new Map<string, WatchedStream>();
   readonly #asked: [ServerIdentity, object][] = [];
   #room = LISTED_TOTAL_MAX;
@@ -67,9 +65,10 @@ export class Streams {
       if (listed === 0) return;
       // The consumer of a mirror is not in the count, and is listed only together with the others.
       const consumer = listed === streams + consumers;
+      // Never ask for `config`: it includes metadata, whose size each tenant chooses.
       const options = { accounts: true, streams: true, consumer, direct_consumer: true };
       this.#asked.push([server, options]);
-      this.#list(server, { ...options, config: true });
+      this.#list(server, options);
     });
   }
 
@@ -95,13 +94,13 @@ export class Streams {
   }
 
   #list(server: ServerIdentity, options: object): void {
-    this.openCount++;
-    this.system.ask(server, "JSZ", options, (jsz) => {
+    const isSent = this.system.ask(server, "JSZ", options, (jsz) => {
       this.openCount--;
       for (const account of jsz.at("account_details").items)
         for (const detail of account.at("stream_detail").items)
           this.#read(account.at("id").name, { detail, server, at: jsz.at("now").time });
     });
+    if (isSent) this.openCount++;
   }
 
   #read(account: string, listed: Listed): void {
@@ -113,7 +112,6 @@ export class Streams {
     const direct = listed.detail.at("direct_consumer_detail").items;
     for (const detail of [...listed.detail.at("consumer_detail").items, ...direct]) {
       const last = { ...listed, detail };
-      this.deliverSubjects.add(detail.at("config", "deliver_subject").text);
       // The consumer of a mirror has no leader of its own.
       const consumer = { first: last, last, isOfMirror: direct.includes(detail) };
       if (consumer.isOfMirror || isLeader(last))

@@ -134,6 +134,8 @@ function blindSpotOf(watch: Watch, linkCount: number): string {
     return gateways.servers.some(({ hasGateway }) => hasGateway)
       ? "No gateway is connected; see the servers' logs."
       : "";
+  if (system.regionsOverBudget.length > 0)
+    return `The survey's own responses from ${listOf(system.regionsOverBudget)} were large enough to fill a link; run it there.`;
   const isHeard = (region: string): boolean =>
     gateways.silentCount(region) === 0 &&
     gateways.serversOf(region).every(({ poll }) => poll === pollCount - 1);

@@ -7,6 +7,9 @@ import { Field } from "./field.ts";
 
 /** A larger response is ignored. Unit: bytes, after decompression. */
 const RESPONSE_BYTES_MAX = 16 << 20;
+/** Once another region has sent this much in response to ask(), it is only polled. Tenants choose the size of
+ *  what is listed, such as subjects and sources, and no request can limit it. Unit: bytes on the wire. */
+const REGION_BUDGET_BYTES = 2 << 20;
 /** The header that asks for gzip, or says that a response has it. */
 const HEADER_BYTES = 36;
 const GZIP_MAGIC = 0x1f;
@@ -19,8 +22,8 @@ export interface ServerIdentity {
   readonly version: string;
 }
 
-/** Gets each response, however late it comes. */
-type Reader = (data: Field, server: ServerIdentity) => void;
+/** Gets each response, however late it comes. `bytes` is its size on the wire. */
+type Reader = (data: Field, server: ServerIdentity, bytes: number) => void;
 
 export class SystemClient {
   /** Nobody has subscribed to a request, so this login is not of the system account. */
@@ -32,6 +35,8 @@ export class SystemClient {
   #broadcast = NOTHING;
   readonly #sent = new Map<string, Amount>();
   readonly #received = new Map<string, Amount>();
+  /** By region: the size of its responses to ask(). */
+  readonly #spentBytes = new Map<string, number>();
 
   constructor(
     private readonly connection: NatsConnection,
@@ -48,15 +53,27 @@ export class SystemClient {
     return serverAt(this.connection);
   }
 
+  /** The other regions that have used up their budget. Our own responses may have congested their links. */
+  get regionsOverBudget(): string[] {
+    return [...this.#spentBytes]
+      .filter(([region, bytes]) => region !== this.home.region && bytes > REGION_BUDGET_BYTES)
+      .map(([region]) => region);
+  }
+
   /** Asks every server. `name`: such as "GATEWAYZ". */
   askAll(name: string, options: object, reader: Reader, of: "SERVER" | "ACCOUNT" = "SERVER"): void {
     this.#broadcast = plus(this.#broadcast, this.#send(`$SYS.REQ.${of}.PING.${name}`, options, reader));
   }
 
-  ask({ id, region }: ServerIdentity, name: string, options: object, reader: Reader): void {
-    if (!/^\w+$/.test(id)) return;
-    const sent = this.#send(`$SYS.REQ.SERVER.${id}.${name}`, options, reader);
+  /** Asks one server. Returns false if nothing was sent, for example because its region is over budget. */
+  ask({ id, region }: ServerIdentity, name: string, options: object, reader: Reader): boolean {
+    if (!/^\w+$/.test(id) || this.regionsOverBudget.includes(region)) return false;
+    const sent = this.#send(`$SYS.REQ.SERVER.${id}.${name}`, options, (data, server, bytes) => {
+      this.#spentBytes.set(region, (this.#spentBytes.get(region) ?? 0) + bytes);
+      reader(data, server, bytes);
+    });
     this.#sent.set(region, plus(this.#sent.get(region) ?? NOTHING, sent));
+    return true;
   }
 
   /** Like ask(). Without a response in time, the result does not exist. */
@@ -95,7 +112,7 @@ export class SystemClient {
     const bytes = data.length + (header === undefined ? 0 : HEADER_BYTES);
     this.#received.set(region, plus(this.#received.get(region) ?? NOTHING, { messages: 1, bytes }));
     const body = response.at(response.at("statsz").exists ? "statsz" : "data");
-    if (body.exists) this.#readers[index]?.(body, { id, name, region, version });
+    if (body.exists) this.#readers[index]?.(body, { id, name, region, version }, bytes);
   }
 }
 

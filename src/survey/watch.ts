@@ -126,7 +126,7 @@ export class Watch {
   }
 
   async #sample({ connection }: Endpoint, endsAt: number): Promise<void> {
-    const sampler = new Sampler(connection, this.system, this.streams.deliverSubjects);
+    const sampler = new Sampler(connection, this.system);
     const servers = this.gateways.serversOf(sampler.server.region);
     this.samplers.set(sampler, await sampler.watch(servers, endsAt - performance.now()));
   }

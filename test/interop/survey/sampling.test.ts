@@ -65,7 +65,8 @@ describe("a survey with samples", () => {
     );
     const argsOf = (verb: string) => sent.filter((frame) => frame.verb === verb).map(({ args }) => args);
     const subjects = argsOf("SUB").map(([subject]) => subject);
-    expect(subjects.filter((subject) => subject !== "orders.>")).toEqual(["prices"]);
+    // The first message with a reply shows that a subject is that of a service or a consumer.
+    expect(subjects.filter((subject) => subject !== "orders.>").sort()).toEqual(["prices", "pushed"]);
     // Each subscription has ended, and none had a limit of messages.
     expect(argsOf("UNSUB").sort()).toEqual(
       argsOf("SUB")

@@ -1,6 +1,7 @@
 // `isthmus survey` on the mirrors and consumers of real nats-servers, also of old ones.
 
 import { describe, expect, test } from "bun:test";
+import { randomBytes } from "node:crypto";
 import { AckPolicy, jetstream, jetstreamManager } from "@nats-io/jetstream";
 import { throttle } from "../../lab/faults/faults.ts";
 import { contentOf, linkOf, Steady, savedPercent, survey } from "../../lab/survey.ts";
@@ -19,6 +20,10 @@ describe("a survey of JetStream", () => {
     await addStream(east, "east", { name: "COPY", mirror: { name: "ORDERS" } });
     await addStream(east, "east", { name: "CLICKS", subjects: ["clicks"] });
     const { consumers } = await jetstreamManager(east, { checkAPI: false });
+    // Each tenant chooses the size of its metadata, which the survey must not pull across.
+    const metadata = { note: randomBytes(90_000).toString("base64") };
+    for (let at = 0; at < 5; at++)
+      await consumers.add("ORDERS", { durable_name: `idle${at}`, ack_policy: AckPolicy.None, metadata });
     for (const [name, client, filter] of [
       ["far", west, "CLICKS"],
       ["near", east, "COPY"],
@@ -38,6 +43,7 @@ describe("a survey of JetStream", () => {
     expect(mirror).toMatchObject({ kind: "mirror", name: "COPY", account: "APP", links: ["west → east"] });
     expect(consumer).toMatchObject({ kind: "consumer", name: "CLICKS > far", links: ["east → west"] });
     expect(others).toEqual([]);
+    expect(found.own_bytes).toBeLessThan(200_000);
     expectNear(mirror!.bytes_per_second / mirror!.messages_per_second, bytesPerMessage(cluster), 0.05);
     expect(savedPercent(mirror!)).toBeGreaterThan(60);
     expect(savedPercent(consumer!)).toBeLessThan(30);

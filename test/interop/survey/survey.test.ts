@@ -5,6 +5,7 @@ import { describe, expect, test } from "bun:test";
 import { throttle } from "../../lab/faults/faults.ts";
 import { linkOf, listen, Steady, savedPercent, survey } from "../../lab/survey.ts";
 import { sum } from "../../lab/traffic/delivery.ts";
+import { reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
 import { bytesPerMessage, crossed, events, expectNear, SECONDS, up } from "./tapped-regions.ts";
@@ -94,6 +95,24 @@ describe("isthmus survey", () => {
     expect(east!.verdict.title + east!.verdict.reasons[0]).toMatch(
       /west → east is full|from west. A link may be full/,
     );
+  });
+
+  test("stops asking a region whose lists are large, and does not blame the link for them", async () => {
+    await using cluster = await up();
+    const west = await cluster.client("west", { account: "SYS" });
+    // A client of the system account adds responses in the name of its server, which has no streams itself.
+    const server = { id: west.info!.server_id, name: "west-1", cluster: "west" };
+    west.subscribe("$SYS.REQ.SERVER.PING.JSZ", {
+      callback: (_, request) => void request.respond(JSON.stringify({ server, data: { streams: 1 } })),
+    });
+    const list = JSON.stringify({ server, data: { padding: "x".repeat(800_000) } });
+    const requests = west.subscribe(`$SYS.REQ.SERVER.${server.id}.JSZ`, {
+      callback: (_, request) => void [list, list, list].map((each) => request.respond(each)),
+    });
+    await reaches(await cluster.client("east", { account: "SYS" }), west);
+    const { verdict } = await survey(cluster.servers("east")[0]!, SECONDS);
+    expect(requests.getReceived()).toBe(1);
+    expect(verdict).toMatchObject({ kind: "unclear", reasons: [expect.stringContaining("own responses")] });
   });
 
   test("goes on when a far server restarts, and does not blame the link", async () => {
