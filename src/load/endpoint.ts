@@ -7,6 +7,7 @@ import {
   credsAuthenticator,
   errors,
   jwtAuthenticator,
+  type Msg,
   type NatsConnection,
   nkeyAuthenticator,
   tokenAuthenticator,
@@ -88,6 +89,16 @@ export async function openEndpoint(
   } catch (error) {
     throw new Error(connectProblem(name, error));
   }
+}
+
+/**
+ * Returns the header block of a message as it was sent; it is empty if there is none. Use this instead of
+ * `Msg.headers`, which throws on names that nats-server passes, such as one with a space, and thereby ends
+ * the connection. The client library has no public way to read these bytes.
+ */
+export function rawHeaderOf(message: Msg): Uint8Array {
+  const { _rdata: whole = message.data } = message as Msg & { readonly _rdata?: Uint8Array };
+  return whole.subarray(0, whole.length - message.data.length);
 }
 
 function authenticatorsOf({ user, password, token, creds, nkey, jwt, seed }: ClientLogin): Authenticator[] {

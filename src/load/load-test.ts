@@ -3,7 +3,7 @@
 
 import { randomBytes } from "node:crypto";
 import type { Msg } from "@nats-io/transport-node";
-import type { Endpoint } from "./endpoint.ts";
+import { type Endpoint, rawHeaderOf } from "./endpoint.ts";
 import { type Counts, Tally } from "./tally.ts";
 
 export interface Workload {
@@ -205,7 +205,7 @@ export class LoadTest {
    */
   #onResponse(message: Msg): void {
     if (message.data.length > 0) this.#record(this.#responses, message, REQUEST_AT);
-    else if (message.headers === undefined) this.#probe = "answered";
+    else if (rawHeaderOf(message).length === 0) this.#probe = "answered";
   }
 
   #record(tally: Tally, { data }: Msg, numberAt: number): boolean {

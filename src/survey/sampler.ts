@@ -3,6 +3,7 @@
 // reasons.
 
 import type { Msg, NatsConnection } from "@nats-io/transport-node";
+import { rawHeaderOf } from "../load/endpoint.ts";
 import { type Amount, CANDIDATES_MAX } from "./amount.ts";
 import { CompressionTrial, type Sample } from "./compression-trial.ts";
 import type { Field } from "./field.ts";
@@ -27,8 +28,6 @@ const REQUEST_MILLIS = 2_000;
 
 /** Inboxes, also with a prefix of their own, the subjects of NATS itself, and what no SUB line may have. */
 const NOT_SAMPLED = /^$|^[_$]|(?:^|\.)[A-Za-z0-9]{22}(?:\.|$)|[\x00-\x20]/;
-
-const NO_BYTES = new Uint8Array();
 
 export interface SampledSubject {
   readonly rate: Amount;
@@ -180,13 +179,13 @@ export class Sampler {
   async #listen({ subject, messagesPerSecond, bytesPerSecond }: Subscriber): Promise<void> {
     const trial = this.#trials.get(subject)?.trial ?? new CompressionTrial(this.account, messagesPerSecond);
     this.#trials.set(subject, { trial, messagesPerSecond });
-    const take = ({ subject: subjects, reply, headers, data: payload }: Msg): void => {
-      if (reply) {
+    const take = (message: Msg): void => {
+      if (message.reply) {
         this.#withReplies.add(subject);
         return subscription.unsubscribe();
       }
-      const header = headers === undefined ? NO_BYTES : Buffer.from(String(headers));
-      trial.add({ subjects, header, payload, at: performance.now() });
+      const { subject: subjects, data: payload } = message;
+      trial.add({ subjects, header: rawHeaderOf(message), payload, at: performance.now() });
     };
     const subscription = this.connection.subscribe(subject, {
       callback: (error, message) => (error ? undefined : take(message)),

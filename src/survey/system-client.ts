@@ -2,6 +2,7 @@
 
 import { gunzipSync } from "node:zlib";
 import { createInbox, headers, type Msg, type NatsConnection } from "@nats-io/transport-node";
+import { rawHeaderOf } from "../load/endpoint.ts";
 import { type Amount, NOTHING, plus } from "./amount.ts";
 import { Field } from "./field.ts";
 
@@ -10,10 +11,10 @@ const RESPONSE_BYTES_MAX = 16 << 20;
 /** Once another region has sent this much in response to ask(), it is only polled. Tenants choose the size of
  *  what is listed, such as subjects and sources, and no request can limit it. Unit: bytes on the wire. */
 const REGION_BUDGET_BYTES = 2 << 20;
-/** The header that asks for gzip, or says that a response has it. */
+/** The header that asks for gzip. */
 const HEADER_BYTES = 36;
 const GZIP_MAGIC = 0x1f;
-const NO_RESPONDERS = 503;
+const NO_RESPONDERS = "NATS/1.0 503";
 
 export interface ServerIdentity {
   readonly id: string;
@@ -101,15 +102,17 @@ export class SystemClient {
     return { messages: 1, bytes: body.length + HEADER_BYTES };
   }
 
-  #read({ subject, data, headers: header }: Msg): void {
+  #read(message: Msg): void {
+    const { subject, data } = message;
+    const header = Buffer.from(rawHeaderOf(message));
     const index = Number(subject.slice(this.#inbox.length + 1));
-    if (index === 0 && header?.code === NO_RESPONDERS) this.isRefused = true;
+    if (index === 0 && header.toString().startsWith(NO_RESPONDERS)) this.isRefused = true;
     const response = parsed(data);
     const [id, name, region, version] = ["id", "name", "cluster", "ver"].map(
       (key) => response.at("server", key).name,
     ) as [string, string, string, string];
     if (id === "") return;
-    const bytes = data.length + (header === undefined ? 0 : HEADER_BYTES);
+    const bytes = data.length + header.length;
     this.#received.set(region, plus(this.#received.get(region) ?? NOTHING, { messages: 1, bytes }));
     const body = response.at(response.at("statsz").exists ? "statsz" : "data");
     if (body.exists) this.#readers[index]?.(body, { id, name, region, version }, bytes);

@@ -4,7 +4,9 @@ import { describe, expect, test } from "bun:test";
 import { AckPolicy, jetstreamManager } from "@nats-io/jetstream";
 import type { NatsConnection } from "@nats-io/transport-node";
 import { LinkTap } from "../../lab/faults/link-tap.ts";
+import { connectRaw } from "../../lab/raw/raw-client.ts";
 import { linkOf, listen, Steady, savedPercent, survey, urlOf } from "../../lab/survey.ts";
+import { loginOf } from "../../lab/topology/description.ts";
 import type { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -74,6 +76,23 @@ describe("a survey with samples", () => {
         .sort(),
     );
     expect([...argsOf("PUB"), ...argsOf("HPUB")]).toEqual([]);
+  });
+
+  test("samples messages whose headers the client library cannot parse", async () => {
+    await using cluster = await up();
+    await listen(await cluster.client("east"), "orders");
+    const { link } = await connectRaw(cluster.servers("west")[0]!.ports.client, loginOf("APP"));
+    const header = `NATS/1.0\r\nOrder Id: 1\r\nLine\tNumber: 2\r\nNote: ${"x".repeat(500)}\n1\r\n\r\n`;
+    const size = header.length;
+    using stack = new DisposableStack();
+    stack.adopt(
+      setInterval(() => link.send(`HPUB orders ${size} ${size}\r\n${header}\r\n`), 10),
+      clearInterval,
+    );
+    await until("the messages cross", () => crossed(cluster).length > 0);
+    const found = await survey(cluster.servers("east")[0]!, SECONDS, ["APP"]);
+    // The messages have no payload, so this saving is that of their headers.
+    expect(savedPercent(linkOf(found, "west", "east"))).toBeGreaterThan(70);
   });
 
   test("takes little of a busy subject, and lets go of it when the application does", async () => {
