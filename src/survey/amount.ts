@@ -11,6 +11,9 @@ export const NOTHING: Amount = { messages: 0, bytes: 0 };
 /** bestFit() tries every subset of this many candidates. */
 export const CANDIDATES_MAX = 8;
 
+/** A part of a candidate can match any rate, so it wins only against whole ones that are off by this much. */
+const PARTIAL_ERROR = 0.25;
+
 /** Returns `a` + `factor` × `b`, and 0 for what would be negative. */
 export function plus(a: Amount, b: Amount, factor = 1): Amount {
   return {
@@ -36,28 +39,73 @@ export function weightOf({ messages, bytes }: Amount): number {
   return bytes + 40 * messages;
 }
 
+/** Whether the messages of two amounts have about the same size. */
+export function hasSameSize(a: Amount, b: Amount): boolean {
+  return Math.abs(weightOf(a) / a.messages / (weightOf(b) / b.messages) - 1) < 0.25;
+}
+
 /** Sorts the busiest first. */
 export function byWeight(a: { readonly rate: Amount }, b: { readonly rate: Amount }): number {
   return weightOf(b.rate) - weightOf(a.rate);
 }
 
+type Rated = { readonly rate: Amount };
+
 /**
  * Returns the candidates whose rates together come closest to `target`, in messages and in bytes.
  * nats-server counts what a subscription or a consumer gets, and what crosses, but not how the two overlap.
  */
-export function bestFit<T extends { readonly rate: Amount }>(candidates: readonly T[], target: Amount): T[] {
+export function bestFit<T extends Rated>(candidates: readonly T[], target: Amount): T[] {
+  return closest(subsetsOf(candidates, target), (subset) => errorOf(subset, target));
+}
+
+/**
+ * Like bestFit(), but candidates may also count in part, as for a subject that is published on both sides of
+ * a link. After each subset, one of the other candidates or all of them may explain the rest, if their
+ * messages have its size. They are returned in `partial`, with their rates reduced to that rest.
+ */
+export function bestPartialFit<T extends Rated>(
+  candidates: readonly T[],
+  target: Amount,
+): { readonly whole: T[]; readonly partial: T[] } {
+  const fits = subsetsOf(candidates, target).flatMap((whole) => {
+    const rest = plus(target, rateOf(whole), -1);
+    const others = candidates.filter((each) => !whole.includes(each));
+    const partials = [others, ...others.map((each) => [each])]
+      .filter((group) => hasSameSize(rateOf(group), rest) && weightOf(rateOf(group)) > weightOf(rest))
+      .map((group) => {
+        const share = weightOf(rest) / weightOf(rateOf(group));
+        return group.map((each) => ({ ...each, rate: times(each.rate, share) }));
+      });
+    return [[], ...partials].map((partial) => ({ whole, partial }));
+  });
+  return closest(
+    fits,
+    ({ whole, partial }) =>
+      errorOf([...whole, ...partial], target) + (partial.length > 0 ? PARTIAL_ERROR : 0),
+  );
+}
+
+/** Returns all subsets of the largest candidates that may fit into `target`, the empty one first. */
+function subsetsOf<T extends Rated>(candidates: readonly T[], target: Amount): T[][] {
   const largest = candidates
     .filter(({ rate }) => rate.messages > 0 && weightOf(rate) <= 1.5 * weightOf(target))
     .toSorted(byWeight)
     .slice(0, CANDIDATES_MAX);
-  const errorOf = (subset: readonly T[]): number => {
-    const sum = total(subset.map(({ rate }) => rate));
-    return Math.abs(sum.messages / target.messages - 1) + Math.abs(weightOf(sum) / weightOf(target) - 1);
-  };
-  let best: T[] = [];
-  for (let bits = 1; bits < 2 ** largest.length; bits++) {
-    const subset = largest.filter((_, at) => (bits >> at) & 1);
-    if (errorOf(subset) < errorOf(best)) best = subset;
-  }
-  return best;
+  return Array.from({ length: 2 ** largest.length }, (_, bits) =>
+    largest.filter((_, at) => (bits >> at) & 1),
+  );
+}
+
+function rateOf(candidates: readonly Rated[]): Amount {
+  return total(candidates.map(({ rate }) => rate));
+}
+
+function errorOf(subset: readonly Rated[], target: Amount): number {
+  const sum = rateOf(subset);
+  return Math.abs(sum.messages / target.messages - 1) + Math.abs(weightOf(sum) / weightOf(target) - 1);
+}
+
+function closest<Fit>(fits: readonly Fit[], error: (fit: Fit) => number): Fit {
+  return fits.reduce((best, fit) => (error(fit) < error(best) ? fit : best));
 }

@@ -2,7 +2,19 @@
 // does not count: protocol lines, and the overhead of TLS and TCP.
 
 import { overheadOf, PACKET, TLS_RECORD } from "../lib/wire-overhead.ts";
-import { type Amount, bestFit, byWeight, NOTHING, plus, sumOf, times, total, weightOf } from "./amount.ts";
+import {
+  type Amount,
+  bestFit,
+  bestPartialFit,
+  byWeight,
+  hasSameSize,
+  NOTHING,
+  plus,
+  sumOf,
+  times,
+  total,
+  weightOf,
+} from "./amount.ts";
 import type { Sample } from "./compression-trial.ts";
 import { BACKLOG_BYTES_MIN, type WatchedLink } from "./gateway-counters.ts";
 import type { Transfer } from "./streams.ts";
@@ -140,20 +152,22 @@ async function storedSamples({ samplers }: Watch, transfers: Transfer[]): Promis
 /**
  * Returns a function that divides the rest of an account's traffic on a link among the sampled subjects. A
  * sample also stands for links between two other regions, if their messages have about the same size.
+ * It stands for links that leave its own region only if its subjects are published there too.
  */
 function crossingSubjects({ samplers }: Watch, rests: readonly Part[]): (rest: Part) => Part[] {
   const fits = [...samplers].map(([{ account, server }, subjects]) => {
     const arriving = rests.filter((rest) => rest.link.to === server.region && isOf(rest, account));
     const target = total(arriving.map(({ rate }) => rate));
-    return { account, region: server.region, target, subjects: bestFit(subjects, target) };
+    const { whole, partial } = bestPartialFit(subjects, target);
+    const isAlsoLocal = partial.length > 0;
+    return { account, region: server.region, target, subjects: [...whole, ...partial], isAlsoLocal };
   });
-  const sizeOf = (amount: Amount): number => weightOf(amount) / amount.messages;
   return (rest) => {
     const ours = fits.filter(({ account, subjects }) => isOf(rest, account) && subjects.length > 0);
     const here = ours.filter(({ region }) => region === rest.link.to);
     const alike = ours.filter(
-      ({ region, target }) =>
-        region !== rest.link.from && Math.abs(sizeOf(rest.rate) / sizeOf(target) - 1) < 0.25,
+      ({ region, target, isAlsoLocal }) =>
+        (region !== rest.link.from || isAlsoLocal) && hasSameSize(rest.rate, target),
     );
     return (here.length > 0 ? here : alike.slice(0, 1)).flatMap(({ target, subjects }) =>
       subjects.map(({ rate, sample }) => ({

@@ -39,6 +39,16 @@ describe("isthmus survey", () => {
     expect(JSON.stringify(found)).not.toContain("orders");
   });
 
+  test("predicts the saving of a subject that is published in both regions", async () => {
+    await using cluster = await up();
+    using _west = await events(cluster, "APP", 100, "JSON", 1_000);
+    await listen(await cluster.client("west"), "orders.>");
+    using _east = new Steady(await cluster.client("east"), "orders.america.created", 200, "JSON", 1_000);
+    const { links } = await survey(cluster.servers("east")[0]!, SECONDS, ["APP"]);
+    expect(links).toHaveLength(2);
+    for (const link of links) expect(savedPercent(link)).toBeWithin(60, 90);
+  });
+
   test("says that a quiet link does not need Isthmus, and leaves out its own traffic", async () => {
     await using cluster = await up({ regions: ["east", "west", "north"] });
     const found = await survey(cluster.servers("east")[0]!, 2 * SECONDS);
