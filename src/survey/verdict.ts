@@ -1,5 +1,6 @@
 // Says in plain words whether tunnels would help, and what they would cost.
 
+import { isTestedNats } from "../lib/version.ts";
 import { bytes, bytesPerSecond, count, many } from "../monitoring-api/format.ts";
 import { NEAR_MILLIS } from "../wan/resumable/compression-level.ts";
 import { sumOf } from "./amount.ts";
@@ -51,15 +52,14 @@ export function verdictOf(found: Findings, blindSpot: string, hasTunnels: boolea
   const saving = savingText(found);
   const [full, unstable] = ["full", "unstable"].map((state) => links.filter((link) => link.state === state));
   if (full!.length > 0) {
-    const change =
-      "Each account and consumer would wait by itself, so requests and Raft would pass a backlog.";
+    const change = queueingText(found);
     return verdict("full", `Tunnels would help: ${subjectOf(full!)} full.`, change, saving, needs);
   }
   const worth = WORTH_MIN + CORE_PRICE * cores;
   if ((totals.saved_cost ?? 0) >= worth)
     return verdict("expensive", "Tunnels would save money.", blindSpot || "No link is full.", saving, needs);
   if (unstable!.length > 0) {
-    const change = "They resume a broken connection, so the messages on their way are not lost.";
+    const change = "They resume a connection after a network outage of up to about 30 s, without loss.";
     return verdict(
       "unstable",
       `Tunnels would help: ${subjectOf(unstable!)} unstable.`,
@@ -102,6 +102,16 @@ function coresFor(messagesPerSecond: number): number {
 
 function subjectOf(links: readonly SurveyLink[]): string {
   return `${listOf(links.map(linkName))} ${links.length === 1 ? "is" : "are"}`;
+}
+
+/** Promises no more than docs/reference/tunnel-differences.md does under "When a link is full". */
+function queueingText({ regions }: Findings): string {
+  if (!regions.every(({ servers }) => servers.every(({ version }) => isTestedNats(version))))
+    return "But fair queuing stays off, because this Isthmus was not tested with your nats-server version.";
+  return (
+    "Other accounts and Raft would pass a backlog, and live traffic would pass consumers that catch up. " +
+    "An account that publishes too much would still wait."
+  );
 }
 
 function savingText({ totals, links }: Findings): string {
