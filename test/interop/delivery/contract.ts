@@ -20,7 +20,7 @@ export function keepsContract(link: TestedLink): void {
       world = await link.start();
     });
     afterEach(() => world?.closeClients());
-    afterAll(() => world?.close());
+    afterAll(() => link.stop?.() ?? world?.close());
 
     const ways = [link.places, link.places.toReversed()].map(
       (places) => new Crossing(link, places, () => world),

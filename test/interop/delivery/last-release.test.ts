@@ -32,7 +32,7 @@ describeWith("the executable of the last release", ["release"], () => {
   });
 });
 
-// Other files cover two servers of this version, so without a release one link is enough to test this file.
-for (const link of LAST_RELEASE === null ? LAST_RELEASE_LINKS.slice(0, 1) : LAST_RELEASE_LINKS) {
+// Other files cover two servers of this version, so without a release the gateway and the tunnels are enough.
+for (const link of LAST_RELEASE === null ? LAST_RELEASE_LINKS.slice(0, 2) : LAST_RELEASE_LINKS) {
   keepsContract(link);
 }

@@ -2,7 +2,7 @@
 
 import { expect } from "bun:test";
 import type { LinkTap } from "../../lab/faults/link-tap.ts";
-import { describeKind, HAS_STAND_IN, type Kind } from "../../lab/member.ts";
+import { commandFor, describeKind, HAS_STAND_IN, type Kind } from "../../lab/member.ts";
 import { gatewayz } from "../../lab/monitoring/gatewayz.ts";
 import { leafs } from "../../lab/monitoring/leafz.ts";
 import type { Frame } from "../../lab/raw/gateway-frames.ts";
@@ -18,6 +18,7 @@ import {
 } from "../../lab/topology/leaf-paths.ts";
 import { LEAF_PAIRS, type LeafPair, newest, startPair, titleOfPair } from "../../lab/topology/leaf-sides.ts";
 import { PEERS, type PeerSpec, peer } from "../../lab/topology/sides.ts";
+import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -36,6 +37,8 @@ export interface TestedLink {
   /** Only for a link that continues after a cut: the taps before all its connections. */
   taps?(world: World): LinkTap[];
   start(): Promise<World>;
+  /** Only for a link that owns more than its world: it is called instead of closing the world. */
+  stop?(): Promise<void>;
 }
 
 interface TappedWire {
@@ -75,6 +78,7 @@ const TWO_VERSIONS: readonly LeafPair[] = [
 /** Each version dials and accepts on each kind of link. A gateway has a connection in each direction. */
 export const LAST_RELEASE_LINKS: readonly TestedLink[] = [
   gateway(peer("release", 1)),
+  tunnels("release"),
   resumableGateway("release"),
   ...TWO_VERSIONS.flatMap((pair) => [leafNode(pair), resumableLeaf(pair), dialedRoute(pair.spoke, pair.hub)]),
   path({
@@ -194,6 +198,27 @@ function resumableGateway(other: Kind): TestedLink {
       }
       return world;
     },
+  };
+}
+
+/** Two nats-servers with a tunnel beside each. Each tunnel dials one connection, and accepts the other. */
+function tunnels(other: Kind): TestedLink {
+  let regions: SuperCluster;
+  return {
+    title: `tunnels: ${describeKind("isthmus")} and ${describeKind(other)}`,
+    kinds: ["2.15", "isthmus", other],
+    places: ["east-1", "west-1"],
+    shape: "line",
+    account: "APP",
+    taps: () => regions.taps(),
+    async start() {
+      regions = new SuperCluster({ tunnels: "beside", isSecure: true, isTapped: true });
+      regions.hosts("west")[0]!.install(commandFor(other));
+      await regions.start();
+      await regions.linked();
+      return regions.world;
+    },
+    stop: () => regions[Symbol.asyncDispose](),
   };
 }
 

@@ -20,6 +20,8 @@ export class HostTunnel {
   readonly tunnel: Member;
   /** The file that the tunnel writes for its server. */
   readonly written: string;
+  /** The command that runs Isthmus. It is a part of the tunnel's command line. */
+  #installed: readonly string[];
 
   /** Starts nothing. The tunnel runs in the network of its server. */
   constructor(
@@ -34,6 +36,15 @@ export class HostTunnel {
     const enter = server.command?.slice(0, -commandFor(server.kind).length) ?? [];
     const files = ["--nats-conf", server.file, "--write", this.written, "--on-failure", "stop"];
     this.tunnel.command = [...enter, ...command, "tunnel", "run", ...files, `--loopback-port=${HOP_PORT}`];
+    this.#installed = command;
+  }
+
+  /** Replaces the executable, as a package does. It runs from the tunnel's next start on. */
+  install(command: readonly string[]): void {
+    const line = this.tunnel.command!;
+    const length = this.#installed.length;
+    this.tunnel.command = line.toSpliced(line.indexOf("tunnel") - length, length, ...command);
+    this.#installed = command;
   }
 
   get isEnabled(): boolean {
