@@ -27,6 +27,8 @@ async function measure({ isthmus: [path], env }: SuiteOptions): Promise<Outcome>
   await startLargeEstate(cluster, withTunnel);
   const [first, second] = cluster.hosts().map(({ tunnel }) => tunnel);
   await untilEstate(first!, "no problem", ({ problems }) => problems.length === 0);
+  // The tunnels have polled each other at their start, and close those sockets after 90 s.
+  await Bun.sleep(100_000);
   const failures: string[] = [];
   const timed = async (name: string, words: string[]): Promise<Row[]> => {
     const begun = performance.now();

@@ -17,6 +17,7 @@ _isthmus() {
     survey) words="--context -s --server --sample --seconds --price --html --json --all --user --password --token --creds --nkey --jwt --seed --tlscert --tlskey --tlsca --tlsfirst -h --help" ;;
     tunnel) words="run enable disable prepare --nats-conf --write -c --config --on-failure --loopback-port -t --json -P --pid -m --http_port --admin -l --log -D --debug -h --help --unit --timeout --dry-run -y --yes" ;;
     status) words="--all --server --price --json --admin --url -h --help" ;;
+    dismiss) words="--json --admin -h --help" ;;
     check) words="-c --config --json -h --help" ;;
     import) words="--sidecar --region --servers -o --output -h --help" ;;
     plan) words="-c --config --from --json --admin -h --help" ;;
@@ -32,7 +33,7 @@ _isthmus() {
     log-level) words="--json --admin -h --help" ;;
     yield) words="--json --admin -h --help" ;;
     *) words="-c --config -t -a --net --addr -p --port -n --name --server_name -P --pid -m --http_port -ms --https_port --admin -sl --signal --ports_file_dir -l --log --log_size_limit -T --logtime -D --debug -V --trace -VV -DV -DVV -v --version -h --help"
-      if [ "$COMP_CWORD" = 1 ]; then words="demo survey tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield $words"; fi ;;
+      if [ "$COMP_CWORD" = 1 ]; then words="demo survey tunnel status dismiss check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield $words"; fi ;;
   esac
   COMPREPLY=($(compgen -W "$words" -- "$current"))
   if [ ${#COMPREPLY[@]} = 0 ]; then _isthmus_files; fi

@@ -4,6 +4,7 @@ complete -c isthmus -n __fish_use_subcommand -a demo
 complete -c isthmus -n __fish_use_subcommand -a survey
 complete -c isthmus -n __fish_use_subcommand -a tunnel
 complete -c isthmus -n __fish_use_subcommand -a status
+complete -c isthmus -n __fish_use_subcommand -a dismiss
 complete -c isthmus -n __fish_use_subcommand -a check
 complete -c isthmus -n __fish_use_subcommand -a import
 complete -c isthmus -n __fish_use_subcommand -a plan
@@ -22,27 +23,27 @@ complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -f -a run
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -f -a enable
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -f -a disable
 complete -c isthmus -n '__fish_seen_subcommand_from tunnel' -f -a prepare
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s c -l config -r -F -d 'Configuration file'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s t -d 'Test configuration and exit'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s a -l net -l addr -x -d 'Bind to host address'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s p -l port -x -d 'Port for clients'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s n -l name -l server_name -x -d 'Server name'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s P -l pid -r -F -d 'File to store PID'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s m -l http_port -x -d 'Port for HTTP monitoring'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -o ms -l https_port -x -d 'Port for HTTPS monitoring'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -l admin -r -F -d 'Path of the admin socket'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -o sl -l signal -x -d 'Signal a running server'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -l ports_file_dir -x -d 'Write the listen addresses to isthmus_<pid>.ports here'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s l -l log -r -F -d 'File for the log'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -l log_size_limit -x -d 'Size at which the log file is rotated'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s T -l logtime -d 'Timestamp log entries'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s D -l debug -d 'Enable debugging output'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s V -l trace -d 'Trace the raw protocol'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -o VV -d 'Verbose trace'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -o DV -d 'Debug and trace'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -o DVV -d 'Debug and verbose trace'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s v -l version -d 'Show version'
-complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s h -l help -d 'Show this message'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status dismiss check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s c -l config -r -F -d 'Configuration file'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status dismiss check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s t -d 'Test configuration and exit'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status dismiss check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s a -l net -l addr -x -d 'Bind to host address'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status dismiss check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s p -l port -x -d 'Port for clients'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status dismiss check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s n -l name -l server_name -x -d 'Server name'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status dismiss check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s P -l pid -r -F -d 'File to store PID'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status dismiss check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s m -l http_port -x -d 'Port for HTTP monitoring'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status dismiss check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -o ms -l https_port -x -d 'Port for HTTPS monitoring'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status dismiss check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -l admin -r -F -d 'Path of the admin socket'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status dismiss check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -o sl -l signal -x -d 'Signal a running server'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status dismiss check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -l ports_file_dir -x -d 'Write the listen addresses to isthmus_<pid>.ports here'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status dismiss check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s l -l log -r -F -d 'File for the log'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status dismiss check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -l log_size_limit -x -d 'Size at which the log file is rotated'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status dismiss check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s T -l logtime -d 'Timestamp log entries'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status dismiss check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s D -l debug -d 'Enable debugging output'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status dismiss check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s V -l trace -d 'Trace the raw protocol'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status dismiss check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -o VV -d 'Verbose trace'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status dismiss check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -o DV -d 'Debug and trace'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status dismiss check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -o DVV -d 'Debug and verbose trace'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status dismiss check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s v -l version -d 'Show version'
+complete -c isthmus -n 'not __fish_seen_subcommand_from demo survey tunnel status dismiss check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield' -s h -l help -d 'Show this message'
 complete -c isthmus -n '__fish_seen_subcommand_from demo' -l nats-server -r -F -d 'Run this nats-server'
 complete -c isthmus -n '__fish_seen_subcommand_from demo' -s h -l help -d 'Show this message'
 complete -c isthmus -n '__fish_seen_subcommand_from survey' -l context -x -d 'Context of the nats command, for the system account'
@@ -89,6 +90,9 @@ complete -c isthmus -n '__fish_seen_subcommand_from status' -l json -d 'Print JS
 complete -c isthmus -n '__fish_seen_subcommand_from status' -l admin -r -F -d 'Admin socket of the server'
 complete -c isthmus -n '__fish_seen_subcommand_from status' -l url -x -d 'Its monitoring port'
 complete -c isthmus -n '__fish_seen_subcommand_from status' -s h -l help -d 'Show this message'
+complete -c isthmus -n '__fish_seen_subcommand_from dismiss' -l json -d 'Print JSON'
+complete -c isthmus -n '__fish_seen_subcommand_from dismiss' -l admin -r -F -d 'Admin socket of the server'
+complete -c isthmus -n '__fish_seen_subcommand_from dismiss' -s h -l help -d 'Show this message'
 complete -c isthmus -n '__fish_seen_subcommand_from check' -s c -l config -r -F -d 'Configuration file'
 complete -c isthmus -n '__fish_seen_subcommand_from check' -l json -d 'Print JSON'
 complete -c isthmus -n '__fish_seen_subcommand_from check' -s h -l help -d 'Show this message'

@@ -34,8 +34,15 @@ groups:
         annotations: { summary: "Messages from {{ $labels.from }} reach {{ $labels.to }} late. Run isthmus status" }
 
       # What that list cannot have: servers that do not run, and events.
+      - alert: IsthmusBypass    # reported by the other tunnels, because that host may run none
+        expr: group by (region, server) (isthmus_tunnel_bypassed)
+        for: 2m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.server }} runs without its tunnel. Run isthmus status on that host" }
       - alert: IsthmusTunnelMissing
-        expr: group by (region, server) (instance:isthmus_tunnel_info:missing)
+        expr: >-
+          group by (region, server) (instance:isthmus_tunnel_info:missing)
+          unless on (region, server) isthmus_tunnel_bypassed
         for: 2m
         labels: { severity: critical }
         annotations: { summary: "The tunnel of {{ $labels.server }} does not answer. Run isthmus status on another host" }

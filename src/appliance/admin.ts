@@ -139,5 +139,6 @@ function adminActions(appliance: IsthmusServer): AdminActions {
     kick: (id) => appliance.kick(id),
     switchOver: () => appliance.switchOver("yield"),
     activeServer: () => appliance.core?.pair?.status.active ?? "",
+    estate: () => control.estate,
   };
 }

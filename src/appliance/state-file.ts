@@ -57,6 +57,7 @@ export class StateFile {
       incidents.restarted({ ...state, aliveAt: modifiedAt });
       if (core.regions.options !== null) core.regions.usage.restore(state.usage);
       this.estate?.ledgers.restore(state.ledgers, this.estate.month);
+      this.estate?.membership.restore(state.membership);
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException;
       if (code === "ENOENT" || code === "ENOTDIR") return;
@@ -81,7 +82,8 @@ export class StateFile {
 
   /** Changes with what a crash should not lose. */
   get #version(): number {
-    return this.incidents.log.version + (this.estate?.ledgers.version ?? 0);
+    const { incidents, estate } = this;
+    return incidents.log.version + (estate === null ? 0 : estate.ledgers.version + estate.membership.version);
   }
 
   /** Writes the file for the last time. `duty` says how much the region depended on this server before the
@@ -107,6 +109,7 @@ export class StateFile {
       incidents: log.all,
       usage,
       ledgers: this.estate?.ledgers.saved,
+      membership: this.estate?.membership.saved,
     });
     const written = (): void => {
       if (this.#isFailing) core.world.log.info(`The state file ${path} is written again`);

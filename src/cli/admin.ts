@@ -1,15 +1,20 @@
 // Commands that change a running server through its admin socket: `isthmus reload`, `drain`, `kick`,
-// `log-level` and `yield`. Their requests are described in docs/operate/admin.md.
+// `log-level`, `yield` and `dismiss`. Their requests are described in docs/operate/admin.md.
 
 import { type AppliedPlan, planLine, switchoverLine } from "../config/plan.ts";
 import { formatDiagnostic } from "../config/schema/diagnostic.ts";
+import { namesText } from "../monitoring-api/format.ts";
+import type { Dismissal } from "../monitoring-api/shapes/estatez.ts";
 import { EXIT_REFUSED, type Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
-import type { ServerClient } from "./server-client.ts";
+import { ServerClient } from "./server-client.ts";
 
 /** Time limit for a response. It is long, because a switchover can wait for minutes until congested links
  *  have drained. Unit: milliseconds. */
 const RESPONSE_MILLIS = 300_000;
+
+/** Time limit for `announceRemoval`. Unit: milliseconds. */
+const ANNOUNCE_MILLIS = 2_900;
 
 interface Reloaded extends Partial<AppliedPlan> {
   readonly diagnostics?: readonly { file: string; line: number; path: string; message: string }[];
@@ -48,6 +53,26 @@ export const yieldToStandby = adminCommand<{ active: string }>(
   () => ["POST", "/-/yield"],
   ({ active }) => [`"${active}" is active`],
 );
+
+export const dismiss = adminCommand<Dismissal>(
+  (name = "") => ["POST", `/-/dismiss?name=${encodeURIComponent(name)}`],
+  ({ region, server, unreached }) => [
+    `dismissed ${server === undefined ? `the region ${region}` : `${server} of ${region}`}`,
+    ...(unreached.length === 0
+      ? []
+      : [`${namesText(unreached)} did not answer; repeat this command if the problem comes back with them`]),
+  ],
+);
+
+/**
+ * Makes the tunnel at this admin socket tell all others that it is being removed on purpose, so that they do
+ * not report its server as in bypass. The tunnel may go on running afterwards. Resolves within 3 s and never
+ * rejects: if the announcement fails, `isthmus dismiss` has the same effect later.
+ */
+export async function announceRemoval(adminSocket: string): Promise<void> {
+  const tunnel = new ServerClient({ admin: adminSocket });
+  await tunnel.request("/-/retire", { method: "POST", timeoutMillis: ANNOUNCE_MILLIS }).catch(() => {});
+}
 
 /** A command that sends one request and prints the answer. It exits with 1 if the server refuses, or says
  *  that a switchover may have lost messages. */

@@ -1,7 +1,7 @@
 // The table of all commands. Parser, help and shell completions are made from it.
 
 import { DIRECTIONS, PERIODS, TRAFFIC_SORTS, VERDICTS } from "../monitoring-api/shapes/trafficz.ts";
-import { drain, kick, logLevel, reload, yieldToStandby } from "./admin.ts";
+import { dismiss, drain, kick, logLevel, reload, yieldToStandby } from "./admin.ts";
 import { BENCH_FLAGS, bench } from "./bench.ts";
 import { check, DEFAULT_FILE } from "./check.ts";
 import type { Command, Flag, Invocation } from "./command.ts";
@@ -78,6 +78,12 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
       ...BY_SOCKET_OR_PORT,
     ],
     run: status,
+  },
+  dismiss: {
+    says: "With tunnels: stop reporting a missing region or server, or a bypass",
+    words: ["<name>"],
+    flags: BY_SOCKET,
+    run: asking(dismiss),
   },
   check: {
     says: "Report all errors and warnings of a configuration file",

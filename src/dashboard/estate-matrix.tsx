@@ -11,7 +11,7 @@ import { Name, type ShownState, StateIcon } from "./state.tsx";
 
 const LEGEND: readonly (readonly [ShownState, string])[] = [
   ["up", "in time, or has a tunnel"],
-  ["degraded", "late"],
+  ["degraded", "late, or in bypass"],
   ["down", "stopped"],
   ["missing", "missing"],
   ["off", "no tunnel, or unknown"],

@@ -111,6 +111,7 @@ function RegionView({ region, links }: { region: EstateRegion; links: readonly E
 const WHY: Readonly<Record<EstateServer["state"], string>> = {
   tunnel: "",
   "no tunnel": "Without a tunnel, the delivery of its messages is not measured.",
+  bypass: "It runs with plain gateways. Run isthmus status on its host for the cause.",
   missing: "Its figures are the last known ones.",
 };
 

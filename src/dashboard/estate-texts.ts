@@ -22,7 +22,7 @@ interface ServerState {
   readonly text: string;
 }
 
-const SERVER_ICONS = { tunnel: "up", "no tunnel": "off", missing: "missing" } as const;
+const SERVER_ICONS = { tunnel: "up", "no tunnel": "off", bypass: "degraded", missing: "missing" } as const;
 
 /** A server with deliveries has the state of the worst one. */
 export function stateOf({ state, deliveries = [] }: EstateServer): ServerState {
@@ -45,9 +45,12 @@ export function ownStateOf(server: EstateServer): ServerState {
 
 /** Such as "7 with a tunnel, 1 missing". */
 export function serversText(servers: readonly EstateServer[]): string {
-  const { tunnel = [], missing = [] } = Object.groupBy(servers, ({ state }) => state);
-  const text = `${tunnel.length || "none"} with a tunnel`;
-  return missing.length === 0 ? text : `${text}, ${missing.length} missing`;
+  const { tunnel = [], bypass = [], missing = [] } = Object.groupBy(servers, ({ state }) => state);
+  return [
+    `${tunnel.length || "none"} with a tunnel`,
+    ...(bypass.length === 0 ? [] : [`${bypass.length} in bypass`]),
+    ...(missing.length === 0 ? [] : [`${missing.length} missing`]),
+  ].join(", ");
 }
 
 /** `isPartial`: some of the traffic is not counted, so the rate is a lower bound, and 0 says nothing. */

@@ -1,21 +1,23 @@
 // The estate: all regions and servers of a super-cluster. Any tunnel answers for it, by asking the others at
-// their gateway addresses, with the gateway login. Between requests, only the tunnels of one region exchange
-// figures. Decision 63 has the reasons, and docs/develop/protocol/estate.md the lines.
+// their gateway addresses, with the gateway login. Between requests, the tunnels of one region exchange
+// figures, and another region is asked only after a change or while one of its servers is missing or in
+// bypass. Decision 63 has the reasons, and docs/develop/protocol/estate.md the lines.
 
-import { after, dateOf, type Millis } from "../lib/clock.ts";
+import { after, dateOf, type Millis, NEVER } from "../lib/clock.ts";
 import { isSameSecret } from "../lib/digest.ts";
 import { dateText } from "../lib/go-time.ts";
 import { base62 } from "../lib/random.ts";
 import { PRODUCT_VERSION } from "../lib/version.ts";
-import type { Estatez } from "../monitoring-api/shapes/estatez.ts";
+import type { Dismissal, Estatez } from "../monitoring-api/shapes/estatez.ts";
 import { PERIODS, type Trafficz } from "../monitoring-api/shapes/trafficz.ts";
 import { countOf } from "../protocol/report-fields.ts";
 import type { Demand } from "../sending/rate-shares.ts";
 import type { TrafficQuery } from "../status/traffic/report.ts";
 import type { Destination } from "../tunnel/dialing/destination.ts";
 import { encodedResponse } from "./encoding.ts";
-import { findingsOfEstate, isSplit } from "./findings.ts";
+import { dismissable, findingsOfEstate, isSplit } from "./findings.ts";
 import { type Ledger, type Ledgers, type LedgerTotals, nameOf } from "./ledgers.ts";
+import { Membership } from "./membership.ts";
 import { type EstateSource, OwnResponses, type Reader } from "./own-responses.ts";
 import {
   type Figures,
@@ -41,6 +43,10 @@ const CACHED_MAX = 4;
  *  `max_rate` limits a connection. */
 const EXCHANGE_MILLIS = { routine: 60_000, soon: 900 } as const;
 
+/** The least time between two polls of a region: after its connections have changed, and while one of its
+ *  servers is missing or in bypass. */
+const POLL_MILLIS = { changed: 5_000, unresolved: 60_000 } as const;
+
 /** The rows of traffic of all tunnels together, and the least for each. */
 const ESTATE_ROWS = 8_000;
 const TUNNEL_ROWS_MIN = 50;
@@ -61,6 +67,7 @@ export type InSlices = <T>(work: () => Generator<void, T>) => T | Promise<T> | n
 export class EstateBusyError extends Error {}
 
 export class Estate {
+  readonly membership = new Membership();
   readonly #roster: Roster;
   readonly #own: OwnResponses;
   /** A shared password does not prove a region. So each tunnel gives a token to the tunnels that it dials in
@@ -70,6 +77,10 @@ export class Estate {
   readonly #relays = new Map<string, number>();
   readonly #cached = new Map<string, { until: Millis; readonly result: Promise<unknown> }>();
   #exchange = { at: Number.NEGATIVE_INFINITY, isRunning: false, isDue: false, state: "" };
+  /** For each region: when its last poll ended (NEVER during one), and the value of #connectedServers at
+   *  its start, or null if it must be repeated. */
+  readonly #polls = new WeakMap<Destination, { readonly at: Millis; readonly servers: string | null }>();
+  #dismissedAt: Millis = Number.NEGATIVE_INFINITY;
 
   /** `flush` must send what was written to sockets. */
   constructor(
@@ -79,7 +90,8 @@ export class Estate {
   ) {
     const { tunnel, random } = source.core;
     this.#roster = new Roster(tunnel, flush);
-    this.#own = new OwnResponses(source, this.#roster);
+    this.#own = new OwnResponses(source, this.#roster, this.membership);
+    tunnel.directory.expected = this.membership.regions;
     this.#token = base62(random, TOKEN_CHARACTERS);
     tunnel.requests.flush = flush;
     tunnel.requests.responder = (request, region) =>
@@ -109,6 +121,8 @@ export class Estate {
     const { core } = this.source;
     const now = core.now();
     this.#roster.check(now);
+    this.membership.updateRegions(core.regions.own, core.tunnel.regions);
+    for (const destination of this.#roster.destinations) this.#pollIfDue(destination, now);
     const own = this.#own.figures(null);
     const exchange = this.#exchange;
     const { announced } = core.tunnel.home;
@@ -125,8 +139,82 @@ export class Estate {
       .finally(() => (this.#exchange.isRunning = false));
   }
 
+  /** Keeps the membership current while nobody asks for the status, so that the metrics show a bypass even if
+   *  its region has no other tunnel. */
+  #pollIfDue(destination: Destination, now: Millis): void {
+    const { name } = destination;
+    const last = this.#polls.get(destination) ?? { at: Number.NEGATIVE_INFINITY, servers: "" };
+    const servers = this.#connectedServers(name);
+    const hasChanged = servers !== last.servers;
+    if (now - last.at < POLL_MILLIS[hasChanged ? "changed" : "unresolved"]) return;
+    if (!hasChanged && !this.membership.unresolved.some(({ region }) => region === name)) return;
+    this.#polls.set(destination, { at: NEVER, servers });
+    this.#roster.forgetPlain(destination);
+    const { core } = this.source;
+    const request = this.#requestOf({ topic: "figures" });
+    this.#roster
+      .ask(destination, { request, read: readFigures, own: this.#own.figures(null), isRoutine: true })
+      .then((members) => this.#learn(destination, members, now))
+      .catch((error) => core.world.log.unexpected("estate", error))
+      .finally(() => {
+        this.#polls.set(destination, { at: core.now(), servers: now > this.#dismissedAt ? servers : null });
+      });
+  }
+
+  /** The ids of the region's nats-servers that are connected to us, as one text. A server restarts to gain or
+   *  lose its tunnel, and then has a new id. Returns "" if the region has never shown a tunnel, because it
+   *  can have no bypass, and its servers would log each poll. */
+  #connectedServers(region: string): string {
+    const { tunnel } = this.source.core;
+    const [outbound, inbound] = [
+      tunnel.connectionsOf(region, "outbound"),
+      tunnel.connectionsOf(region, "inbound"),
+    ];
+    const hasTunnels =
+      this.membership.hasTunnelsIn(region) ||
+      outbound.some(({ dialed }) => dialed!.peerTunnel !== null) ||
+      inbound.some(({ isDirect }) => !isDirect);
+    const ids = [...outbound, ...inbound].map(({ wan }) => wan!.serverId);
+    return hasTunnels ? [...new Set(ids)].sort().join() : "";
+  }
+
   stop(): void {
     this.#roster.stop();
+  }
+
+  // ---- dismissing ----
+
+  /** Makes all tunnels forget the missing region, or the missing or bypassed server, of this name. Returns
+   *  null if the status shows no such problem. Throws EstateBusyError. */
+  async dismiss(name: string): Promise<Dismissal | null> {
+    const target = dismissable(await this.status(), name);
+    return target && this.#dismissEverywhere(target.region, target.server);
+  }
+
+  /** Tells all tunnels that this one is being removed on purpose. It may go on running meanwhile. */
+  retire(): Promise<Dismissal> {
+    this.#own.isRetiring = true;
+    return this.#dismissEverywhere(this.source.core.regions.own, this.#own.figures(null).name);
+  }
+
+  async #dismissEverywhere(region: string, server: string): Promise<Dismissal> {
+    this.#forget(region, server, "here");
+    const topic = { topic: "dismiss", dismissed: { region, server } };
+    const members = [...(await this.#askAll(topic, readFigures, this.#own.figures(null))).values()].flat();
+    const isTarget = (member: Member<Figures>) => member.region === region && member.name === server;
+    const unreached = members.filter((member) => "failure" in member && !isTarget(member));
+    return { region, ...(server === "" ? {} : { server }), unreached: unreached.map(({ name }) => name) };
+  }
+
+  /** `server`: "" for the whole region. `origin`: who has asked for it, for the log. */
+  #forget(region: string, server: string, origin: string): void {
+    const { core } = this.source;
+    this.#dismissedAt = core.now();
+    this.#roster.dismiss(region, server);
+    if (this.#cached.get("status")?.until !== NEVER) this.#cached.delete("status");
+    if (!this.membership.dismiss(region, server)) return;
+    const what = server === "" ? `Region "${region}"` : `Server "${server}" of region "${region}"`;
+    core.world.log.info(`${what} was dismissed ${origin}`);
   }
 
   // ---- asking ----
@@ -145,7 +233,7 @@ export class Estate {
         return true;
       });
       for (const [destination, all] of regions) this.#learn(destination, all, askedAt);
-      return new Map([...regions].map(([{ name }, all]): [string, Member<Status>[]] => [name, all]));
+      return this.#withExpected(new Map([...regions].map(([{ name }, all]) => [name, all])));
     });
     const { month } = this.#own;
     const ledgers = this.ledgers.with(unverified(members, core.regions.own), month);
@@ -159,6 +247,19 @@ export class Estate {
       ...totalsOfEstate(members, ledgers, month, this.#priceOf(price)),
       ...findingsOfEstate(members, date),
     };
+  }
+
+  /** Adds the regions and servers that are expected, but were not found. */
+  #withExpected(found: Members): Members {
+    const all = [...found.values()].flat();
+    const reported = Map.groupBy(
+      all.flatMap((member) => ("response" in member ? member.response.unresolved : [])),
+      ({ region }) => region,
+    );
+    const compared = (region: string): Member<Status>[] =>
+      this.membership.compare(region, found.get(region) ?? [], reported.get(region) ?? []);
+    const regions = new Set([...found.keys(), ...this.membership.regions]);
+    return new Map(regions.values().map((region) => [region, compared(region)]));
   }
 
   /** Each message once. Throws EstateBusyError, or a RangeError for an unknown server. */
@@ -240,11 +341,14 @@ export class Estate {
     return (from, to) => price ?? regions.linkOptions(to === regions.own ? from : to).pricePerGb;
   }
 
-  /** Keeps the ledgers of a region. Of our own region, also the demands, and whose settings differ. */
+  /** Keeps the servers and ledgers of a region. Of our own region, also the demands, and whose settings
+   *  differ. */
   #learn(destination: Destination, members: readonly Member<Figures>[], askedAt: Millis): void {
     const { tunnel } = this.source.core;
     const responses = members.flatMap((member) => ("response" in member ? member.response : []));
     const isHome = destination === tunnel.home;
+    // Responses from before a dismissal would undo it.
+    if (askedAt > this.#dismissedAt) this.membership.updateServers(destination.name, members);
     for (const member of members) {
       if (!("response" in member) || (isHome && member.isRelayed)) continue;
       this.ledgers.learn(
@@ -279,6 +383,8 @@ export class Estate {
 
   async #respond(request: Readonly<Record<string, unknown>>, region: string): Promise<Uint8Array> {
     const { topic, via, period, account, limit, isOnce } = request;
+    const target = Object(request["dismissed"]);
+    const dismissed = { region: nameOf(target.region), server: nameOf(target.server) };
     const reader = this.#readerOf(request, region);
     const asked: TrafficQuery & { limit: number } = {
       period: oneOf(PERIODS, period) ?? "minute",
@@ -286,14 +392,15 @@ export class Estate {
       limit: Math.min(countOf(limit), TRAFFIC_ROWS_MAX),
       isOnce: isOnce === true,
     };
-    if (via !== undefined) return this.#relay(Object(via), { topic: nameOf(topic), ...asked }, region);
+    if (via !== undefined)
+      return this.#relay(Object(via), { topic: nameOf(topic), ...asked, dismissed }, region);
+    if (topic === "dismiss") this.#forget(dismissed.region, dismissed.server, `from "${nameOf(region)}"`);
     const own = this.#own;
     return this.#sliced(function* () {
       if (topic === "traffic") return encodedResponse(yield* own.traffic(reader, asked));
       if (topic === "status") return encodedResponse(own.status(reader));
-      return encodedResponse(
-        topic === "figures" ? own.figures(reader) : { error: "this version does not know the request" },
-      );
+      if (topic === "figures" || topic === "dismiss") return encodedResponse(own.figures(reader));
+      return encodedResponse({ error: "this version does not know the request" });
     });
   }
 

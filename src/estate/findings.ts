@@ -3,7 +3,7 @@
 
 import type { Millis } from "../lib/clock.ts";
 import { namesText } from "../monitoring-api/format.ts";
-import type { Estatez } from "../monitoring-api/shapes/estatez.ts";
+import type { EstateServer, Estatez } from "../monitoring-api/shapes/estatez.ts";
 import type { DeniedMessages, RegionProblem } from "../monitoring-api/shapes/statusz.ts";
 import { readGroup } from "../protocol/report.ts";
 import { joined, recentOf } from "../status/incidents/incident-log.ts";
@@ -41,7 +41,7 @@ export function findingsOfEstate(
   );
   const entries = regions.flatMap(({ region, all, responses }) => {
     const isExplained = unreached.includes(region) && all.every((member) => "failure" in member);
-    const compared = [...(isExplained ? [] : missing(all)), ...split(all)];
+    const compared = [...(isExplained ? [] : missing(all)), ...bypassed(all), ...split(all)];
     return merged(region, region !== own, [
       ...compared.map((group) => ({ server: "", group })),
       ...responses.flatMap(({ name, findings }) => findings.map((group) => ({ server: name, group }))),
@@ -94,6 +94,23 @@ function missing(members: readonly Member<Status>[]): Finding[] {
     const kind = all[0]!.isSilent ? "server silent" : "server missing";
     return findingOf({ kind, about, reason: why }, "warning");
   });
+}
+
+function bypassed(members: readonly Member<Status>[]): Finding[] {
+  const all = members.filter(({ isBypassed }) => isBypassed);
+  if (all.length === 0) return [];
+  const reason = "the nats-server runs with plain gateways, although it had a tunnel before";
+  return [findingOf({ kind: "bypass", about: namesOf(all), reason }, "warning")];
+}
+
+/** Returns what `isthmus dismiss` would forget under this name; `server` is "" for a whole region. */
+export function dismissable({ regions, problems }: Estatez, name: string) {
+  if (problems.some(({ kind, about }) => kind === "region missing" && about === name))
+    return { region: name, server: "" };
+  const isTarget = (server: EstateServer): boolean =>
+    server.name === name && (server.state === "missing" || server.state === "bypass");
+  const region = regions.find(({ servers }) => servers.some(isTarget));
+  return region === undefined || name === "" ? null : { region: region.name, server: name };
 }
 
 export function isSplit(members: readonly Member<Status>[]): boolean {

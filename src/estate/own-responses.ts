@@ -22,6 +22,7 @@ import { type TrafficQuery, trafficOf } from "../status/traffic/report.ts";
 import { isVisibleTo } from "../status/traffic/rule-trial.ts";
 import { deniedMessagesOf, serverNameOf } from "../status/tunnel-status.ts";
 import { countAt, Ledgers, type LedgerTotals, type RegionCounts } from "./ledgers.ts";
+import type { Membership } from "./membership.ts";
 import {
   FINDINGS_MAX,
   type Figures,
@@ -46,6 +47,7 @@ export type Reader = string | null;
  *  shows too. */
 const OF_CONNECTIONS: ReadonlySet<string> = new Set<Found["kind"]>([
   "region down",
+  "region missing",
   "server down",
   "cluster down",
   "account fills link",
@@ -58,6 +60,8 @@ const RATE_MILLIS: Millis = 5_000;
 
 export class OwnResponses {
   readonly ledgers: Ledgers;
+  /** See ResponseHeader. */
+  isRetiring = false;
   readonly #rules = new RulesDigest();
   readonly #digests = new WeakMap<readonly string[], string>();
   /** The counts of this process, oldest first; the last but one is at least RATE_MILLIS old. */
@@ -66,6 +70,7 @@ export class OwnResponses {
   constructor(
     private readonly source: EstateSource,
     private readonly roster: Roster,
+    private readonly membership: Membership,
   ) {
     const { tunnel, regions, startedAt } = source.core;
     this.ledgers = new Ledgers(tunnel.options.identity.serverId, regions.own);
@@ -113,6 +118,7 @@ export class OwnResponses {
       routed: visits?.clusterPeers ?? [],
       routedAgeMs: Math.round(Math.min(core.now() - (visits?.countedAt ?? 0), core.now() - core.startedAt)),
       roster: this.roster.entries,
+      isRetiring: this.isRetiring,
     };
   }
 
@@ -159,6 +165,7 @@ export class OwnResponses {
       findings: this.#findings(reader),
       incidents: incidents.recent.slice(0, FINDINGS_MAX),
       denied: reader === null ? deniedMessagesOf(core) : [],
+      unresolved: this.membership.unresolved.slice(0, LIST_MAX),
     };
   }
 

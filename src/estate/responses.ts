@@ -37,12 +37,23 @@ export interface ResponseHeader {
   readonly routedAgeMs: number;
   /** The servers of its region that it knows of, and the time since each has last answered. */
   readonly roster: readonly RosterEntry[];
+  /** The tunnel is being removed on purpose, so its server is no longer expected to have one. */
+  readonly isRetiring: boolean;
 }
 
 export interface RosterEntry {
   readonly address: string;
   readonly name: string;
   readonly ageMs: number;
+}
+
+/** A server that a tunnel remembers; see membership.ts. */
+export interface KnownServer {
+  readonly region: string;
+  readonly name: string;
+  /** At most two, as `host:port`. */
+  readonly addresses: readonly string[];
+  readonly hadTunnel: boolean;
 }
 
 /** The response to "figures", which the tunnels of a region exchange by themselves. */
@@ -72,6 +83,8 @@ export interface Status extends Figures {
   readonly findings: readonly Finding[];
   readonly incidents: readonly Incident[];
   readonly denied: readonly DeniedMessages[];
+  /** The servers of any region that it has last found missing or in bypass. */
+  readonly unresolved: readonly KnownServer[];
 }
 
 export interface Dialer {
@@ -93,7 +106,7 @@ export interface Traffic extends ResponseHeader {
 }
 
 function readHeader(value: unknown): ResponseHeader {
-  const { id, name, address, routed, routedAgeMs, roster } = Object(value);
+  const { id, name, address, routed, routedAgeMs, roster, isRetiring } = Object(value);
   return {
     ...{ id: nameOf(id), name: nameOf(name), address: nameOf(address) },
     routed: listOf(routed).slice(0, LIST_MAX).map(nameOf),
@@ -101,6 +114,17 @@ function readHeader(value: unknown): ResponseHeader {
     roster: each(roster, ({ address, name, ageMs }) => {
       return { address: nameOf(address), name: nameOf(name), ageMs: countOf(ageMs) };
     }),
+    isRetiring: isRetiring === true,
+  };
+}
+
+export function readKnownServer(value: unknown): KnownServer {
+  const { region, name, addresses, hadTunnel } = Object(value);
+  return {
+    region: nameOf(region),
+    name: nameOf(name),
+    addresses: listOf(addresses).slice(0, 2).map(nameOf),
+    hadTunnel: hadTunnel === true,
   };
 }
 
@@ -119,7 +143,7 @@ export function readFigures(value: unknown): Figures {
 
 export function readStatus(value: unknown): Status {
   const { version, serverVersion, serverAgeMs, deliveries, sentRates, receivedRates } = Object(value);
-  const { dialers, findings, incidents, denied } = Object(value);
+  const { dialers, findings, incidents, denied, unresolved } = Object(value);
   return {
     ...readFigures(value),
     ...{ version: nameOf(version), serverVersion: nameOf(serverVersion), serverAgeMs: countOf(serverAgeMs) },
@@ -134,6 +158,7 @@ export function readStatus(value: unknown): Status {
     findings: each(findings, readFinding, FINDINGS_MAX),
     incidents: readIncidents(incidents, FINDINGS_MAX),
     denied: each(denied, readDenied, FINDINGS_MAX),
+    unresolved: each(unresolved, readKnownServer),
   };
 }
 

@@ -11,7 +11,8 @@ import { encodedResponse, type PeerResult, REGION_BYTES_MAX, ResponseDecoder } f
 import { EstatePeer } from "./peer.ts";
 import type { ResponseHeader, RosterEntry } from "./responses.ts";
 
-/** A server that gossip no longer names is forgotten after this time without a response. */
+/** An address that gossip no longer names is not dialed after this time without a response. Its server is
+ *  still expected; see membership.ts. */
 const FORGET_MILLIS: Millis = 900_000;
 
 /** A peer has this time to answer, and the round trips of a new socket. */
@@ -40,6 +41,8 @@ export type Member<T> = PeerResult<T> & {
   readonly name: string;
   readonly address: string;
   readonly isRelayed?: boolean;
+  /** It runs without a tunnel, but has had one. */
+  readonly isBypassed?: boolean;
 };
 
 type Reply = PeerResult<unknown> & { readonly isRelayed?: boolean };
@@ -264,6 +267,15 @@ export class Roster {
   /** The nats-servers of the region are dialed again at the next request. */
   forgetPlain(destination: Destination): void {
     for (const peer of this.peersOf(destination)) peer.forgetPlain();
+  }
+
+  /** The server is no longer expected at its addresses, unless gossip names them. */
+  dismiss(region: string, name: string): void {
+    for (const peer of [...this.#peers.values()].flat()) {
+      if (peer.destination.name !== region || peer.name !== name) continue;
+      peer.aliveAt = Number.NEGATIVE_INFINITY;
+      peer.forgetPlain();
+    }
   }
 
   #pause(millis: Millis): Promise<null> {

@@ -137,7 +137,12 @@ function serverOf(member: Member<Status>, ofRegion: readonly Part[]): EstateServ
   const totals = sumOf(ofRegion.filter(({ server }) => server === name));
   const names = { name, ...present({ address: member.address || undefined }), totals };
   if ("failure" in member) return { ...names, state: "missing", why: member.failure };
-  if ("plain" in member) return { ...names, state: "no tunnel", server_version: member.plain.version };
+  if ("plain" in member)
+    return {
+      ...names,
+      state: member.isBypassed ? "bypass" : "no tunnel",
+      server_version: member.plain.version,
+    };
   const { version, serverVersion, deliveries, dialers } = member.response;
   const users = [
     ...new Set(dialers.filter(({ from }) => from === region).map((dialer) => dialer.name)),

@@ -1,6 +1,7 @@
 // Routes of the admin API and their handlers. All responses are JSON, except that of a tap, which is a
 // stream.
 
+import { type Estate, EstateBusyError } from "../estate/estate.ts";
 import { bytesOf } from "../lib/bytes.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { Level } from "../lib/log.ts";
@@ -33,6 +34,8 @@ export interface AdminActions {
   switchOver(): Promise<{ readonly refusal: string | null; readonly loss: MessageLoss | null }>;
   /** The gateway name of the active server of our region. */
   activeServer(): string;
+  /** null unless the server is a tunnel. */
+  estate(): Pick<Estate, "dismiss" | "retire"> | null;
 }
 
 export interface TapRequest {
@@ -69,6 +72,8 @@ type Route = (
 
 const LEVELS: readonly Level[] = ["error", "warn", "info", "debug", "trace"];
 
+const NO_TUNNEL = "only a tunnel remembers regions and servers";
+
 const done = (body: object, status = 200): AdminResponse => ({ status, body });
 const refused = (status: number, error: string): AdminResponse => ({ status, body: { error } });
 
@@ -99,6 +104,8 @@ export const ADMIN_ROUTES: Readonly<Record<string, Readonly<Record<string, Route
   "/-/tap": { GET: (acts, query) => tapped(acts, new Query(query)) },
   "/-/kick": { POST: (acts, query) => kicked(acts, query.get("cid") ?? "") },
   "/-/yield": { POST: (acts, query) => yielded(acts, query) },
+  "/-/dismiss": { POST: (acts, query) => dismissed(acts, query.get("name") ?? "") },
+  "/-/retire": { POST: (acts) => acts.estate()?.retire().then(done) ?? refused(409, NO_TUNNEL) },
 };
 
 /** 422: the configuration is invalid. 409: it is valid, but cannot be applied while the server runs. */
@@ -162,6 +169,20 @@ async function yielded(acts: AdminActions, query: URLSearchParams): Promise<Admi
   const body = { message_loss: lossLine(loss), dropped: loss.dropped };
   if (refusal === null) return done({ active, ...body });
   return done({ error: `${refusal}. ${body.message_loss}`, ...body }, 409);
+}
+
+async function dismissed(acts: AdminActions, name: string): Promise<AdminResponse> {
+  const estate = acts.estate();
+  if (estate === null) return refused(409, NO_TUNNEL);
+  try {
+    const dismissal = await estate.dismiss(name);
+    if (dismissal !== null) return done(dismissal);
+  } catch (error) {
+    if (error instanceof EstateBusyError) return refused(429, "too many requests");
+    throw error;
+  }
+  const hint = "a configured region must be removed from the configuration instead";
+  return refused(404, `no missing region, missing server or server in bypass is named "${name}"; ${hint}`);
 }
 
 function kicked(acts: AdminActions, cid: string): AdminResponse {

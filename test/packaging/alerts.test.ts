@@ -102,6 +102,19 @@ describeUnless(whyNo("promtool", PROMTOOL), "the alerts, until all is well again
   });
 });
 
+describeUnless(whyNo("promtool", PROMTOOL), "a tunnel that no longer answers", () => {
+  const info = (server: string) =>
+    `isthmus_tunnel_info{region="${server}",server="${server}",host="shared"} 1`;
+
+  test.each([
+    ["", "critical IsthmusTunnelMissing west"],
+    ['isthmus_tunnel_bypassed{region="west",server="west"} 1', "warning IsthmusBypass west"],
+  ])("while another one exports %p raises %s", async (line, alert) => {
+    const well = { east: info("east"), west: info("west") };
+    expect(await firedAlerts(well, { east: `${info("east")}\n${line}`, west: "" }, well)).toEqual([alert]);
+  });
+});
+
 test("alerts.md has each alert under its severity", () => {
   const rules = [
     ...readPage("packaging/compose/alerts.yaml").matchAll(/alert: (\w+)[\s\S]*?severity: (\w+)/g),

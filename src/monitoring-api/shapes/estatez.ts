@@ -33,7 +33,8 @@ export interface EstateServer {
   readonly name: string;
   /** host:port; absent if only the name is known. */
   readonly address?: string;
-  readonly state: "tunnel" | "no tunnel" | "missing";
+  /** bypass: it runs without a tunnel, but has had one. */
+  readonly state: "tunnel" | "no tunnel" | "bypass" | "missing";
   /** Why it is missing: a sentence without a full stop. */
   readonly why?: string;
   /** The versions of the nats-server, and of Isthmus. */
@@ -61,6 +62,15 @@ export interface EstateLink {
   /** The servers of `from` whose traffic is missing in `totals`, wholly or lately: they do not answer, or
    *  their connection passes no tunnel. */
   readonly uncounted: readonly string[];
+}
+
+/** The response to POST /-/dismiss and /-/retire. */
+export interface Dismissal {
+  readonly region: string;
+  /** Absent if the whole region was dismissed. */
+  readonly server?: string;
+  /** The servers that did not answer. Their tunnels may still remember what was dismissed. */
+  readonly unreached: readonly string[];
 }
 
 /** The bytes are absent if no tunnel has counted any part of them. */

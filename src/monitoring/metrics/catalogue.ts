@@ -184,6 +184,10 @@ const TUNNELS = {
     "region server host",
     "Always 1. `host` is `shared` beside the nats-server `server`, or else `own`.",
   ),
+  isthmus_tunnel_bypassed: gauge(
+    "region server",
+    "1 for each server that this tunnel has seen with a tunnel, and that now runs without one.",
+  ),
   isthmus_link_deliveries: gauge(
     "from to state hop",
     "Connections whose messages arrive `in time`, are `late` or have `stopped`, with the hop at fault.",

@@ -23,6 +23,8 @@ export function scrapeLinks(scrape: MetricsWriter, core: TunnelCore, estate: Est
   const { server, month, lost } = ledger;
   const host = core.tunnel.options.hop === null ? "own" : "shared";
   scrape.add("isthmus_tunnel_info", labelsOf({ region, server, host }), 1);
+  for (const { region, name } of estate.membership.bypassed)
+    scrape.add("isthmus_tunnel_bypassed", labelsOf({ region, server: name }), 1);
   // The ledger can fall back to its last saved bytes after a crash, which rate() would take for a reset. So
   // the counters are those of this process.
   for (const { link, wire, plain } of bytesOf(counted, region)) {

@@ -22,8 +22,9 @@ export interface SavedState {
   readonly hasStopped: boolean;
   readonly incidents: readonly Incident[];
   readonly usage: Iterable<UsageRow>;
-  /** Only of a tunnel: its ledgers, which src/estate reads. */
+  /** Only of a tunnel: its ledgers and its membership, which src/estate reads. */
   readonly ledgers?: unknown;
+  readonly membership?: unknown;
 }
 
 export function stateText({ usage, ...state }: SavedState): string {
@@ -55,6 +56,7 @@ export function readState(text: string, owner: string): SavedState {
     incidents: readIncidents(fields.incidents, INCIDENTS_MAX),
     usage: listOf(fields.usage).filter(isUsageRow),
     ledgers: fields.ledgers,
+    membership: fields.membership,
   };
 }
 

@@ -15,6 +15,8 @@ export const REMEDIES = {
   "switchovers damped":
     "find out why the active server loses this region or account; isthmus yield switches over at once",
   "region down": "check that its servers run and respond, and the network between the regions",
+  "region missing":
+    "check that its servers run and reach this region; if it was removed for good, run isthmus dismiss with its name",
   "server down": "check that it runs and responds, and the network between the servers",
   "server without gateways":
     "give it a gateway block; to connect a cluster without gateways, remove the routes to it and use sidecars",
@@ -39,9 +41,11 @@ export const REMEDIES = {
   "heavy packet loss": "find where the network between the regions drops packets, for example with mtr",
   "backlog full": "let that account send less, give the link more bandwidth, or raise max_backlog",
   "server missing":
-    "start its nats-server and its tunnel; if it was removed for good, this entry ends within 15 minutes",
+    "start its nats-server and its tunnel; if it was removed for good, run isthmus dismiss with its name",
+  bypass:
+    "isthmus status on that host gives the cause; if its tunnel was removed for good, run isthmus dismiss with its name",
   "server silent":
-    "check if its tunnel or nats-server is frozen, its host is down, or a firewall drops its gateway port",
+    "check if its tunnel or nats-server is frozen, its host is down, or a firewall drops its port; if it is gone, run isthmus dismiss",
   "server not asked":
     "give it a gateway address of its own, list that with its login in gateways, or run isthmus status on its host",
   "accounts differ":

@@ -14,6 +14,7 @@ const STOPPING_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
   "name conflict",
   "no active server",
   "region down",
+  "region missing",
   "cluster down",
   "account down",
   "account differs",

@@ -17,6 +17,7 @@ import type { Found } from "./kinds.ts";
 
 export const TUNNEL_CHECKS = [
   deliveryFaults,
+  missingRegions,
   serversDown,
   unlisted,
   systemAccount,
@@ -53,6 +54,14 @@ function deliveryFaults(core: TunnelCore): Iterable<Found> {
     found.getOrInsert(`${fault.kind} ${fault.about}`, { ...fault, ...begin });
   }
   return found.values();
+}
+
+/** A nats-server gives up a region of gossip within seconds, which ends "region down" but not the outage. */
+function* missingRegions({ tunnel: { directory } }: TunnelCore): Iterable<Found> {
+  for (const about of directory.expected) {
+    const reason = `${about} was known from gossip, but the nats-server has no gateway to it now`;
+    if (!directory.all.has(about)) yield { kind: "region missing", about, reason };
+  }
 }
 
 /** Finds dials that fail while other connections show that the region, or our own cluster, works. */

@@ -22,6 +22,9 @@ export class Directory {
   /** Regions that the tunnel does not lead to. The detail is "refused" if the region tried to connect, and ""
    *  if only gossip named it. */
   readonly unlisted: Sightings;
+  /** The regions of gossip that should exist, including those that the nats-server has given up. It only
+   *  serves monitoring, and src/estate maintains it. */
+  expected: ReadonlySet<string> = new Set();
 
   constructor(private readonly tunnel: DirectoryContext) {
     this.unlisted = new Sightings((name) =>

@@ -112,7 +112,7 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "tunnels beside their nats-server
     expect(await connectionIds(cluster.servers())).toEqual(expect.arrayContaining(ids));
   });
 
-  test("a region of gossip is forgotten when it has left, and found when it returns elsewhere", async () => {
+  test("a region of gossip that has left is missing until it returns elsewhere, or is dismissed", async () => {
     await using cluster = new SuperCluster({ servers: 2, tunnels: 0, isSecure: true });
     const [first, second] = cluster.hosts("east") as [HostTunnel, HostTunnel];
     await Promise.all([second.enable(), cluster.world.startAll([first.server, ...cluster.servers("west")])]);
@@ -122,9 +122,15 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "tunnels beside their nats-server
     for (const name of ["south-1", "south-2"]) {
       const south = await startSouth(cluster, [first.server], name);
       await until("east-2 dials south", () => outbound(second.server, "south"), 30_000);
+      await untilNoProblem([second.tunnel], "region missing");
       await south.stop();
-      await until("the tunnel forgets south", async () => !(await regions()).includes("south"), 30_000);
+      await until("the tunnel stops dialing south", async () => !(await regions()).includes("south"), 30_000);
     }
+    await second.tunnel.restart();
+    const { code, out } = await commandAt(second.tunnel, "status", "--all");
+    expect([code, out]).toEqual([1, expect.stringMatching(/^region missing: south$/m)]);
+    expect((await commandAt(second.tunnel, "dismiss", "south")).code).toBe(0);
+    expect((await commandAt(second.tunnel, "status", "--all")).out).not.toMatch(/missing.*south/);
   });
 
   test("a password changes when the nats-server restarts, also if its tunnel does not", async () => {
