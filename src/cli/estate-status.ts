@@ -70,7 +70,7 @@ export function oneServerLines({ regions, month }: Estatez, name: string, column
   } = server;
   const facts = [
     ...(serverVersion === undefined ? [] : [`nats-server ${serverVersion}`]),
-    state === "tunnel" ? `isthmus ${version}` : why === undefined ? state : `missing: ${why}`,
+    state === "tunnel" ? `isthmus ${version}` : why === undefined ? state : `${state}: ${why}`,
     ...(dialers === undefined ? [] : [`used by ${dialers.join(", ") || "no nats-server"}`]),
   ];
   const rows = deliveries.map((each) => [
@@ -163,7 +163,7 @@ function serversText(servers: readonly EstateServer[]): string {
 
 /** Such as "east: east-1, east-2; no tunnel: east-3". */
 function serverLines({ name, servers }: EstateRegion, columns: number): string[] {
-  const parts = (["tunnel", "no tunnel", "bypass", "missing"] as const).flatMap((state) => {
+  const parts = (["tunnel", "no tunnel", "bypass", "missing", "not asked"] as const).flatMap((state) => {
     const names = servers.filter((server) => server.state === state).map((server) => server.name);
     return names.length === 0 ? [] : `${state === "tunnel" ? "tunnels" : state}: ${namesText(names, 4)}`;
   });

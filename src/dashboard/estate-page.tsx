@@ -113,6 +113,7 @@ const WHY: Readonly<Record<EstateServer["state"], string>> = {
   "no tunnel": "Without a tunnel, the delivery of its messages is not measured.",
   bypass: "It runs with plain gateways. Run isthmus status on its host for the cause.",
   missing: "Its figures are the last known ones.",
+  "not asked": "Run isthmus status on its host.",
 };
 
 function ServerView({ server }: { server: EstateServer }): JSX.Element {
@@ -135,7 +136,7 @@ function ServerView({ server }: { server: EstateServer }): JSX.Element {
         <span class="quiet">{WHY[state]}</span>
       </section>
       <dl class="figures">
-        <TotalFigures totals={totals} uncounted={state === "missing" ? 1 : 0} />
+        <TotalFigures totals={totals} uncounted={why === undefined ? 0 : 1} />
       </dl>
       {deliveries !== undefined && <DeliveriesPanel deliveries={deliveries} />}
     </>

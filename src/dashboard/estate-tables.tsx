@@ -78,7 +78,7 @@ export function ServersPanel({ region }: { region: EstateRegion }): JSX.Element 
     },
     { title: "nats-server", cell: ({ server_version }) => <Name text={server_version ?? NONE} of="plain" /> },
     { title: "Isthmus", cell: ({ version }) => <Name text={version ?? NONE} of="plain" /> },
-    figure("Rate", ({ state, totals }) => (state === "missing" ? NONE : rateText(totals))),
+    figure("Rate", ({ why, totals }) => (why === undefined ? rateText(totals) : NONE)),
     ...TOTALS,
   ];
   return (

@@ -22,7 +22,13 @@ interface ServerState {
   readonly text: string;
 }
 
-const SERVER_ICONS = { tunnel: "up", "no tunnel": "off", bypass: "degraded", missing: "missing" } as const;
+const SERVER_ICONS = {
+  tunnel: "up",
+  "no tunnel": "off",
+  bypass: "degraded",
+  missing: "missing",
+  "not asked": "off",
+} as const;
 
 /** A server with deliveries has the state of the worst one. */
 export function stateOf({ state, deliveries = [] }: EstateServer): ServerState {

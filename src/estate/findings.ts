@@ -13,9 +13,8 @@ import { keyOfGroup } from "../status/problems/own-report.ts";
 import { lossOf } from "../status/problems/region-losses.ts";
 import { SEVERITIES } from "../status/problems/severity.ts";
 import { sumOf } from "../status/tunnel-status.ts";
-import { NO_PASSWORD } from "./peer.ts";
 import type { Finding, Status } from "./responses.ts";
-import type { Member } from "./roster.ts";
+import { isMissing, type Member } from "./roster.ts";
 import type { Members } from "./totals.ts";
 
 /** A server has connected its routes this long after its start. */
@@ -89,8 +88,7 @@ function missing(members: readonly Member<Status>[]): Finding[] {
   const groups = Map.groupBy(failed, ({ failure }) => failure);
   return Array.from(groups, ([why, all]) => {
     const about = namesOf(all);
-    if (all[0]!.address === "" || why === NO_PASSWORD)
-      return findingOf({ kind: "server not asked", about, reason: why }, "notice");
+    if (!isMissing(all[0]!)) return findingOf({ kind: "server not asked", about, reason: why }, "notice");
     const kind = all[0]!.isSilent ? "server silent" : "server missing";
     return findingOf({ kind, about, reason: why }, "warning");
   });

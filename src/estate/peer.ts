@@ -5,10 +5,12 @@ import { loginFor } from "../accounts/passwords.ts";
 import { latin1TextOf } from "../lib/bytes.ts";
 import { after, type Millis } from "../lib/clock.ts";
 import { printableName } from "../lib/printable.ts";
+import { OTHER_NAME } from "../net/tls/context.ts";
 import { text } from "../protocol/documents.ts";
 import { Op } from "../protocol/op.ts";
 import { closedEarly, type DialFailure } from "../sessions/common/close.ts";
 import type { ServerUrl } from "../sessions/dialing/server-url.ts";
+import { isAddress } from "../sessions/dialing/tls-name.ts";
 import { urlKey } from "../sessions/gateway-common/options.ts";
 import type { Destination } from "../tunnel/dialing/destination.ts";
 import { Dial } from "../tunnel/dialing/dial.ts";
@@ -27,7 +29,11 @@ const IDLE_MILLIS: Millis = 90_000;
  *  there. */
 const REFUSED_MILLIS: Millis = 60_000;
 
-export const NO_PASSWORD = "it runs a tunnel, but this one has no password for its address";
+/** The failures that say nothing against the server. */
+export const UNASKED = {
+  password: "it runs a tunnel, but this one has no password for its address",
+  name: "it answers, but this tunnel does not know the host name in its certificate",
+};
 
 type Reply = PeerResult<Uint8Array>;
 
@@ -165,7 +171,10 @@ export class EstatePeer {
         address,
         routed: realUrlsIn(greeting!),
       };
-      return this.#endAll(peerTunnel === null ? { plain } : { failure: NO_PASSWORD, isSilent: false }, true);
+      return this.#endAll(
+        peerTunnel === null ? { plain } : { failure: UNASKED.password, isSilent: false },
+        true,
+      );
     }
     this.#session = session;
     Object.assign(session.reader, { messageFault: null, payloadMax: ENCODED_BYTES_MAX });
@@ -202,7 +211,12 @@ export class EstatePeer {
     this.tunnelId = "";
     const isRefused = reason === "Authentication Failure" || reason === "TLS Handshake Failure";
     const failure = kind === "refused" ? "its gateway port is closed" : why.replace(/^(dial )?\S+:\d+: /, "");
-    this.#endAll({ failure, isSilent: kind === "timeout" }, isRefused);
+    // Without `advertise`, gossip has only IP addresses, which a valid certificate need not contain.
+    const isNameUnknown = isAddress(this.url.host) && why.includes(OTHER_NAME);
+    this.#endAll(
+      { failure: isNameUnknown ? UNASKED.name : failure, isSilent: kind === "timeout" },
+      isRefused,
+    );
   }
 
   #endAll(reply: Reply, isKept: boolean): void {

@@ -8,7 +8,7 @@ import { parseGatewayUrl, urlKey } from "../sessions/gateway-common/options.ts";
 import type { Destination } from "../tunnel/dialing/destination.ts";
 import type { Tunnel } from "../tunnel/tunnel.ts";
 import { encodedResponse, type PeerResult, REGION_BYTES_MAX, ResponseDecoder } from "./encoding.ts";
-import { EstatePeer } from "./peer.ts";
+import { EstatePeer, UNASKED } from "./peer.ts";
 import type { ResponseHeader, RosterEntry } from "./responses.ts";
 
 /** An address that gossip no longer names is not dialed after this time without a response. Its server is
@@ -286,6 +286,11 @@ export class Roster {
     const connections = this.tunnel.connectionsOf(name, "outbound");
     return Math.max(0, ...connections.map(({ dialed }) => dialed!.keepalive.rttMillis));
   }
+}
+
+/** Whether the server has failed to answer, as opposed to our having no way to ask it. */
+export function isMissing(member: Member<unknown>): boolean {
+  return "failure" in member && member.address !== "" && !Object.values(UNASKED).includes(member.failure);
 }
 
 function isOwn(own: ResponseHeader, address: string, tunnelId: string): boolean {

@@ -6,7 +6,7 @@ import type { EstateLink, EstateServer, EstateTotals, Estatez } from "../monitor
 import { GB } from "../monitoring-api/traffic.ts";
 import { countAt, type Ledger } from "./ledgers.ts";
 import { present, type Status } from "./responses.ts";
-import type { Member } from "./roster.ts";
+import { isMissing, type Member } from "./roster.ts";
 
 /** Returns the price per GB; 0 if there is none. */
 export type PriceOf = (from: string, to: string) => number;
@@ -23,6 +23,8 @@ interface Part extends EstateTotals {
 
 /** Regions that only other regions name are listed up to this number. */
 const REGIONS_MAX = 64;
+
+const UNKNOWN = { state: "unknown" } as const;
 
 const FIGURES = [
   "wire_bytes",
@@ -65,9 +67,9 @@ export function totalsOfEstate(
     const uncounted = (members.get(from) ?? [])
       .filter((member) => !isCounted(member))
       .map(({ name }) => name);
-    return [
-      { from, to, ...worstOf(judged), totals: sumOf(ofLink), uncounted: isHidden ? [from] : uncounted },
-    ];
+    const worst = worstOf(judged);
+    const delivery = worst.state === "in time" && mayBeCutOff(members.get(from)) ? UNKNOWN : worst;
+    return [{ from, to, ...delivery, totals: sumOf(ofLink), uncounted: isHidden ? [from] : uncounted }];
   };
   return {
     regions: names.map((name) => {
@@ -78,6 +80,13 @@ export function totalsOfEstate(
     links: names.flatMap((from) => names.flatMap((to) => (from === to ? [] : linkOf(from, to)))),
     totals: sumOf(parts),
   };
+}
+
+/** Whether the clients of one server may be cut off, whatever the other tunnels of its region measure. That
+ *  is not so if the tunnels have hosts of their own, because each of those serves all nats-servers. */
+function mayBeCutOff(all: readonly Member<Status>[] = []): boolean {
+  const isBesideServers = all.some((member) => "response" in member && member.response.serverVersion !== "");
+  return isBesideServers && all.some(isMissing);
 }
 
 function dialerKey({ name, from, to }: Status["dialers"][number]): string {
@@ -127,7 +136,7 @@ function sumOf(parts: readonly Part[]): EstateTotals {
 function worstOf(deliveries: readonly Delivery[]): Omit<EstateLink, "from" | "to" | "totals" | "uncounted"> {
   const rank = ({ state }: Delivery): number => DELIVERY_STATES.indexOf(state);
   const [worst] = deliveries.toSorted((a, b) => rank(b) - rank(a) || (b.delay_ms ?? 0) - (a.delay_ms ?? 0));
-  if (worst === undefined) return { state: "unknown" };
+  if (worst === undefined) return UNKNOWN;
   const { to, to_server, ...figures } = worst;
   return figures;
 }
@@ -136,7 +145,8 @@ function serverOf(member: Member<Status>, ofRegion: readonly Part[]): EstateServ
   const { name, region } = member;
   const totals = sumOf(ofRegion.filter(({ server }) => server === name));
   const names = { name, ...present({ address: member.address || undefined }), totals };
-  if ("failure" in member) return { ...names, state: "missing", why: member.failure };
+  if ("failure" in member)
+    return { ...names, state: isMissing(member) ? "missing" : "not asked", why: member.failure };
   if ("plain" in member)
     return {
       ...names,

@@ -33,9 +33,10 @@ export interface EstateServer {
   readonly name: string;
   /** host:port; absent if only the name is known. */
   readonly address?: string;
-  /** bypass: it runs without a tunnel, but has had one. */
-  readonly state: "tunnel" | "no tunnel" | "bypass" | "missing";
-  /** Why it is missing: a sentence without a full stop. */
+  /** bypass: it runs without a tunnel, but has had one. not asked: we lack its address, login or host
+   *  name. */
+  readonly state: "tunnel" | "no tunnel" | "bypass" | "missing" | "not asked";
+  /** Why it is missing or was not asked: a sentence without a full stop. */
   readonly why?: string;
   /** The versions of the nats-server, and of Isthmus. */
   readonly server_version?: string;
@@ -52,7 +53,7 @@ export interface EstateLink {
   readonly from: string;
   readonly to: string;
   /** The worst of the deliveries on this link, with its figures. unknown: no tunnel of `from` has
-   *  answered. */
+   *  answered, or a server of `from` is missing while the others deliver in time. */
   readonly state: DeliveryState | "unknown";
   readonly hop?: Hop;
   readonly delay_ms?: number;

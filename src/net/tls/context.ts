@@ -233,7 +233,7 @@ export class TlsContext {
 }
 
 const NOT_PINNED = "certificate is not in pinned_certs";
-const OTHER_NAME = "Hostname/IP does not match certificate's altnames";
+export const OTHER_NAME = "Hostname/IP does not match certificate's altnames";
 
 /** Options for checkHost(). As in nats-server, only alternative names count. By default Bun would also accept
  *  the common name, in which certificate authorities allow any text. */

@@ -56,6 +56,19 @@ describeUnless(whyNoTunnels(), "the estate", () => {
     await untilAllAnswer(cluster);
   });
 
+  test("does not call a neighbor missing because its certificate lacks its IP address", async () => {
+    await using cluster = clusterOf({ isSecure: true });
+    const [asker, neighbor] = cluster.hosts("east");
+    const tls = cluster.authority!.tls("named", { names: "DNS:east-2.test" });
+    await neighbor!.server.edit(withGateway({ tls }));
+    await Promise.all([asker!.enable(), neighbor!.server.start()]);
+    const { regions, problems } = await untilEstate(asker!.tunnel, "a notice", ({ notices = [] }) =>
+      notices.some(({ kind, reason }) => kind === "server not asked" && reason.includes("certificate")),
+    );
+    expect(regions[0]!.servers.map(({ state }) => state)).not.toContain("missing");
+    expect(problems.filter(({ region, kind }) => region === "east" && kind === "server missing")).toEqual([]);
+  });
+
   test("shows a cluster that is split, though all gateways are connected", async () => {
     await using cluster = clusterOf();
     await untilAllAnswer(cluster);
