@@ -3,6 +3,7 @@
 
 import type { Millis } from "../lib/clock.ts";
 import { namesText } from "../monitoring-api/format.ts";
+import { NEVER_TRIED } from "../monitoring-api/links.ts";
 import type { EstateServer, Estatez } from "../monitoring-api/shapes/estatez.ts";
 import type { DeniedMessages, RegionProblem } from "../monitoring-api/shapes/statusz.ts";
 import { readGroup } from "../protocol/report.ts";
@@ -43,7 +44,9 @@ export function findingsOfEstate(
     const compared = [...(isExplained ? [] : missing(all)), ...bypassed(all), ...split(all)];
     return merged(region, region !== own, [
       ...compared.map((group) => ({ server: "", group })),
-      ...responses.flatMap(({ name, findings }) => findings.map((group) => ({ server: name, group }))),
+      ...responses.flatMap(({ name, findings }) =>
+        findings.map((group) => ({ server: name, group: asShown(group) })),
+      ),
     ]);
   });
   // The routes to a server stall when that server does, so they come after other problems of their severity.
@@ -64,6 +67,14 @@ export function findingsOfEstate(
     problems: listOf(false),
     ...Object.fromEntries(Object.entries(lists).filter(([, all]) => all.length > 0)),
   };
+}
+
+/** A first connection attempt is only a notice at its own tunnel, so that a start raises no alert. But here
+ *  its link is shown as stopped, which must not stand beside "no problems". */
+function asShown(finding: Finding): Finding {
+  return finding.code === NEVER_TRIED && finding.severity === "notice"
+    ? { ...finding, severity: "warning" }
+    : finding;
 }
 
 /** Makes one entry of what several servers of a region have found. */

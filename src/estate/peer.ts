@@ -25,8 +25,8 @@ import { ENCODED_BYTES_MAX, type PeerResult } from "./encoding.ts";
 /** A socket is closed after this time without a request. */
 const IDLE_MILLIS: Millis = 90_000;
 
-/** After a refused login or certificate, the address is not dialed for this long: each attempt is logged
- *  there. */
+/** After a refused login or certificate, the address is not dialed for at most this long: each attempt is
+ *  logged there. */
 const REFUSED_MILLIS: Millis = 60_000;
 
 /** The failures that say nothing against the server. */
@@ -75,10 +75,14 @@ export class EstatePeer {
   }
 
   /** Resolves within `withinMillis`, and never rejects. `request` gets the id of the tunnel that is asked. A
-   *  nats-server is dialed again only after `plainMillis`, because it logs each connection. */
+   *  nats-server, or a tunnel that has refused us, is dialed again only after `plainMillis`, because it logs
+   *  each connection. */
   ask(request: (tunnelId: string) => object, withinMillis: Millis, plainMillis: Millis): Promise<Reply> {
     const kept = this.#kept;
-    if (kept !== null && this.#now - kept.at < (this.isPlain ? plainMillis : REFUSED_MILLIS))
+    if (
+      kept !== null &&
+      this.#now - kept.at < (this.isPlain ? plainMillis : Math.min(plainMillis, REFUSED_MILLIS))
+    )
       return Promise.resolve(kept.reply);
     const { promise, resolve } = Promise.withResolvers<Reply>();
     const id = this.#nextId++;

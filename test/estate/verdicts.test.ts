@@ -1,6 +1,7 @@
 // What the status concludes from the responses of all servers.
 
 import { expect, test } from "bun:test";
+import { findingsOfEstate } from "../../src/estate/findings.ts";
 import { readStatus, type Status } from "../../src/estate/responses.ts";
 import type { Member } from "../../src/estate/roster.ts";
 import { totalsOfEstate } from "../../src/estate/totals.ts";
@@ -17,4 +18,10 @@ test.each([
   const all = [east({ serverVersion, deliveries: [{ to: "west", state: "in time" }] }), dead];
   const { links } = totalsOfEstate(new Map([["east", all]]), [], "2026-12", () => 0);
   expect(links[0]).toMatchObject({ from: "east", to: "west", state });
+});
+
+test("a link that has not come up yet is a problem", () => {
+  const findings = [{ kind: "region down", about: "west", code: "Not Connected Yet", severity: "notice" }];
+  const { problems } = findingsOfEstate(new Map([["east", [east({ findings })]]]), 0);
+  expect(problems).toMatchObject([{ kind: "region down", about: "west", critical: false }]);
 });
