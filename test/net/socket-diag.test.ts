@@ -10,7 +10,9 @@ testUnless(
   "only connections at the ports are listed",
   async () => {
     const socket = { data() {} };
-    const servers = [0, 1, 2].map(() => Bun.listen({ hostname: "127.0.0.1", port: 0, socket }));
+    // As at a nats-server, the first listener has an IPv6 socket for its IPv4 peers.
+    const hosts = ["::ffff:127.0.0.1", "127.0.0.1", "127.0.0.1"];
+    const servers = hosts.map((hostname) => Bun.listen({ hostname, port: 0, socket }));
     const clients = await Promise.all(
       servers.map(({ port }) => Bun.connect({ hostname: "127.0.0.1", port, socket })),
     );

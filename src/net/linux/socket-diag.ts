@@ -2,7 +2,6 @@
 // needs no privilege. Linux only. Source: sock_diag(7), linux/inet_diag.h, and `struct tcp_info`.
 
 import { FFIType, ptr } from "bun:ffi";
-import { SocketAddress } from "node:net";
 import type { Millis } from "../../lib/clock.ts";
 import { openLibc } from "./libc.ts";
 
@@ -124,8 +123,11 @@ function connectionIn(message: Buffer): ListedConnection[] {
 }
 
 function ipv6Text(bytes: Buffer): string {
-  const address = bytes.toString("hex").match(/.{4}/g)!.join(":");
-  return new SocketAddress({ address, family: "ipv6" }).address.replace(/^::ffff:(?=\d+\.)/, "");
+  const hex = bytes.toString("hex");
+  // A listener on both protocols has IPv4 peers as IPv4-mapped addresses (RFC 4291, section 2.5.5.2).
+  if (/^0{20}ffff/.test(hex)) return bytes.subarray(12).join(".");
+  // The URL parser writes the short form of RFC 5952.
+  return new URL(`http://[${hex.match(/.{4}/g)!.join(":")}]`).hostname.slice(1, -1);
 }
 
 function aligned(bytes: number): number {
