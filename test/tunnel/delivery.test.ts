@@ -121,8 +121,28 @@ test("a tunnel that was frozen blames itself, and none of its peers", () => {
   world.near.process.freeze(12_000);
   world.pass(12_001);
   expect(world.watch(50_000, EVENT)).toEqual(["local tunnel: tunnel was frozen"]);
+  expect(world.problems[0]).not.toHaveProperty("since");
   world.pass(11_000);
   expect(world.shown).toEqual([]);
+});
+
+test("a tunnel is also to blame if its server has given it up during the freeze", () => {
+  const world = calm();
+  world.near.process.freeze(12_000);
+  world.pass(11_900);
+  world.dialer.end.terminate();
+  world.pass(101);
+  expect(world.watch(10_000)).toEqual(["local tunnel: tunnel was frozen"]);
+});
+
+test("a tunnel that hardly ever runs is late, although no single pause lasts 5 s", () => {
+  const world = calm();
+  const states = [0, 1, 2].map(() => {
+    world.near.process.freeze(2_850);
+    world.pass(3_000);
+    return world.delivery.state;
+  });
+  expect([states, world.shown]).toEqual([["in time", "late", "late"], ["local tunnel: tunnel was frozen"]]);
 });
 
 test("one heartbeat to the own server tells for all its connections", () => {

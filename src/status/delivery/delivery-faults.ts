@@ -53,14 +53,15 @@ export function secondsText(millis: Millis): string {
 }
 
 /** Just after a freeze, each peer seems to have been silent. */
-function thawed({ tunnel }: TunnelConnection, now: Millis): DeliveryFault | null {
+export function thawed({ tunnel }: Pick<TunnelConnection, "tunnel">, now: Millis): DeliveryFault | null {
   const { freeze } = tunnel.load;
   return freeze !== null && now - freeze.endedAt < SILENT_MILLIS ? freezeFault(freeze) : null;
 }
 
-export function freezeFault({ millis, endedAt }: { millis: Millis; endedAt: Millis }): DeliveryFault {
+/** The faults of the past have no `since`, because the age of the entry would be read as their length. */
+export function freezeFault({ millis }: { millis: Millis }): DeliveryFault {
   const reason = `this tunnel did not run for ${secondsText(millis)}, and passed no message meanwhile`;
-  return { state: "late", hop: "local tunnel", kind: "tunnel was frozen", reason, since: endedAt - millis };
+  return { state: "late", hop: "local tunnel", kind: "tunnel was frozen", reason };
 }
 
 export function failoverFault(
@@ -70,7 +71,7 @@ export function failoverFault(
   const about = printableName(server);
   const pause = `messages to ${region} paused for ${secondsText(endedAt - since)}`;
   const reason = `${pause}, until their connection had left ${about}: ${why}`;
-  return { state: "late", hop: suspect, kind: "recent failover", about, reason, since };
+  return { state: "late", hop: suspect, kind: "recent failover", about, reason };
 }
 
 // ---- our own side ----

@@ -8,7 +8,7 @@ import type { TunnelConnection } from "../../tunnel/connection.ts";
 import type { Destination } from "../../tunnel/dialing/destination.ts";
 import type { Tunnel } from "../../tunnel/tunnel.ts";
 import { serverNameOf } from "../tunnel-status.ts";
-import { faultOfConnection, localRoundTrips } from "./delivery-faults.ts";
+import { faultOfConnection, localRoundTrips, thawed } from "./delivery-faults.ts";
 import { type DeliveryFault, faultWithoutConnection } from "./outage-faults.ts";
 
 export interface Judgement {
@@ -42,8 +42,10 @@ function isInUse({ ready, dialed, failover }: TunnelConnection): boolean {
 }
 
 function judgedLack(tunnel: Tunnel, region: Destination, now: Millis): Judgement[] {
-  const fault = faultWithoutConnection(tunnel, region);
-  if (fault === null) return [];
+  const lack = faultWithoutConnection(tunnel, region);
+  if (lack === null) return [];
+  // The nats-server gives up a frozen tunnel, and needs a moment to dial again.
+  const fault = { ...(thawed({ tunnel }, now) ?? lack), state: lack.state };
   const arrival = figure("last_arrival_ms", now - (region.lastArrivalAt ?? NEVER));
   return [{ delivery: { to: region.name, state: fault.state, hop: fault.hop, ...arrival }, fault }];
 }
