@@ -116,6 +116,16 @@ test("a failover after a crash is listed for a minute, with its whole pause", ()
   expect(world.shown).toEqual([]);
 });
 
+test("a failover names neither a healthy peer that has given up on us, nor the next one", () => {
+  const world = calm({ delayMillis: 100 });
+  world.cause("black hole", 8_000);
+  world.watch(7_000, EVENT);
+  world.cause("close at tunnel", 0);
+  const seen = world.watch(8_000, EVENT);
+  expect(world.history("moved")).toHaveLength(1);
+  expect(seen.filter((each) => each.startsWith("far"))).toEqual([]);
+});
+
 test("a tunnel that was frozen blames itself, and none of its peers", () => {
   const world = calm();
   world.near.process.freeze(12_000);

@@ -14,7 +14,7 @@ export interface Delivery {
   /** The nats-server that receives the messages; absent without a connection. */
   readonly to_server?: string;
   readonly state: DeliveryState;
-  /** The hop at fault; absent if the state is "in time". */
+  /** The hop at fault; absent if the state is "in time", or if the hop is not known. */
   readonly hop?: Hop;
   /** From this nats-server to the far one, for the messages that wait longest. Absent if it is not known. */
   readonly delay_ms?: number;

@@ -126,13 +126,18 @@ function localDelay(connection: TunnelConnection, now: Millis): DeliveryFault | 
 
 /** A heartbeat that waits while bytes are still acknowledged is late, not lost. */
 function farSilence(connection: TunnelConnection, now: Millis, tunnel: Tunnel): DeliveryFault | null {
-  const { region, relay, destination } = connection;
-  const { heldSince, troubledSince, dialFailure, resumedAt, slowAt, isServerAtFault } = connection.failover!;
+  const { region, relay, destination, failover } = connection;
+  const { state, heldSince, troubledSince, dialFailure, resumedAt, slowAt, isServerAtFault } = failover!;
   const { owedSince } = relay!.toAcceptor;
   const since = heldSince === NEVER ? owedSince : Math.min(owedSince, troubledSince);
   const isStuck = connection.dialed!.progress.tcp?.isStuck === true;
   const isStopped = heldSince !== NEVER || resumedAt > owedSince || isStuck || isServerAtFault;
   if (now - since < SILENT_MILLIS || !isStopped) return null;
+  const stopped = { state: "stopped", since, about: region } as const;
+  const fact = `no message has reached ${region} for ${secondsText(now - since)}`;
+  // The socket already leads to the next server, which has no part in the silence.
+  if (state === "Joining" || state === "Settling")
+    return { ...stopped, kind: "no progress", reason: `${fact}: the connection is failing over` };
   const suspect = suspectOf(connection);
   if (!isStuck && !isServerAtFault) {
     const effect = `its server has not answered for ${secondsText(now - since)}`;
@@ -143,8 +148,6 @@ function farSilence(connection: TunnelConnection, now: Millis, tunnel: Tunnel): 
   if (suspect !== "far server" && dialFailure !== null && isRefusal(dialFailure))
     return { ...faultOfDial(tunnel, destination, dialFailure, suspect), since };
   const server = serverNameOf(connection.dialed!);
-  const stopped = { state: "stopped", since, about: region } as const;
-  const fact = `no message has reached ${region} for ${secondsText(now - since)}`;
   if (suspect === "far server") {
     const reason = `${fact}: its nats-server ${server} does not answer`;
     return { ...stopped, hop: suspect, kind: "server not responding", about: server, reason };

@@ -47,7 +47,7 @@ function judgedLack(tunnel: Tunnel, region: Destination, now: Millis): Judgement
   // The nats-server gives up a frozen tunnel, and needs a moment to dial again.
   const fault = { ...(thawed({ tunnel }, now) ?? lack), state: lack.state };
   const arrival = figure("last_arrival_ms", now - (region.lastArrivalAt ?? NEVER));
-  return [{ delivery: { to: region.name, state: fault.state, hop: fault.hop, ...arrival }, fault }];
+  return [{ delivery: { to: region.name, ...verdictOf(fault), ...arrival }, fault }];
 }
 
 function judged(tunnel: Tunnel, connection: TunnelConnection, now: Millis): Judgement {
@@ -57,11 +57,15 @@ function judged(tunnel: Tunnel, connection: TunnelConnection, now: Millis): Judg
   const delivery: Delivery = {
     to: region,
     to_server: serverNameOf(connection.dialed!),
-    ...(fault === null ? { state: "in time" } : { state: fault.state, hop: fault.hop }),
+    ...(fault === null ? { state: "in time" } : verdictOf(fault)),
     ...(fault?.state === "stopped" ? {} : delaysOf(connection, fault, now)),
     ...figure("last_arrival_ms", now - (answeredAt ?? destination.lastArrivalAt ?? NEVER)),
   };
   return { delivery, fault };
+}
+
+function verdictOf({ state, hop }: DeliveryFault): Pick<Delivery, "state" | "hop"> {
+  return hop === undefined ? { state } : { state, hop };
 }
 
 /** A heartbeat overtakes the queue, so a message takes the time of both. The PONG of our own server waits
@@ -74,7 +78,7 @@ function delaysOf(connection: TunnelConnection, fault: DeliveryFault | null, now
     return Math.max(lastMillis, each.repeatedMillis(now), each.pendingMillis(now));
   }) as [Millis, Millis];
   // What the far end adds to a round trip, it adds on the way there.
-  const backMillis = (fault?.hop.startsWith("far") ? trips[0]!.shortestMillis : far) / 2;
+  const backMillis = (fault?.hop?.startsWith("far") ? trips[0]!.shortestMillis : far) / 2;
   const queueMillis = Math.max(0, connection.dialed!.egress.queue!.ageMillis());
   return {
     ...figure("delay_ms", (local || 0) + queueMillis + far - backMillis),

@@ -18,7 +18,8 @@ export interface DeliveryFault extends Pick<Problem, "about" | "reason" | "code"
     | ("no progress" | "slow round trip" | "heavy packet loss" | "link too slow" | "backlog full")
     | ("tunnel was frozen" | "recent failover");
   readonly state: "late" | "stopped";
-  readonly hop: Hop;
+  /** Absent if the evidence fits more than one hop. */
+  readonly hop?: Hop;
   readonly since?: Millis;
 }
 

@@ -20,7 +20,6 @@ import { FAILOVER, type FailoverEvent, type FailoverState } from "./states.ts";
 
 /** Messages wait in all other states. */
 const PASSING: ReadonlySet<FailoverState> = new Set(["Connected", "Leaving"]);
-const FAILING: ReadonlySet<FailoverState> = new Set(["Doubted", "Broken"]);
 const NOT_SEARCHING: ReadonlySet<FailoverState> = new Set(["Connected", "Joining", "Settling"]);
 
 /** The time limit for finding another server, and again for logging in there. */
@@ -115,7 +114,10 @@ export class TunnelFailover implements SocketFailover {
     if (event === "Heard") this.resumedAt = now;
     if (next === "Closed") this.#close(this.#lateText);
     else if (obstacle !== null) this.#close(`${CANNOT_CONTINUE}: ${obstacle}`);
-    else this.#enter(next, now);
+    else {
+      if (event === "Unreachable") this.#blamePeer();
+      this.#enter(next, now);
+    }
     if (now >= this.#unreachableAt) this.#stopConsumers();
   }
 
@@ -150,14 +152,17 @@ export class TunnelFailover implements SocketFailover {
     return this.relay.interest.gap;
   }
 
+  /** Only an unreachable peer has failed. One that ends the link after a silence may have given up on us. */
+  #blamePeer(): void {
+    const { peerTunnel, serverName, serverId } = this.session;
+    const suspect = peerTunnel === null || this.isServerAtFault ? "far server" : "far tunnel";
+    this.#failed ??= { server: serverName || serverId, suspect };
+  }
+
   #enter(state: FailoverState, now: Millis): void {
     const { session } = this;
     const before = this.state;
     this.state = state;
-    if ((state === "Gone" || state === "Draining") && FAILING.has(before)) {
-      const suspect = session.peerTunnel === null || this.isServerAtFault ? "far server" : "far tunnel";
-      this.#failed ??= { server: session.serverName || session.serverId, suspect };
-    }
     if (state !== "Settling") this.#enteredAt = now;
     this.#hold(!PASSING.has(state), before, now);
     if (NOT_SEARCHING.has(state)) this.stop();
