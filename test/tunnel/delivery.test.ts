@@ -188,6 +188,13 @@ test("a link that fills max_backlog holds up all accounts, also for a mirror", (
   expect(deliveriesOf(world.near.core).find(({ to }) => to === "north")!.state).toBe("in time");
 });
 
+test("one dead server of three is not a cluster that is down", () => {
+  const world = calm();
+  world.cause("kill", 60_000, { server: 1, host: 1 });
+  world.pass(3_000);
+  expect(problemsOf(world.far[1]!.core)).toMatchObject([{ kind: "local server down", about: "west2" }]);
+});
+
 test("a cluster that refuses another region's login is not down", () => {
   const world = new Tunneled({}, { gateway: { authorization: undefined } });
   world.connect({ pass: "wrong" }, "gw.west", 7222);

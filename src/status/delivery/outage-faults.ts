@@ -13,7 +13,7 @@ import { outageText, SILENT_HANDSHAKE } from "../remote-state.ts";
 
 export interface DeliveryFault extends Pick<Problem, "about" | "reason" | "code"> {
   readonly kind:
-    | `${"region" | "cluster"} down`
+    | `${"region" | "cluster" | "local server"} down`
     | `${"server" | "tunnel"} ${"not responding" | "overloaded"}`
     | ("no progress" | "slow round trip" | "heavy packet loss" | "link too slow" | "backlog full")
     | ("tunnel was frozen" | "recent failover");
@@ -52,17 +52,23 @@ function isRedialing(tunnel: Tunnel, region: Destination): boolean {
 
 /** One failed dial proves nothing: this process may have been too slow. A server that has a connection to us
  *  runs, and its heartbeats tell whether it works. */
-export function faultOfCluster({ cluster, connections, host, load }: Tunnel): DeliveryFault | null {
-  const { name: about, reason: code, lastError: why, outage, everConnected } = cluster;
+export function faultOfCluster(tunnel: Tunnel): DeliveryFault | null {
+  const { cluster, connections, host, load, home, options } = tunnel;
+  const { reason: code, lastError: why, outage, everConnected } = cluster;
   if (cluster.state === "connected" || (everConnected && outage.attempts < 2)) return null;
   if (connections.values().some(({ ready, direction }) => ready && direction === "outbound")) return null;
   if (host.now() - load.overloadedAt < SILENT_MILLIS) {
     const reason = "this tunnel lacks processor time, so that its dials time out";
     return { state: "stopped", hop: "local tunnel", kind: "tunnel overloaded", reason };
   }
-  const reason = outageText(`the nats-servers of ${about}`, { reason: code, why });
+  // Beside its nats-server, a tunnel knows nothing of the rest of the cluster.
+  const [kind, about, peer] =
+    options.hop === null
+      ? (["cluster down", cluster.name, `the nats-servers of ${cluster.name}`] as const)
+      : (["local server down", home.server?.name ?? options.identity.serverName, "the nats-server"] as const);
+  const reason = outageText(peer, { reason: code, why });
   const since = outage.since === null ? {} : { since: outage.since };
-  return { state: "stopped", hop: "local server", kind: "cluster down", about, code, reason, ...since };
+  return { state: "stopped", hop: "local server", kind, about, code, reason, ...since };
 }
 
 /** `suspect`: the cause of the silence of the last connection; null if it was not silent. */

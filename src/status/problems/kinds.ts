@@ -20,8 +20,8 @@ export const REMEDIES = {
   "server down": "check that it runs and responds, and the network between the servers",
   "server without gateways":
     "give it a gateway block; to connect a cluster without gateways, remove the routes to it and use sidecars",
-  "cluster down":
-    "check that the nats-server runs with the tunnel's file, or that those in gateway.tunnel.urls respond",
+  "cluster down": "check that the nats-servers in gateway.tunnel.urls run and respond",
+  "local server down": "check that the nats-server of that host runs, and with the tunnel's file",
   "server not responding":
     "check if that nats-server is frozen or its host is out of memory or disk, and restart it if it does not recover",
   "server overloaded": "give that nats-server more processor time or less work; its log may name the cause",
@@ -142,6 +142,7 @@ const CONNECTION_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
   "server down",
   "server missing",
   "cluster down",
+  "local server down",
   "account down",
   "imports unknown",
   "next login fails",

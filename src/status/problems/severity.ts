@@ -16,6 +16,7 @@ const STOPPING_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
   "region down",
   "region missing",
   "cluster down",
+  "local server down",
   "account down",
   "account differs",
   "hubs not joined",
