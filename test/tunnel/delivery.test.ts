@@ -188,6 +188,23 @@ test("a link that fills max_backlog holds up all accounts, also for a mirror", (
   expect(deliveriesOf(world.near.core).find(({ to }) => to === "north")!.state).toBe("in time");
 });
 
+test("refused connections are not blamed on the WAN", () => {
+  const world = calm();
+  for (const host of [0, 1, 2]) world.cause("kill tunnel", 60_000, { server: host, host });
+  expect(world.watch(10_000)).toEqual(["far tunnel: region down"]);
+});
+
+test("refusals that follow a silence are blamed on no hop", () => {
+  const world = calm();
+  world.cause("black hole", 15_000);
+  world.watch(8_000, EVENT);
+  world.dialer.end.terminate();
+  world.pass(100);
+  for (const host of [0, 1, 2]) world.cause("kill tunnel", 60_000, { server: host, host });
+  world.pass(20_000);
+  expect([world.delivery.state, world.delivery.hop]).toEqual(["stopped", undefined]);
+});
+
 test("one dead server of three is not a cluster that is down", () => {
   const world = calm();
   world.cause("kill", 60_000, { server: 1, host: 1 });

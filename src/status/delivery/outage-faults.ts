@@ -91,7 +91,8 @@ export function faultOfDial(
   }
   // Only the first connection gets time to come up.
   const code = (failure.reason === NEVER_TRIED && region.lastClose) || fault.code;
-  return { ...fault, code, hop: hopOf(region, failure, silentHop), reason: outageText(about, failure) };
+  const hop = hopOf(region, failure, silentHop);
+  return { ...fault, code, ...(hop === null ? {} : { hop }), reason: outageText(about, failure) };
 }
 
 /** Whether a connection from the region works. One from a tunnel brings a heartbeat at least every 5 s. */
@@ -105,13 +106,14 @@ export function isHeardFrom(tunnel: Tunnel, region: string): boolean {
     );
 }
 
-function hopOf({ state, hasTunnel }: Destination, failure: Failure, silentHop: Hop | null): Hop {
+function hopOf({ state, hasTunnel }: Destination, failure: Failure, silentHop: Hop | null): Hop | null {
   const { reason, why } = failure;
-  if (reason === NEVER_TRIED) return state === "connected" ? "local server" : "WAN";
+  if (reason === NEVER_TRIED) return state === "connected" ? "local server" : null;
   if (reason === "Destination Down") return "far server";
   if (!isRefusal(failure)) return silentHop ?? "WAN";
-  // A tunnel closes its port while its nats-server is down.
-  if (reason === "Dial Failed") return silentHop ?? "far server";
+  // A tunnel closes its port while its nats-server is down. After a silence, the refusal may come from a host
+  // that has restarted, or from a router on the way.
+  if (reason === "Dial Failed") return silentHop === "WAN" ? null : (silentHop ?? "far server");
   if (reason === "Wrong Gateway" || why.includes(REFUSED_CERTIFICATE)) return "local tunnel";
   return hasTunnel ? "far tunnel" : "far server";
 }

@@ -28,9 +28,8 @@ export function suspectOf(connection: Evidence): Suspect {
   const hasOthers = realUrlsIn(greeting!).length > 1;
   // A frozen process resets no socket, and the host of a dead one refuses the next dial.
   const isRefused = failover!.dialFailure?.kind === "refused";
-  const isUnreachable = failover!.wasReset && !isRefused;
-  if (progress.tcp?.isStuck !== false || isUnreachable || hasOthers || isBehindProxy(connection))
-    return "network";
+  if (failover!.wasReset) return isRefused ? silentProcess : "network";
+  if (progress.tcp?.isStuck !== false || hasOthers || isBehindProxy(connection)) return "network";
   return silentProcess;
 }
 
