@@ -71,8 +71,22 @@ groups:
         annotations: { summary: "Another server of {{ $labels.region }} became active after a failure" }
       - alert: IsthmusMessagesLost    # for an hour after the loss; during an outage, its alert says it
         expr: >-
-          max by (region) (isthmus_loss_incidents) > 0
+          max by (region) (isthmus_lost_messages) > 0
           unless on (region) isthmus_problems{severity="critical"}
         for: 1m
         labels: { severity: warning }
-        annotations: { summary: "Region {{ $labels.region }} has lost messages, or may have. Run isthmus status" }
+        annotations: { summary: "Region {{ $labels.region }} has lost messages. Run isthmus status" }
+      - alert: IsthmusLossUnknown
+        expr: >-
+          max by (region) (isthmus_unknown_loss_incidents) > 0
+          unless on (region) isthmus_problems{severity="critical"}
+        for: 1m
+        labels: { severity: warning }
+        annotations: { summary: "Region {{ $labels.region }} may have lost messages that nobody could count. Run isthmus status" }
+      - alert: IsthmusMessagesUnconfirmed    # a planned restart can cause it
+        expr: >-
+          max by (region) (isthmus_unconfirmed_messages) > 0
+          unless on (region) isthmus_problems{severity="critical"}
+        for: 1m
+        labels: { severity: info }
+        annotations: { summary: "Region {{ $labels.region }} has sent messages whose arrival was not confirmed" }

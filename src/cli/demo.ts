@@ -85,9 +85,7 @@ async function show(real: NatsServers | null, say: Say): Promise<void> {
 The shop runs until Ctrl-C. Open http://${dashboard}/ui/, or try:
 
   ${program} status --url http://${dashboard}
-  ${program} traffic --url http://${dashboard}
-
-Status counts the restart's unconfirmed messages as lost, even if they arrived.`);
+  ${program} traffic --url http://${dashboard}`);
   if (real === null) return;
   say(`To ask the plain side whether tunnels would help at this light load:
 

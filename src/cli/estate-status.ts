@@ -9,6 +9,7 @@ import {
   namesText,
   savedText,
 } from "../monitoring-api/format.ts";
+import { messagesText } from "../monitoring-api/losses.ts";
 import type { Delivery } from "../monitoring-api/shapes/delivery.ts";
 import type {
   EstateLink,
@@ -45,10 +46,11 @@ export function estateLines(estate: Estatez, columns: number, isWhole: boolean):
       columns,
       "",
     ),
+    ...wrapped(lossTotalsText(totals), columns, ""),
     "",
     ...(byLink ? linkTable(estate, columns) : regionTable(estate, columns)),
     ...uncountedLines(links, columns),
-    ...(isWhole ? ["", ...serverTable(regions, columns)] : []),
+    ...(isWhole ? ["", ...serverTable(estate, columns)] : []),
     ...(byLink && !isWhole ? ["", ...regions.flatMap((region) => serverLines(region, columns))] : []),
   ];
 }
@@ -85,18 +87,26 @@ export function oneServerLines({ regions, month }: Estatez, name: string, column
       "",
     ),
     ...(totals.wire_bytes === undefined ? [] : wrapped(totalsText(month, totals), columns, "")),
+    ...(totals.lost_messages === undefined ? [] : wrapped(lossTotalsText(totals), columns, "")),
     ...(rows.length === 0 ? [] : ["", ...narrowTable([heads, ...rows], columns)]),
   ];
 }
 
-/** Such as "2026-12: 1.2 GB sent, 3.4 GB saved (73 %); cost 0.024, 0.068 saved; no message lost". */
+/** Such as "2026-12: 1.2 GB sent, 3.4 GB saved (73 %); cost 0.024, 0.068 saved". */
 function totalsText(month: string, totals: EstateTotals, isPart = false): string {
-  const { wire_bytes: wire = 0, saved_bytes: saved = 0, cost, saved_cost, lost_messages: lost = 0 } = totals;
+  const { wire_bytes: wire = 0, saved_bytes: saved = 0, cost, saved_cost } = totals;
   const share = savedText({ wire_bytes: wire, saved_bytes: saved });
   const money = cost === undefined ? "" : `; cost ${costText(cost)}, ${costText(saved_cost)} saved`;
-  const losses = lost === 0 ? "no counted loss" : `${lost.toLocaleString("en-US")} lost or in doubt`;
   const saving = `${bytes(saved)} saved${share && ` (${share})`}`;
-  return `${month}: ${bytes(wire)}${isPart ? "+" : ""} sent, ${saving}${money}; ${losses}`;
+  return `${month}: ${bytes(wire)}${isPart ? "+" : ""} sent, ${saving}${money}`;
+}
+
+/** Such as "all time: 7 messages lost, 46 unconfirmed, unknown losses in 2 incidents". */
+function lossTotalsText(totals: EstateTotals): string {
+  const { lost_messages = 0, unconfirmed_messages = 0, unknown_loss_incidents: incidents = 0 } = totals;
+  const unconfirmed = `${unconfirmed_messages.toLocaleString("en-US")} unconfirmed`;
+  const unknown = incidents === 0 ? "" : `, unknown losses in ${many(incidents, "incident")}`;
+  return `all time: ${messagesText(lost_messages)} lost, ${unconfirmed}${unknown}`;
 }
 
 function linkTable({ links, totals }: Estatez, columns: number): string[] {
@@ -136,7 +146,7 @@ function regionTable({ regions, links, totals }: Estatez, columns: number): stri
   return narrowTable([["FROM", "TUNNELS", ...DELIVERY_HEADS, ...totalHeads(totals)], ...rows], columns);
 }
 
-function serverTable(regions: readonly EstateRegion[], columns: number): string[] {
+function serverTable({ regions, totals: all }: Estatez, columns: number): string[] {
   const rows = regions.flatMap(({ name: region, servers }) =>
     servers.map(({ name, address = "", state, version, server_version = "", totals }) => {
       return [
@@ -145,12 +155,12 @@ function serverTable(regions: readonly EstateRegion[], columns: number): string[
         address,
         server_version,
         version ?? state,
-        ...totalCells(totals, {}, false).slice(1),
+        ...totalCells(totals, all, false).slice(1),
       ];
     }),
   );
   return narrowTable(
-    [["REGION", "SERVER", "ADDRESS", "NATS", "TUNNEL", ...totalHeads({}).slice(1)], ...rows],
+    [["REGION", "SERVER", "ADDRESS", "NATS", "TUNNEL", ...totalHeads(all).slice(1)], ...rows],
     columns,
   );
 }
@@ -187,9 +197,10 @@ function millisText(millis: number | undefined): string {
   return millis === undefined ? UNKNOWN : duration(millis);
 }
 
-/** `estate`: the totals of all, which say whether there is a price. */
+/** `estate`: the totals of all, which say whether there is a price, and any unconfirmed message. */
 function totalHeads(estate: EstateTotals): string[] {
-  return ["NOW", "SENT", "SAVED", ...(estate.cost === undefined ? [] : ["COST"]), "LOST"];
+  const cost = estate.cost === undefined ? [] : ["COST"];
+  return ["NOW", "SENT", "SAVED", ...cost, "LOST", ...(estate.unconfirmed_messages ? ["UNCONFIRMED"] : [])];
 }
 
 /** `isPart`: more than this has crossed. */
@@ -203,5 +214,6 @@ function totalCells(totals: EstateTotals, estate: EstateTotals, isPart: boolean)
     known(wire_bytes, (wire) => savedText({ wire_bytes: wire, saved_bytes }) || "0 %"),
     ...(estate.cost === undefined ? [] : [known(cost, costText)]),
     known(lost, count),
+    ...(estate.unconfirmed_messages ? [known(totals.unconfirmed_messages, count)] : []),
   ];
 }

@@ -133,12 +133,12 @@ function unknownLines(regions: readonly RegionStatus[], columns: number): string
   return unreportedRegions(regions).flatMap(({ names, why }) => wrapped(`? ${names}: ${why}`, columns, ""));
 }
 
-/** Says what was lost in the last hour. */
+/** Lists the incidents of the last hour. */
 function lossLines({ losses = [], now }: Findings, columns: number, isWhole: boolean): string[] {
   const shown = isWhole ? losses : losses.slice(0, LOSSES_MAX);
-  const lines = shown.flatMap((loss) => wrapped(`lost ${lossLine(loss, now)}`, columns, ""));
+  const lines = shown.flatMap((loss) => wrapped(lossLine(loss, now), columns, ""));
   const more = losses.length - shown.length;
-  if (more > 0) lines.push(`lost in ${many(more, "more incident")}, which isthmus status --all shows`);
+  if (more > 0) lines.push(`${many(more, "more incident")}, which isthmus status --all shows`);
   return lines.length === 0 ? [] : ["", ...lines];
 }
 

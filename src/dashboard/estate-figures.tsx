@@ -30,10 +30,17 @@ export function TotalFigures(props: { totals: EstateTotals; uncounted: number })
         more={ifCounted(cost === undefined ? "needs a price per GB" : `${moneyText(cost)} spent this month`)}
       />
       <Figure
-        name="Messages lost"
+        name="Messages lost, all time"
         text={shown(lost_messages, (lost) => (lost < 1e9 ? lost.toLocaleString("en-US") : count(lost)))}
-        more={lost_messages === undefined ? "not counted" : "counted since the first start"}
+        more={lost_messages === undefined ? "not counted" : otherLossesText(totals)}
       />
     </>
   );
+}
+
+/** Such as "46 unconfirmed; unknown losses in 2 incidents". */
+function otherLossesText({ unconfirmed_messages = 0, unknown_loss_incidents = 0 }: EstateTotals): string {
+  const unconfirmed = `${count(unconfirmed_messages)} unconfirmed`;
+  if (unknown_loss_incidents === 0) return unconfirmed;
+  return `${unconfirmed}; unknown losses in ${many(unknown_loss_incidents, "incident")}`;
 }

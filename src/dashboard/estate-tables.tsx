@@ -40,6 +40,7 @@ const TOTALS: readonly Column<{ readonly totals: EstateTotals }>[] = [
   figure("Saved", ({ totals }) => shown(totals.saved_bytes, bytes)),
   figure("Money saved", ({ totals }) => shown(totals.saved_cost, moneyText)),
   figure("Lost", ({ totals }) => shown(totals.lost_messages, count)),
+  figure("Unconfirmed", ({ totals }) => shown(totals.unconfirmed_messages, count)),
 ];
 
 const LINKS: readonly Column<EstateLink>[] = [

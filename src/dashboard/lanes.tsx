@@ -25,7 +25,7 @@ const CAUSES: Readonly<Record<LaneDrop["cause"], string>> = {
   max_age: "waited longer than max_age",
   max_pending: "more than max_pending or max_backlog waited",
   closed: "the connection ended",
-  unconfirmed: "not acknowledged when the link ended",
+  unconfirmed: "sent but unconfirmed, so they may have arrived",
 };
 
 const DROPS: readonly Column<LaneDrop>[] = [

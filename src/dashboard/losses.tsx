@@ -19,7 +19,7 @@ export function Losses(): JSX.Element | null {
         <li key={i}>
           <StateIcon state="degraded" />
           <p>
-            <strong>Lost</strong> <bdi>{lossLine(loss, now)}</bdi>
+            <bdi>{lossLine(loss, now)}</bdi>
             {i === SHOWN_MAX - 1 && more > 0 && (
               <span class="quiet">
                 {" "}

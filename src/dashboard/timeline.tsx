@@ -25,7 +25,7 @@ const KINDS: Readonly<Record<EventKind, readonly [title: string, icon: ShownStat
   "problem ended": ["Problem ended", "up", "problems"],
   notice: ["Notice", "off", "notices"],
   "notice ended": ["Notice ended", "up", "notices"],
-  loss: ["Lost", "down", "losses"],
+  loss: ["Incident", "down", "losses"],
   closed: ["Closed", "off", "connections"],
   mode: ["Interest mode", "changed", "interest modes"],
 };

@@ -2,6 +2,7 @@
 // one ledger, and keeps copies of the others. Copies are merged by taking the larger of each count, so a sum
 // never goes down, whoever has restarted or does not answer.
 
+import { LOSS_COUNTS, type LossCount } from "../monitoring-api/losses.ts";
 import { countOf, listOf, NAME_LENGTH_MAX, textOf } from "../protocol/report-fields.ts";
 
 /** For each region. Beyond it, the ledgers with the smallest counts are dropped. */
@@ -20,7 +21,10 @@ export type RegionCounts = Readonly<Record<string, number>>;
 
 const BYTE_COUNTS = ["wire", "plain", "received"] as const;
 
-export interface Ledger {
+/** The counts of losses, which cover all months. */
+type LossCounts = Readonly<Record<LossCount, RegionCounts>>;
+
+export interface Ledger extends LossCounts {
   /** Random, and new only if a tunnel starts without its state file. */
   readonly id: string;
   readonly region: string;
@@ -32,19 +36,18 @@ export interface Ledger {
   readonly plain: RegionCounts;
   /** The bytes from nats-servers without a tunnel, which no other ledger has. */
   readonly received: RegionCounts;
-  /** Messages, of all months. */
-  readonly lost: RegionCounts;
 }
 
-export type LedgerTotals = Pick<Ledger, (typeof BYTE_COUNTS)[number] | "lost">;
+export type LedgerTotals = Pick<Ledger, (typeof BYTE_COUNTS)[number] | LossCount>;
 
 const NO_BYTES = { wire: {}, plain: {}, received: {} } as const;
+export const NOTHING_COUNTED: LedgerTotals = { ...NO_BYTES, ...lossCountsBy(() => ({})) };
 
 export class Ledgers {
   /** By region and id, so that no region can change the ledger of another one. */
   readonly #all = new Map<string, Ledger>();
   /** What this process had counted at the last update. */
-  #counted: LedgerTotals = { ...NO_BYTES, lost: {} };
+  #counted: LedgerTotals = NOTHING_COUNTED;
 
   constructor(
     private ownId: string,
@@ -58,12 +61,12 @@ export class Ledgers {
   /** Grows with each loss, and with each SAVED_BYTES of our own ledger. */
   get version(): number {
     const { wire = {}, received = {} } = this.own ?? {};
-    const lost = this.all.reduce((sum, ledger) => sum + sumOfCounts(ledger.lost), 0);
-    return lost + Math.floor((sumOfCounts(wire) + sumOfCounts(received)) / SAVED_BYTES);
+    const losses = this.all.reduce((sum, ledger) => sum + sumOfLosses(ledger), 0);
+    return losses + Math.floor((sumOfCounts(wire) + sumOfCounts(received)) / SAVED_BYTES);
   }
 
   get ownLosses(): number {
-    return sumOfCounts(this.own?.lost ?? {});
+    return sumOfLosses(this.own ?? NOTHING_COUNTED);
   }
 
   get own(): Ledger | undefined {
@@ -91,14 +94,14 @@ export class Ledgers {
   /** Adds what this process has counted since the last call to our own ledger. */
   update(server: string, month: string, counted: LedgerTotals): void {
     const { ownId: id, region } = this;
-    const empty = { id, region, server, month, ...NO_BYTES, lost: {} };
+    const empty = { id, region, server, month, ...NOTHING_COUNTED };
     const own = merged(this.own ?? empty, empty);
     const sumOf = (name: keyof LedgerTotals): RegionCounts => {
       const more = combined(counted[name], this.#counted[name], (now, before) => now - before);
       return combined(own[name], more, (sum, added) => sum + added);
     };
     const bytes = { wire: sumOf("wire"), plain: sumOf("plain"), received: sumOf("received") };
-    this.#keep({ ...own, server, ...bytes, lost: sumOf("lost") });
+    this.#keep({ ...own, server, ...bytes, ...lossCountsBy(sumOf) });
     this.#counted = counted;
   }
 
@@ -134,7 +137,7 @@ function keyOf({ region, id }: Pick<Ledger, "region" | "id">): string {
 }
 
 function mostFirst(one: Ledger, other: Ledger): number {
-  const byLosses = sumOfCounts(other.lost) - sumOfCounts(one.lost);
+  const byLosses = sumOfLosses(other) - sumOfLosses(one);
   return byLosses || other.month.localeCompare(one.month) || sumOfCounts(other.wire) - sumOfCounts(one.wire);
 }
 
@@ -143,7 +146,16 @@ function merged(known: Ledger, next: Ledger): Ledger {
   const month = [known.month, next.month].sort()[1]!;
   const [one, other] = [known, next].map((each) => (each.month === month ? each : NO_BYTES));
   const bytes = BYTE_COUNTS.map((name) => [name, combined(one![name], other![name], Math.max)]);
-  return { ...next, month, ...Object.fromEntries(bytes), lost: combined(known.lost, next.lost, Math.max) };
+  const losses = lossCountsBy((name) => combined(known[name], next[name], Math.max));
+  return { ...next, month, ...Object.fromEntries(bytes), ...losses };
+}
+
+export function lossCountsBy(countsOf: (name: LossCount) => RegionCounts): LossCounts {
+  return Object.fromEntries(LOSS_COUNTS.map((name) => [name, countsOf(name)])) as LossCounts;
+}
+
+function sumOfLosses(counts: LossCounts): number {
+  return LOSS_COUNTS.reduce((sum, name) => sum + sumOfCounts(counts[name]), 0);
 }
 
 function combined(
@@ -169,10 +181,10 @@ export function readLedgers(value: unknown, max = LEDGERS_MAX): Ledger[] {
   return listOf(value)
     .slice(0, max)
     .map((each): Ledger => {
-      const { id, region, server, month, wire, plain, received, lost } = Object(each);
+      const { id, region, server, month, wire, plain, received, ...losses } = Object(each);
       const names = { id: nameOf(id), region: nameOf(region), server: nameOf(server), month: nameOf(month) };
       const bytes = { wire: readCounts(wire), plain: readCounts(plain), received: readCounts(received) };
-      return { ...names, ...bytes, lost: readCounts(lost) };
+      return { ...names, ...bytes, ...lossCountsBy((name) => readCounts(losses[name])) };
     })
     .filter(({ id, month }) => id !== "" && /^\d{4}-\d\d$/.test(month));
 }

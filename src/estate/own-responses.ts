@@ -21,7 +21,14 @@ import type { TrafficPeriods } from "../status/traffic/periods.ts";
 import { type TrafficQuery, trafficOf } from "../status/traffic/report.ts";
 import { isVisibleTo } from "../status/traffic/rule-trial.ts";
 import { deniedMessagesOf, serverNameOf } from "../status/tunnel-status.ts";
-import { countAt, Ledgers, type LedgerTotals, type RegionCounts } from "./ledgers.ts";
+import {
+  countAt,
+  Ledgers,
+  type LedgerTotals,
+  lossCountsBy,
+  NOTHING_COUNTED,
+  type RegionCounts,
+} from "./ledgers.ts";
 import type { Membership } from "./membership.ts";
 import {
   FINDINGS_MAX,
@@ -74,7 +81,7 @@ export class OwnResponses {
   ) {
     const { tunnel, regions, startedAt } = source.core;
     this.ledgers = new Ledgers(tunnel.options.identity.serverId, regions.own);
-    this.#samples = [{ at: startedAt, counted: { wire: {}, plain: {}, received: {}, lost: {} } }];
+    this.#samples = [{ at: startedAt, counted: NOTHING_COUNTED }];
   }
 
   get month(): string {
@@ -100,7 +107,7 @@ export class OwnResponses {
       wire: Object.fromEntries(sent.map(([region, { all }]) => [region, all.wireBytes])),
       plain: Object.fromEntries(sent.map(([region, { all }]) => [region, all.plainBytes])),
       received: Object.fromEntries(core.regions.directBytes),
-      lost: Object.fromEntries(incidents.lostMessages),
+      ...lossCountsBy((name) => Object.fromEntries(incidents.totals[name])),
     };
     this.ledgers.update(this.#name, this.month, counted);
     const last = this.#samples.at(-1)!;

@@ -1,6 +1,7 @@
 // Adds up the ledgers and the responses of all tunnels: by server, by region, and for each direction between
 // two regions.
 
+import { LOSS_COUNTS, lossCountsOf } from "../monitoring-api/losses.ts";
 import { DELIVERY_STATES, type Delivery } from "../monitoring-api/shapes/delivery.ts";
 import type { EstateLink, EstateServer, EstateTotals, Estatez } from "../monitoring-api/shapes/estatez.ts";
 import { GB } from "../monitoring-api/traffic.ts";
@@ -32,8 +33,10 @@ const FIGURES = [
   "cost",
   "saved_cost",
   "bytes_per_second",
-  "lost_messages",
+  ...LOSS_COUNTS,
 ] as const;
+
+const NO_LOSSES = lossCountsOf([]);
 
 export function totalsOfEstate(
   members: Members,
@@ -94,11 +97,11 @@ function dialerKey({ name, from, to }: Status["dialers"][number]): string {
 }
 
 function partsOfLedger(ledger: Ledger, month: string, priceOf: PriceOf): Part[] {
-  const { region, server, wire, plain, received, lost } = ledger;
+  const { region, server, wire, plain, received } = ledger;
   const bytesOf = (from: string, to: string, wireBytes: number, plainBytes: number): Omit<Part, "server"> => {
     const [saved, price] = [Math.max(0, plainBytes - wireBytes), priceOf(from, to) / GB];
     const costs = price === 0 ? {} : { cost: wireBytes * price, saved_cost: saved * price };
-    return { from, to, wire_bytes: wireBytes, saved_bytes: saved, ...costs, lost_messages: 0 };
+    return { from, to, wire_bytes: wireBytes, saved_bytes: saved, ...costs, ...NO_LOSSES };
   };
   const sent = Object.entries(wire).map(([to, bytes]) => ({
     ...bytesOf(region, to, bytes, countAt(plain, to)),
@@ -107,9 +110,11 @@ function partsOfLedger(ledger: Ledger, month: string, priceOf: PriceOf): Part[] 
   const direct = Object.entries(received).map(([from, bytes]) => {
     return { ...bytesOf(from, region, bytes, bytes), server: "" };
   });
-  const losses = Object.entries({ "": 0, ...lost }).map(([to, messages]) => {
-    return { from: region, to, server, lost_messages: messages };
-  });
+  const losses = LOSS_COUNTS.flatMap((name) =>
+    Object.entries({ "": 0, ...ledger[name] }).map(([to, count]) => {
+      return { from: region, to, server, ...NO_LOSSES, [name]: count };
+    }),
+  );
   return [...(ledger.month === month ? [...sent, ...direct] : []), ...losses];
 }
 

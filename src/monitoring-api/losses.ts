@@ -1,39 +1,78 @@
-// What the command line and the dashboard say of lost messages.
+// What the command line and the dashboard say about lost and unconfirmed messages. docs/operate/losses.md
+// defines the terms.
 
 import { duration, timeOf } from "./format.ts";
 import type { RegionLoss } from "./shapes/statusz.ts";
 
-/** Such as "2,977 messages lost in the last hour, maybe more"; "" without losses. */
+/** The counts that are reported separately, by their names in /estatez. */
+export const LOSS_COUNTS = ["lost_messages", "unconfirmed_messages", "unknown_loss_incidents"] as const;
+export type LossCount = (typeof LOSS_COUNTS)[number];
+
+const CAUSE_TEXTS = {
+  max_age: "messages waited longer than max_age",
+  max_pending: "the queue for the link was full",
+  closed: "a connection closed",
+  unconfirmed: "a connection closed",
+  disconnect: "a connection closed",
+  too_large: "messages were too large",
+  invalid: "messages were invalid",
+  over_budget: "a region exceeded its memory budget",
+  slow_consumer: "a client read too slowly",
+  refused_interest: "the cluster refused subscriptions",
+  no_link: "the link was down",
+  no_active: "no sidecar was active",
+  cluster_split: "the cluster was partitioned",
+  failover: "a sidecar failed over",
+  switchover: "a switchover was interrupted",
+  crash: "Isthmus crashed or was killed",
+  stop: "Isthmus was stopped or restarted",
+} as const;
+
+export type IncidentCause = keyof typeof CAUSE_TEXTS;
+
+/** Adds up the counts of these incidents. */
+export function lossCountsOf(losses: readonly RegionLoss[]): Record<LossCount, number> {
+  return {
+    lost_messages: losses.reduce((sum, loss) => sum + loss.lost_messages, 0),
+    unconfirmed_messages: losses.reduce((sum, loss) => sum + loss.unconfirmed_messages, 0),
+    unknown_loss_incidents: losses.filter(({ uncounted }) => uncounted).length,
+  };
+}
+
+/** Such as "2,977 messages lost and 46 unconfirmed in the last hour"; "" without incidents. */
 export function lossSummary(losses: readonly RegionLoss[] = []): string {
-  if (losses.length === 0) return "";
-  if (losses.every(({ messages }) => messages === 0)) return "messages may have been lost in the last hour";
+  return losses.length === 0 ? "" : amountText(losses, "", " in the last hour");
+}
+
+/** Such as "7 messages of APP lost, and an unknown number possibly lost in 55 s without a link". */
+export function lossAmount(loss: RegionLoss): string {
+  return amountText([loss], loss.accounts.length === 0 ? "" : ` of ${loss.accounts.join(", ")}`, "");
+}
+
+/** `whose` follows the word "messages", and `when` follows the counts. */
+function amountText(losses: readonly RegionLoss[], whose: string, when: string): string {
+  const { lost_messages: lost, unconfirmed_messages: unconfirmed, ...rest } = lossCountsOf(losses);
   // Always mention the time without a link: far more messages may have been lost in it than were counted.
   const gap = Math.max(...losses.map(({ no_link_ms }) => no_link_ms));
-  const more = gap > 0 ? `, and an unknown number in ${duration(gap)} without a link` : moreText(losses);
-  return `${countText(losses)} lost in the last hour${more}`;
+  const during = gap === 0 ? "" : ` in ${duration(gap)} without a link`;
+  if (lost + unconfirmed === 0) return `an unknown number of messages${whose} possibly lost${when || during}`;
+  const unknown = rest.unknown_loss_incidents === 0 ? "" : `, and an unknown number possibly lost${during}`;
+  if (lost === 0) return `${messagesText(unconfirmed)}${whose} unconfirmed${when}${unknown}`;
+  const also = unconfirmed === 0 ? "" : ` and ${unconfirmed.toLocaleString("en-US")} unconfirmed`;
+  return `${messagesText(lost)}${whose} lost${also}${when}${unknown}`;
 }
 
-/** Such as "2,977 messages of APP, maybe more; 55 s without a link". */
-export function lossAmount(loss: RegionLoss): string {
-  const { messages, accounts, no_link_ms: gap } = loss;
-  const whose = accounts.length === 0 ? "" : ` of ${accounts.join(", ")}`;
-  const time = gap === 0 ? "" : `; ${duration(gap)} without a link`;
-  if (messages === 0) return `an unknown number of messages${whose}${time}`;
-  return `${countText([loss])}${whose}${moreText([loss])}${time}`;
+/** Such as "2,977 messages". */
+export function messagesText(messages: number): string {
+  return `${messages.toLocaleString("en-US")} ${messages === 1 ? "message" : "messages"}`;
 }
 
-/**
- * Formats the number of lost messages. It says "about" if some were only unconfirmed, and so may have
- * arrived.
- */
-function countText(losses: readonly RegionLoss[]): string {
-  const messages = losses.reduce((sum, loss) => sum + loss.messages, 0);
-  const about = losses.some(({ causes }) => causes.includes("unconfirmed")) ? "about " : "";
-  return `${about}${messages.toLocaleString("en-US")} ${messages === 1 ? "message" : "messages"}`;
-}
-
-function moreText(losses: readonly RegionLoss[]): string {
-  return losses.some(({ uncounted }) => uncounted) ? ", maybe more" : "";
+/** Such as "a connection closed; the link was down". A cause that only a newer peer knows keeps its name. */
+export function causesText({ causes }: RegionLoss): string {
+  const texts = causes.map((cause) =>
+    Object.hasOwn(CAUSE_TEXTS, cause) ? CAUSE_TEXTS[cause as IncidentCause] : cause,
+  );
+  return [...new Set(texts)].join("; ");
 }
 
 /** Such as "between east and west", or "in east". */
@@ -42,9 +81,9 @@ export function lossPlace({ region, about }: RegionLoss): string {
   return about === "" ? `in ${own}` : `between ${own} and ${about}`;
 }
 
-/** Such as "5 min ago between east and west: 7 messages of APP (max_age)". `now`: the server's time. */
+/** Such as "5 min ago in east: 7 messages lost (messages were invalid)". `now` is the server's time. */
 export function lossLine(loss: RegionLoss, now: string): string {
   const ago = duration(Math.max(1_000, timeOf(now)! - timeOf(loss.end)!));
   const source = loss.reported ? `, says ${loss.region}` : "";
-  return `${ago} ago ${lossPlace(loss)}${source}: ${lossAmount(loss)} (${loss.causes.join(", ")})`;
+  return `${ago} ago ${lossPlace(loss)}${source}: ${lossAmount(loss)} (${causesText(loss)})`;
 }

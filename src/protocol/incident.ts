@@ -1,4 +1,4 @@
-// The record of an incident in which messages were lost, as reports and the state file contain it.
+// The record of an incident in which messages were lost or may have been, for reports and the state file.
 
 import type { Millis } from "../lib/clock.ts";
 import { countOf, listOf, NAME_LENGTH_MAX, textOf, WORD_LENGTH_MAX } from "./report-fields.ts";
@@ -18,9 +18,11 @@ export interface Incident {
   readonly causes: readonly string[];
   /** Accounts known to be affected; only the first INCIDENT_ACCOUNTS_MAX are listed. */
   readonly accounts: readonly string[];
-  /** The number of lost messages that were counted. */
-  readonly messages: number;
-  /** True if more messages may have been lost than `messages`, because no server could count them. */
+  /** The number of messages that certainly did not arrive. */
+  readonly lost: number;
+  /** The number of messages that were sent, but whose arrival was never confirmed. */
+  readonly unconfirmed: number;
+  /** True if further messages may have been lost, which no server could count. */
   readonly isUncounted: boolean;
   /** The time without a link; 0 if there was none, or its length is unknown. */
   readonly gapMillis: Millis;
@@ -39,7 +41,8 @@ export function readIncidents(value: unknown, max: number): Incident[] {
 /** Reads one record, and shortens and escapes its texts. Our own records pass through it too, because they
  *  contain names that peers have chosen. */
 export function readIncident(value: unknown): Incident {
-  const { server, about, start, end, causes, accounts, messages, isUncounted, gapMillis } = Object(value);
+  const { server, about, start, end, causes, accounts, lost, unconfirmed, isUncounted, gapMillis } =
+    Object(value);
   return {
     server: textOf(server, NAME_LENGTH_MAX),
     about: textOf(about, NAME_LENGTH_MAX),
@@ -47,7 +50,8 @@ export function readIncident(value: unknown): Incident {
     end: Math.min(countOf(end), DATE_MAX),
     causes: textsOf(causes, INCIDENT_CAUSES_MAX, WORD_LENGTH_MAX),
     accounts: textsOf(accounts, INCIDENT_ACCOUNTS_MAX, NAME_LENGTH_MAX),
-    messages: countOf(messages),
+    lost: countOf(lost),
+    unconfirmed: countOf(unconfirmed),
     isUncounted: isUncounted === true,
     gapMillis: countOf(gapMillis),
   };

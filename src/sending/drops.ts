@@ -20,6 +20,8 @@ export class Drops {
   deniedMessages = 0;
   /** Redeliveries that were removed because an earlier copy was sent. They do not count as losses either. */
   redundantMessages = 0;
+  /** How many of `losses` were sent and may have arrived. The connection does not count them as dropped. */
+  unconfirmedMessages = 0;
   /** The counters of the connection. */
   counters = makeCounters();
   /** The gateway to which the link leads; "" for a link to a leaf node or a route, which is not metered. */
@@ -60,13 +62,12 @@ export class Drops {
     this.#count(flow.backlog, "closed", 1, message.length - sentBytes);
   }
 
-  /** Counts the messages that were unacknowledged when a resumable link ended. Their lanes, accounts and
-   *  sizes are no longer known. */
+  /** Counts messages that were sent, but not yet acknowledged when their peer was given up. Their lanes,
+   *  accounts and sizes are no longer known. */
   unconfirmed(messages: number): void {
     if (messages <= 0) return;
     this.losses.add(this.losses.of("", "", "unconfirmed"), messages, 0, this.host.now());
-    this.counters[Count.Dropped]! += messages;
-    if (this.gateway !== "") this.host.meter?.count(Crossing.Dropped, this.gateway, 0, UNKNOWN, messages);
+    this.unconfirmedMessages += messages;
   }
 
   /** Meters a waiting message that a new rule denies. The meter has already counted it as written, so that
@@ -100,5 +101,3 @@ export class Drops {
     meter.count(Crossing.Dropped, this.gateway, account, message, weight);
   }
 }
-
-const UNKNOWN = new MessageRanges();

@@ -117,8 +117,8 @@ describeWith("lost messages", ["isthmus", "2.15"], () => {
     // The servers' own events in the system account are lost too, if one is sent during the cut.
     expect(loss.accounts.filter((account) => account !== "SYS")).toEqual(["APP"]);
     expect(loss.causes).toEqual(expect.arrayContaining(["closed", "no_link"]));
-    // The messages of the first two seconds have waited, and were counted. A few of them may have arrived.
-    expect(loss.messages).toBeWithin(1, lost + 250);
+    // The messages of the first two seconds have waited, and were counted.
+    expect(loss.lost_messages).toBeWithin(1, lost + 1);
     expect(loss.no_link_ms).toBeWithin(3_000, performance.now() - begun);
   });
 
@@ -152,9 +152,9 @@ describeWith("lost messages", ["isthmus", "2.15"], () => {
     const { code, out } = await isthmus("status", "--all", "--url", url);
     expect([code, out]).toEqual([
       0,
-      expect.stringMatching(/^no problems now, .*\d+ messages lost in the last/),
+      expect.stringMatching(/^no problems now, .*\d+ messages lost.* in\s+the\s+last/),
     ]);
-    expect(out.replaceAll("\n", " ")).toMatch(
+    expect(out.replaceAll(/\s+/g, " ")).toMatch(
       /between east and west: .*\d+ messages of APP.* without a link/,
     );
   });
@@ -164,7 +164,11 @@ describeWith("lost messages", ["isthmus", "2.15"], () => {
     "the metrics of one server fire the alert for both regions",
     async () => {
       const text = await (await fetch(`${world.member(await active()).monitorUrl}/metrics`)).text();
-      expect(await firedAlerts({ east: text })).toEqual([
+      // Whether messages were in flight when the link failed is a matter of timing.
+      const fired = (await firedAlerts({ east: text })).filter((alert) => !alert.includes("Unconfirmed"));
+      expect(fired).toEqual([
+        "warning IsthmusLossUnknown east",
+        "warning IsthmusLossUnknown west",
         "warning IsthmusMessagesLost east",
         "warning IsthmusMessagesLost west",
       ]);
@@ -177,13 +181,15 @@ describeWith("lost messages", ["isthmus", "2.15"], () => {
       try {
         const { page, complaints } = await openPage(browser, `${world.member("east/1").monitorUrl}/ui/`);
         await page
-          .locator(".health.is-degraded", { hasText: /\d+ messages lost in the last hour/ })
+          .locator(".health.is-degraded", { hasText: /\d+ messages lost.* in the last hour/ })
           .waitFor();
         await page.getByRole("list", { name: "Losses" }).getByText("between east and west").waitFor();
         expect(await page.locator(".figures").textContent()).toMatch(/\d+ messages lost/);
         await page.getByRole("tab", { name: "Timeline" }).click();
         const event = page.locator('.event[data-kind="loss"]', { hasText: "between east and west" });
-        expect(await event.textContent()).toMatch(/\d+ messages of APP.* s without a link.*no_link/);
+        expect(await event.textContent()).toMatch(
+          /\d+ messages of APP.* s without a link.*the link was down/,
+        );
         await page.setViewportSize({ width: 360, height: 740 });
         expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(360);
         expect(complaints).toEqual([]);

@@ -83,7 +83,7 @@ describeInBrowser("the dashboard", () => {
       await shows(".figures div", /Links in time2 of 2/);
       await shows(".region-card", /^east2 serverseast-1tunneleast-2tunnel$/);
       await shows(".region-card", HOSTILE);
-      await shows('[aria-label="Links"] tr', /^eastwestin time[\d.]+ [µm]s.* kB[12]\.\d+ MB–0$/);
+      await shows('[aria-label="Links"] tr', /^eastwestin time[\d.]+ [µm]s.* kB[12]\.\d+ MB–00$/);
       expect(await page.locator('[aria-label="Links"] tbody tr').count()).toBe(2);
       await shows(".figures div", /Denied in this region14/);
       await shows(".figures div", /Money saved–needs a price/);

@@ -35,7 +35,7 @@ function shown(instance: MonitoredInstance): string[] {
     const text = isText ? Buffer.from(answer.body).toString() : JSON.stringify(answer);
     // Incidents outlast the process, so they keep their dates, and age when the clock is set ahead.
     if (isText && answer.type !== JSON_TYPE)
-      return text.split("\n").filter((line) => !line.startsWith("isthmus_loss_incidents"));
+      return text.split("\n").filter((line) => !line.startsWith("isthmus_unknown_loss_incidents"));
     return JSON.stringify(JSON.parse(text), null, 1)
       .split("\n")
       .map((line) => `${path}${line}`);

@@ -3,7 +3,6 @@
 import { heapStats } from "bun:jsc";
 import { expect, spyOn, test } from "bun:test";
 import * as bytes from "../../src/lib/bytes.ts";
-import { Count } from "../../src/lib/counters.ts";
 import { FrameType } from "../../src/wan/resumable/frame.ts";
 import type { LinkCompression } from "../../src/wan/resumable/options.ts";
 import { DrivenServer } from "./driven-server.ts";
@@ -34,7 +33,7 @@ test("links that are disconnected hold 128 MiB beside the largest; the login wit
   hub.client(message.repeat(10));
   hub.driver.resumableLinks.tick(hub.server.now);
   const lost = many.filter(({ session }) => session.closing === "Not Resumed");
-  expect(lost.map(({ session }) => session.counters[Count.Dropped])).toEqual([10, 10, 10, 10]);
+  expect(lost.map(({ session }) => session.egress.queue!.drops.messages)).toEqual([10, 10, 10, 10]);
   expect(other.session.closing).toBeNull();
   expect(hub.server.log.join("\n")).toContain("Link given up: too many bytes wait");
 });

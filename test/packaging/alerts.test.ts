@@ -39,8 +39,8 @@ function scrapes(situation: Situation): Scrapes {
       `isthmus_region_active{gateway="${name}",region="${own}"} ${Number(active.includes(name))}`,
       `isthmus_region_standbys{region="${own}"} ${standbys.length}`,
       `isthmus_region_changes_total{region="${own}",reason="gone"} 0`,
-      `isthmus_loss_incidents{region="${own}"} ${Number(losing.includes(own))}`,
-      ...(losing.includes(far) ? [`isthmus_loss_incidents{region="${far}"} 1`] : []),
+      `isthmus_lost_messages{region="${own}"} ${Number(losing.includes(own))}`,
+      ...(losing.includes(far) ? [`isthmus_lost_messages{region="${far}"} 1`] : []),
       ...servers
         .filter((other) => other !== name)
         .map((other) => {
@@ -93,6 +93,16 @@ const FAILURES: [string, Situation, string[]][] = [
     ["critical IsthmusOutage east"],
   ],
   ["a loss whose cause has ended", { losing: ["west"] }, ["warning IsthmusMessagesLost west"]],
+  [
+    "unconfirmed messages",
+    { more: { "east/1": 'isthmus_unconfirmed_messages{region="east"} 46' } },
+    ["info IsthmusMessagesUnconfirmed east"],
+  ],
+  [
+    "losses that nobody could count",
+    { more: { "east/1": 'isthmus_unknown_loss_incidents{region="east"} 1' } },
+    ["warning IsthmusLossUnknown east"],
+  ],
 ];
 
 describeUnless(whyNo("promtool", PROMTOOL), "the alerts, until all is well again", () => {
@@ -122,10 +132,10 @@ test("alerts.md has each alert under its severity", () => {
   const [, night, day] = readPage("docs/operate/alerts.md").split(/^## (?:At night|By day)$/m);
   const listed = (text = "") =>
     [...text.matchAll(/^(?:### |\| `)(Isthmus\w+)/gm)].map(([, name]) => name).sort();
-  const having = (severity: string) =>
+  const having = (...severities: string[]) =>
     rules
-      .filter((rule) => rule[2] === severity)
+      .filter((rule) => severities.includes(rule[2]!))
       .map(([, name]) => name)
       .sort();
-  expect([listed(night), listed(day)]).toEqual([having("critical"), having("warning")]);
+  expect([listed(night), listed(day)]).toEqual([having("critical"), having("warning", "info")]);
 });

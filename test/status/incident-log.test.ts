@@ -1,6 +1,7 @@
 // Which losses are one incident, and how long and how many are kept.
 
 import { expect, test } from "bun:test";
+import { LOSS_COUNTS } from "../../src/monitoring-api/losses.ts";
 import { INCIDENTS_MAX, IncidentLog, joined } from "../../src/status/incidents/incident-log.ts";
 
 const START = 1_800_000_000_000;
@@ -18,10 +19,19 @@ test("the losses of one link within a minute of each other are one record", () =
   log.add({ about: "west", cause: "no_link", gapSince: START, at: START + 55_000 });
   log.add({ about: "west", cause: "closed", at: START + 115_000, messages: 2 });
   expect(log.all).toMatchObject([
-    { about: "west", messages: 2, isUncounted: false },
-    { causes: ["closed", "no_link"], accounts: ["APP"], messages: 7, isUncounted: true, gapMillis: 55_000 },
+    { about: "west", lost: 2, isUncounted: false },
+    { causes: ["closed", "no_link"], accounts: ["APP"], lost: 7, isUncounted: true, gapMillis: 55_000 },
     { about: "north" },
   ]);
+});
+
+test("lost and unconfirmed messages are counted apart, and an incident with unknown losses counts once", () => {
+  const { log } = logOf();
+  log.add({ about: "west", cause: "closed", at: START, messages: 7 });
+  log.add({ about: "west", cause: "unconfirmed", at: START, messages: 46 });
+  for (const at of [START, START + 1_000, START + HOUR]) log.add({ about: "west", cause: "no_link", at });
+  expect(log.all.at(-1)).toMatchObject({ lost: 7, unconfirmed: 46, isUncounted: true });
+  expect(LOSS_COUNTS.map((name) => log.totals[name].get("west"))).toEqual([7, 46, 2]);
 });
 
 test("gaps that overlap count once, and an outage of hours has a record for each hour", () => {
@@ -43,7 +53,7 @@ test("the records of two servers are one incident, whose gap is no longer than t
   for (let i = 0; i < 2; i++) one.log.learn(two.log.all);
   two.log.learn(one.log.all);
   for (const { log } of [one, two])
-    expect(joined(log.all)).toMatchObject([{ servers: ["gw-1", "gw-2"], messages: 10, gapMillis: 9_000 }]);
+    expect(joined(log.all)).toMatchObject([{ servers: ["gw-1", "gw-2"], lost: 10, gapMillis: 9_000 }]);
 });
 
 test("an old copy does not replace a record, and one from the future ends now", () => {
@@ -52,7 +62,7 @@ test("an old copy does not replace a record, and one from the future ends now", 
   const [copy] = log.all;
   log.add({ about: "west", cause: "closed", at: START, messages: 1 });
   log.learn([copy!, { ...copy!, server: "east/2", end: START + 9 * HOUR }]);
-  expect(log.all.map(({ messages }) => messages)).toEqual([2, 1]);
+  expect(log.all.map(({ lost }) => lost)).toEqual([2, 1]);
   clock.at += HOUR;
   expect(log.recent).toEqual([]);
 });
@@ -61,7 +71,7 @@ test("after the clock is set back, further losses are one new record", () => {
   const { log } = logOf();
   for (const at of [START, START - HOUR, START - HOUR + 1_000])
     log.add({ about: "west", cause: "closed", at, messages: 1 });
-  expect(log.all.map(({ messages }) => messages)).toEqual([1, 2]);
+  expect(log.all.map(({ lost }) => lost)).toEqual([1, 2]);
 });
 
 test("the number of records and their texts are bounded", () => {

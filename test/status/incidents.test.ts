@@ -33,7 +33,7 @@ describe("a server with gateways", () => {
     const { inbound, after } = linked();
     inbound.send("RMSG ACC a\rb 0", "", `RMSG ACC ${"x".repeat(SERVER_LINE_BYTES)} 0`, "");
     const causes = expect.arrayContaining(["too_large", "invalid"]);
-    expect(after(3)).toMatchObject([{ about: "B", causes, messages: 2, isUncounted: false }]);
+    expect(after(3)).toMatchObject([{ about: "B", causes, lost: 2, isUncounted: false }]);
   });
 
   test("has no incident for a denied message, or an invalid one that a client is told of", () => {
@@ -60,9 +60,7 @@ describe("a server with gateways", () => {
     after(4);
     server.outbound("B");
     const causes = ["disconnect", "no_link"];
-    expect(after(5)).toMatchObject([
-      { about: "B", causes, messages: 0, isUncounted: true, gapMillis: 5_000 },
-    ]);
+    expect(after(5)).toMatchObject([{ about: "B", causes, lost: 0, isUncounted: true, gapMillis: 5_000 }]);
   });
 
   test("records a nats-server that dials again, and not one that has restarted", () => {
@@ -97,9 +95,9 @@ describe("reports", () => {
     const accounts = ["ACC", "SECRET"];
     for (const about of ["B", "C", About.Leafs, About.Own])
       log.add({ about, cause: "closed", at, messages: 7, accounts });
-    expect(incidentsFor(core, log, "B")).toMatchObject([{ about: "B", messages: 7, accounts: ["ACC"] }]);
+    expect(incidentsFor(core, log, "B")).toMatchObject([{ about: "B", lost: 7, accounts: ["ACC"] }]);
     log.add({ about: About.Own, cause: "failover", at });
-    expect(incidentsFor(core, log, "B")[1]).toMatchObject({ about: "", messages: 0, accounts: ["ACC"] });
+    expect(incidentsFor(core, log, "B")[1]).toMatchObject({ about: "", lost: 0, accounts: ["ACC"] });
   });
 
   test("of a hostile region are bounded and printable, and are shown as its word", () => {
@@ -110,14 +108,14 @@ describe("reports", () => {
       start: 2 ** 53 - 1,
       end: 2 ** 52,
       causes: ["\n"],
-      messages: -1,
+      lost: -1,
     };
     peer.send(
       `INFO ${JSON.stringify({ [REPORT_FIELD]: { incidents: [null, 7, ...Array(30).fill(evil)] } })}`,
     );
     const losses = lossesOfRegions(server.core, []);
     expect(losses.length).toBe(REPORT_INCIDENTS_MAX - 2);
-    expect(losses[0]).toMatchObject({ region: "B", reported: true, causes: ["\\u000a"], messages: 0 });
+    expect(losses[0]).toMatchObject({ region: "B", reported: true, causes: ["\\u000a"], lost_messages: 0 });
     expect(losses[0]!.about).toMatch(/^[ -~]{127}…$/);
   });
 });
@@ -155,8 +153,17 @@ describe("a tunnel", () => {
     expect(dialer.isClosed).toBe(true);
     world.connect();
     world.pass(34_000);
-    expect(east.all).toMatchObject([{ about: "west", messages: 40, isUncounted: true }]);
+    expect(east.all).toMatchObject([{ about: "west", lost: 40, isUncounted: true }]);
     expect(east.all[0]!.gapMillis).toBeWithin(53_000, 58_000);
+  });
+
+  test("counts the messages that still wait when a connection closes, except the servers' own", () => {
+    const { world, east, dialer } = tunneled();
+    world.network.partition(world.wan, 55_000);
+    world.pass(100);
+    dialer.send(message("APP x").repeat(3) + message("SYS $SYS.SERVER.A.STATSZ").repeat(5));
+    world.pass(31_000);
+    expect(east.all).toMatchObject([{ lost: 3, accounts: ["APP"] }]);
   });
 
   test("records its own stop, which closes the connections of nats-servers", () => {
@@ -164,6 +171,6 @@ describe("a tunnel", () => {
     world.east.core.stop();
     world.east.driver.turn();
     world.pass(500);
-    expect(east.all).toMatchObject([{ about: "west", causes: ["stop"], messages: 0 }]);
+    expect(east.all).toMatchObject([{ about: "west", causes: ["stop"], lost: 0, isUncounted: true }]);
   });
 });

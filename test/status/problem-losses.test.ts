@@ -37,7 +37,7 @@ test("a split cluster has its duration, which the summary puts beside the few co
   expect(log.all).toMatchObject([{ causes: ["cluster_split"], gapMillis: 15_000 }]);
   log.add({ about: "west", cause: "closed", at: server.now, messages: 3 });
   expect(lossSummary(lossesOfRegions(server.core, log.recent))).toBe(
-    "3 messages lost in the last hour, and an unknown number in 15 s without a link",
+    "3 messages lost in the last hour, and an unknown number possibly lost in 15 s without a link",
   );
 });
 

@@ -266,11 +266,11 @@ test("messages that wait for a nats-server which does not read count as lost whe
   world.path("west", "gw.west").rate = 0.001;
   dialer.send(message("APP second").repeat(1_000));
   world.pass(25_000);
-  const [loss, ...others] = log.all.filter(({ messages }) => messages > 0);
+  const [loss, ...others] = log.all.filter(({ unconfirmed }) => unconfirmed > 0);
   const missing = 1_500 - acceptor.messages.length;
   expect([loss?.about, others, missing > 900]).toEqual(["east", [], true]);
   // The socket has taken some, which nobody counts.
-  expect(loss!.messages).toBeWithin(missing - 100, missing + 1);
+  expect(loss!.unconfirmed).toBeWithin(missing - 100, missing + 1);
 });
 
 describe("the version of the nats-server", () => {

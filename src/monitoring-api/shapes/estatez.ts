@@ -84,6 +84,11 @@ export interface EstateTotals {
   readonly saved_cost?: number;
   /** On the wire, in the last seconds. */
   readonly bytes_per_second?: number;
-  /** Since the tunnels were first started. It never goes down. */
+  /** The messages that certainly did not arrive. This count and the next two cover the time since the
+   *  tunnels were first started, and never go down. */
   readonly lost_messages?: number;
+  /** The messages that were sent, but whose arrival was never confirmed. */
+  readonly unconfirmed_messages?: number;
+  /** How often a tunnel has recorded an incident whose losses it could not count. */
+  readonly unknown_loss_incidents?: number;
 }

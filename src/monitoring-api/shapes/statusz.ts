@@ -58,8 +58,11 @@ export interface RegionLoss {
   readonly causes: readonly string[];
   /** The first few accounts that are known to be affected. */
   readonly accounts: readonly string[];
-  /** The lost messages that were counted, and whether an unknown number may be lost besides. */
-  readonly messages: number;
+  /** The messages that certainly did not arrive. */
+  readonly lost_messages: number;
+  /** The messages that were sent, but whose arrival was never confirmed. */
+  readonly unconfirmed_messages: number;
+  /** True if an unknown number of further messages may have been lost. */
   readonly uncounted: boolean;
   /** How long the link was down; 0 if it was not down, or the duration is unknown. */
   readonly no_link_ms: number;

@@ -1,6 +1,6 @@
 // /historyz and /eventz: the traffic of the last hour, and what has happened.
 
-import { lossAmount, lossPlace } from "../../monitoring-api/losses.ts";
+import { causesText, lossAmount, lossPlace } from "../../monitoring-api/losses.ts";
 import type { Eventz, Historyz, ServerEvent } from "../../monitoring-api/shapes/history.ts";
 import type { RegionLoss } from "../../monitoring-api/shapes/statusz.ts";
 import { lossesOfRegions } from "../../status/problems/region-losses.ts";
@@ -28,7 +28,7 @@ export function eventz(source: MonitorSource): Eventz {
 }
 
 function lossEvent(loss: RegionLoss): ServerEvent {
-  const { start: at, region, causes, reported } = loss;
+  const { start: at, region, reported } = loss;
   const text = `${lossPlace(loss)}: ${lossAmount(loss)}`;
-  return { at, kind: "loss", region, text, cause: causes.join(", "), ...(reported ? { reported } : {}) };
+  return { at, kind: "loss", region, text, cause: causesText(loss), ...(reported ? { reported } : {}) };
 }

@@ -32,13 +32,17 @@ const PROCESS = {
     "Problems in `isthmus status`: a tunnel's own, or all that a sidecar knows. `critical`: messages do not cross.",
   ),
   isthmus_notices: gauge("region kind", "Notices in `isthmus status`. They put no message at risk."),
-  isthmus_loss_incidents: gauge(
-    "region",
-    "Incidents of the last hour in which a region has lost messages, or may have. On a tunnel, only its own.",
-  ),
   isthmus_lost_messages: gauge(
     "region",
-    "The lost messages of those incidents, as far as they were counted.",
+    "Messages that certainly did not arrive, in the incidents of the last hour. A tunnel reports only its own.",
+  ),
+  isthmus_unconfirmed_messages: gauge(
+    "region",
+    "Messages that were sent but never confirmed in those incidents. They may have arrived.",
+  ),
+  isthmus_unknown_loss_incidents: gauge(
+    "region",
+    "Incidents of the last hour in which an unknown number of messages may have been lost.",
   ),
   isthmus_start_time_seconds: gauge("", "Start time of the server, as Unix time."),
   isthmus_config_load_time_seconds: gauge("", "Time at which the configuration was loaded, as Unix time."),
@@ -163,7 +167,7 @@ const GATEWAYS = {
   isthmus_gateway_payload_bytes_total: counter(LINK, "Payload bytes of these messages, including headers."),
   isthmus_gateway_dropped_messages_total: counter(
     "gateway region direction cause",
-    "Messages dropped although the receiver had interest.",
+    "Messages dropped although the receiver had interest. Those with the cause `unconfirmed` may have arrived.",
   ),
   isthmus_gateway_lane_pending_bytes: gauge(
     "gateway region lane",
@@ -215,7 +219,15 @@ const TUNNELS = {
   isthmus_link_month_saved_cost: gauge("from to month", "The same for the saved bytes."),
   isthmus_link_lost_messages_total: counter(
     "from to",
-    "Lost messages that were counted, across restarts. `to` is empty for a loss that is not on one link.",
+    "Messages that certainly did not arrive, across restarts. `to` is empty for a loss that is not on one link.",
+  ),
+  isthmus_link_unconfirmed_messages_total: counter(
+    "from to",
+    "Messages that were sent but never confirmed, across restarts. They may have arrived.",
+  ),
+  isthmus_link_unknown_loss_incidents_total: counter(
+    "from to",
+    "Incidents in which an unknown number of messages may have been lost, across restarts.",
   ),
 } as const;
 
@@ -300,7 +312,7 @@ const LEAFS = {
   ),
   isthmus_leaf_dropped_messages_total: counter(
     `${LEAF} cause`,
-    "Messages dropped although the receiver had interest.",
+    "Messages dropped although the receiver had interest. Those with the cause `unconfirmed` may have arrived.",
   ),
   isthmus_leaf_lane_pending_bytes: gauge(
     `${LEAF} lane`,

@@ -3,6 +3,7 @@
 
 import type { Estate } from "../../estate/estate.ts";
 import { countAt, type LedgerTotals } from "../../estate/ledgers.ts";
+import { LOSS_COUNTS } from "../../monitoring-api/losses.ts";
 import type { Delivery } from "../../monitoring-api/shapes/delivery.ts";
 import { GB } from "../../monitoring-api/traffic.ts";
 import type { TunnelCore } from "../../server/tunnel-core.ts";
@@ -20,7 +21,7 @@ export function scrapeLinks(scrape: MetricsWriter, core: TunnelCore, estate: Est
   const { own: region } = core.regions;
   const counted = estate.count();
   const ledger = estate.ledgers.own!;
-  const { server, month, lost } = ledger;
+  const { server, month } = ledger;
   const host = core.tunnel.options.hop === null ? "own" : "shared";
   scrape.add("isthmus_tunnel_info", labelsOf({ region, server, host }), 1);
   for (const { region, name } of estate.membership.bypassed)
@@ -41,8 +42,9 @@ export function scrapeLinks(scrape: MetricsWriter, core: TunnelCore, estate: Est
     scrape.add("isthmus_link_month_saved_cost", labels, saved * price);
   }
   // Each series starts at 0, or Prometheus would not see the first loss as an increase.
-  for (const to of new Set(["", ...core.tunnel.regions.keys(), ...Object.keys(lost)]))
-    scrape.add("isthmus_link_lost_messages_total", labelsOf({ from: region, to }), countAt(lost, to));
+  for (const name of LOSS_COUNTS)
+    for (const to of new Set(["", ...core.tunnel.regions.keys(), ...Object.keys(ledger[name])]))
+      scrape.add(`isthmus_link_${name}_total`, labelsOf({ from: region, to }), countAt(ledger[name], to));
   for (const [to, deliveries] of Map.groupBy(deliveriesOf(core), (delivery) => delivery.to))
     scrapeDeliveries(scrape, labelsOf({ from: region, to }), deliveries);
 }

@@ -1,5 +1,6 @@
 // The metrics of the last hour's losses.
 
+import { LOSS_COUNTS, lossCountsOf } from "../../monitoring-api/losses.ts";
 import { lossesOfRegions } from "../../status/problems/region-losses.ts";
 import type { MonitorSource } from "../common/source.ts";
 import type { MetricsWriter } from "./catalogue.ts";
@@ -11,9 +12,7 @@ import { labelsOf } from "./text.ts";
 export function scrapeLosses(scrape: MetricsWriter, { core, incidents }: MonitorSource): void {
   const byRegion = Map.groupBy(lossesOfRegions(core, incidents.recent), ({ region }) => region);
   for (const region of new Set([core.regions.own, ...byRegion.keys()])) {
-    const losses = byRegion.get(region) ?? [];
-    const messages = losses.reduce((sum, loss) => sum + loss.messages, 0);
-    scrape.add("isthmus_loss_incidents", labelsOf({ region }), losses.length);
-    scrape.add("isthmus_lost_messages", labelsOf({ region }), messages);
+    const counts = lossCountsOf(byRegion.get(region) ?? []);
+    for (const name of LOSS_COUNTS) scrape.add(`isthmus_${name}`, labelsOf({ region }), counts[name]);
   }
 }

@@ -3,13 +3,14 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
+import type { IncidentCause } from "../../monitoring-api/losses.ts";
 import type { AnyCore } from "../../server/any-core.ts";
 import { ClientSession } from "../../sessions/client/session.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { LeafSession } from "../../sessions/leaf/session.ts";
 import { DialedSession } from "../../tunnel/sockets/dialed-session.ts";
-import type { IncidentCause, IncidentLog } from "./incident-log.ts";
+import type { IncidentLog } from "./incident-log.ts";
 import { aboutOf, useOf } from "./link-use.ts";
 
 /** `account`: "" if it is unknown. */
@@ -33,8 +34,9 @@ export class DroppedMessages {
   /** Records what the connection has dropped since the last call. Returns quickly if there are no new
    *  drops. */
   check(session: Session, now: Millis): void {
-    const { counters } = session;
-    const total = counters[Count.Dropped]! + counters[Count.Invalid]!;
+    const { counters, egress } = session;
+    const unconfirmed = egress.queue?.drops.unconfirmedMessages ?? 0;
+    const total = counters[Count.Dropped]! + counters[Count.Invalid]! + unconfirmed;
     if (total === 0 || session.isUnauthenticated) return;
     const before = this.#recorded.get(session);
     if (total === before?.total) return;
@@ -66,9 +68,9 @@ export class DroppedMessages {
     const { counters, egress } = session;
     const isClient = session instanceof ClientSession;
     const own = isClient || session instanceof LeafSession ? this.core.accounts.text(session.account) : "";
-    const losses = egress.queue?.drops.losses;
+    const { losses, unconfirmedMessages = 0 } = egress.queue?.drops ?? {};
     const tooLarge = counters[Count.TooLarge]!;
-    const rest = counters[Count.Dropped]! - tooLarge - (losses?.messages ?? 0);
+    const rest = counters[Count.Dropped]! - tooLarge - ((losses?.messages ?? 0) - unconfirmedMessages);
     return [
       ...Array.from(
         losses?.counts() ?? [],
@@ -87,9 +89,12 @@ export class DroppedMessages {
     const use = useOf(core, session);
     if (use === "replaced" || this.#isUnusedStandbyLink(session)) return;
     const system = core.systemAccountName;
-    const lost = drops.filter(
-      ([, account]) => use === "forwarding" || (account !== "" && account !== system),
-    );
+    const lost = drops.filter(([cause, account]) => {
+      if (use !== "forwarding") return account !== "" && account !== system;
+      // Servers exchange statistics and Raft heartbeats until one of them is gone, so even a restart that
+      // no application notices leaves some of them in the queue.
+      return cause !== "closed" || account !== system;
+    });
     const mostFirst = lost.toSorted((one, other) => other[2] - one[2]);
     for (const [cause, all] of Map.groupBy(mostFirst, ([cause]) => cause)) {
       const accounts = all.map(([, account]) => account).filter((account) => account !== "");

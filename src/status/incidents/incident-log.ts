@@ -3,6 +3,7 @@
 // server that made them.
 
 import { type Clock, dateOf, type Millis } from "../../lib/clock.ts";
+import type { IncidentCause, LossCount } from "../../monitoring-api/losses.ts";
 import { type Incident, readIncident } from "../../protocol/incident.ts";
 
 /** Maximum number of records. Beyond it, the record with the earliest end is deleted. */
@@ -21,12 +22,6 @@ const PAUSE_MILLIS: Millis = 60_000;
  *  empty and has no spaces. */
 export const About = { Own: "", Hubs: "its hubs", Leafs: "leaf nodes", Clients: "its clients" } as const;
 
-/** The causes of a loss; docs/operate/losses.md explains each. */
-export type IncidentCause =
-  | ("max_age" | "max_pending" | "closed" | "unconfirmed")
-  | ("too_large" | "invalid" | "over_budget" | "slow_consumer" | "refused_interest")
-  | ("no_link" | "disconnect" | "no_active" | "cluster_split" | "failover" | "switchover" | "crash" | "stop");
-
 /** One loss of messages. Its times are on the server's monotonic clock. */
 export interface LossEvent {
   readonly about: string;
@@ -34,7 +29,7 @@ export interface LossEvent {
   readonly at: Millis;
   /** There was no link from this time until `at`. */
   readonly gapSince?: Millis;
-  /** Absent: the number is unknown. */
+  /** Absent if the number is unknown. The messages count as lost, unless the cause is "unconfirmed". */
   readonly messages?: number;
   readonly accounts?: readonly string[];
 }
@@ -42,8 +37,12 @@ export interface LossEvent {
 export class IncidentLog {
   /** Grows with each change of the records. */
   version = 0;
-  /** The messages that this process has lost, by `about`. */
-  readonly lostMessages = new Map<string, number>();
+  /** What this process has recorded, by `about`. */
+  readonly totals: Readonly<Record<LossCount, Map<string, number>>> = {
+    lost_messages: new Map(),
+    unconfirmed_messages: new Map(),
+    unknown_loss_incidents: new Map(),
+  };
   readonly #records = new Map<string, Incident>();
   /** For each record of this server: the date up to which the link's downtime is already counted. */
   readonly #gapEnds = new WeakMap<Incident, Millis>();
@@ -71,15 +70,24 @@ export class IncidentLog {
     ];
     const names = readIncident({ server: this.server, about, accounts });
     const last = this.#latest(names, end);
-    if (messages && (this.lostMessages.has(about) || this.lostMessages.size < INCIDENTS_MAX))
-      this.lostMessages.set(about, (this.lostMessages.get(about) ?? 0) + messages);
     const gapEnd = (last && this.#gapEnds.get(last)) ?? 0;
     const start = Math.min(end, Math.max(since, gapEnd));
-    const counts = { messages: messages ?? 0, isUncounted: messages === undefined, gapMillis: end - start };
+    const [lost, unconfirmed] = cause === "unconfirmed" ? [0, messages ?? 0] : [messages ?? 0, 0];
+    const counts = { lost, unconfirmed, isUncounted: messages === undefined, gapMillis: end - start };
     const loss = { ...names, start, end, causes: [cause], ...counts };
-    const record = last !== undefined && continues(last, loss) ? sumOf(last, loss) : loss;
+    const earlier = last !== undefined && continues(last, loss) ? last : null;
+    const record = earlier === null ? loss : sumOf(earlier, loss);
     this.#gapEnds.set(record, start < end ? end : gapEnd);
     this.#keep(record);
+    this.#count("lost_messages", about, lost);
+    this.#count("unconfirmed_messages", about, unconfirmed);
+    if (loss.isUncounted && !earlier?.isUncounted) this.#count("unknown_loss_incidents", about, 1);
+  }
+
+  #count(name: LossCount, about: string, added: number): void {
+    const totals = this.totals[name];
+    if (added > 0 && (totals.has(about) || totals.size < INCIDENTS_MAX))
+      totals.set(about, (totals.get(about) ?? 0) + added);
   }
 
   /**
@@ -106,7 +114,7 @@ export class IncidentLog {
       // Clamp the end to now. A record from a server whose clock is ahead would otherwise stay recent for too
       // long.
       const end = Math.min(incident.end, date);
-      if (known === undefined || end > known.end || incident.messages > known.messages)
+      if (known === undefined || end > known.end || countedIn(incident) > countedIn(known))
         this.#keep({ ...incident, end });
     }
   }
@@ -162,10 +170,15 @@ function sumOf(earlier: Incident, later: Incident): Incident {
     end: Math.max(earlier.end, later.end),
     causes: [...new Set([...earlier.causes, ...later.causes])],
     accounts: [...new Set([...earlier.accounts, ...later.accounts])],
-    messages: Math.min(earlier.messages + later.messages, Number.MAX_SAFE_INTEGER),
+    lost: Math.min(earlier.lost + later.lost, Number.MAX_SAFE_INTEGER),
+    unconfirmed: Math.min(earlier.unconfirmed + later.unconfirmed, Number.MAX_SAFE_INTEGER),
     isUncounted: earlier.isUncounted || later.isUncounted,
     gapMillis: earlier.gapMillis + later.gapMillis,
   });
+}
+
+function countedIn({ lost, unconfirmed }: Incident): number {
+  return lost + unconfirmed;
 }
 
 function keyOf({ server, about, start }: Incident): string {

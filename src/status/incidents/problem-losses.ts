@@ -4,8 +4,9 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import { Lasting } from "../../lib/lasting.ts";
+import type { IncidentCause } from "../../monitoring-api/losses.ts";
 import type { Problem } from "../../monitoring-api/shapes/servers.ts";
-import { About, type IncidentCause, type IncidentLog } from "./incident-log.ts";
+import { About, type IncidentLog } from "./incident-log.ts";
 
 export class ProblemLosses {
   /** By cause: the affected accounts. */

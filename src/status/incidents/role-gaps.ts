@@ -2,9 +2,10 @@
 // that may have lost messages.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
+import type { IncidentCause } from "../../monitoring-api/losses.ts";
 import type { Pair } from "../../sidecar/failover/failover.ts";
 import type { ChangeCause } from "../../sidecar/failover/status.ts";
-import { About, type IncidentCause, type IncidentLog } from "./incident-log.ts";
+import { About, type IncidentLog } from "./incident-log.ts";
 
 /**
  * A change of the active server counts as a failover if it has one of these causes. The other causes are

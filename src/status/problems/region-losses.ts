@@ -32,7 +32,7 @@ export function incidentsFor(core: AnyCore, log: IncidentLog, reader: string): I
 
 /**
  * Reduces an incident to what a region with rules may know: losses on its own links, and times in which our
- * region forwarded nothing. For those times the message count is removed, because the count includes messages
+ * region forwarded nothing. For those times the counts are removed, because they include messages
  * for other regions.
  */
 function censored(incident: Incident, region: string, isShared: (account: string) => boolean): Incident[] {
@@ -40,7 +40,7 @@ function censored(incident: Incident, region: string, isShared: (account: string
   if (incident.about === region) return [{ ...incident, accounts }];
   const isAffected = accounts.length > 0 || incident.accounts.length === 0;
   const isTold = incident.about === About.Own && incident.isUncounted && isAffected;
-  return isTold ? [{ ...incident, accounts, messages: 0 }] : [];
+  return isTold ? [{ ...incident, accounts, lost: 0, unconfirmed: 0 }] : [];
 }
 
 /** Returns the losses of our region, made from the records in `own`, followed by the other regions' losses of
@@ -62,7 +62,8 @@ export function lossesOfRegions(core: AnyCore, own: readonly Incident[]): Region
 }
 
 export function lossOf(region: string, incident: JoinedIncident, reported: boolean): RegionLoss {
-  const { about, start, end, causes, accounts, messages, isUncounted, gapMillis, servers } = incident;
+  const { about, start, end, causes, accounts, lost, unconfirmed, isUncounted, gapMillis, servers } =
+    incident;
   return {
     region: printable(region),
     about,
@@ -70,7 +71,8 @@ export function lossOf(region: string, incident: JoinedIncident, reported: boole
     end: dateText(end),
     causes,
     accounts,
-    messages,
+    lost_messages: lost,
+    unconfirmed_messages: unconfirmed,
     uncounted: isUncounted,
     no_link_ms: gapMillis,
     servers,

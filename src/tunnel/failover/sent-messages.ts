@@ -1,12 +1,12 @@
 // What has become of the messages that a connection has sent to its far server. When it moves, those that
-// certainly were not delivered go back into the queue, and those in doubt are counted as lost.
+// certainly were not delivered go back into the queue, and the others are counted as unconfirmed.
 
 import type { Frame } from "../../protocol/frame.ts";
 import { memoryOf } from "../../sending/backlog-bound.ts";
 import { copyOfMessage, takeUnsentMessages } from "../lines/copy.ts";
 import type { DialedSession } from "../sockets/dialed-session.ts";
 
-/** Far more than a link has under way. Further returned messages count as lost. */
+/** Far more than a link has under way. Further returned messages count as unconfirmed. */
 const RETURNED_BYTES_MAX = 128 * 1024 * 1024;
 
 export class SentMessages {
@@ -65,7 +65,7 @@ export class SentMessages {
     const inDoubt = this.isDelivered && this.#hasRoom ? 0 : session.sentMessages - this.#confirmed;
     queue.drops.unconfirmed(inDoubt);
     if (inDoubt > 0) {
-      const text = `${inDoubt} messages may not have reached "${session.serverName}", and count as lost`;
+      const text = `${inDoubt} messages to "${session.serverName}" are unconfirmed, and may not have arrived`;
       session.log.warn(`${session.name} - ${text}`, session.fields);
     }
     this.#confirmed = session.sentMessages;

@@ -64,6 +64,6 @@ test.concurrent.each([
   expect(server.log).toContain(`${closed} messages not sent, ${unconfirmed} not acknowledged`);
   expect(await counted(`${kind}_`)).toBe(closed + unconfirmed);
   expect(await counted(`${kind}_lane_`)).toBe(closed + unconfirmed);
-  expect(await counted("", `kind="${kind}"`)).toBe(closed + unconfirmed);
+  expect(await counted("", `kind="${kind}"`)).toBe(closed);
   expect(delivered + closed + unconfirmed).toBe(700);
 });

@@ -144,7 +144,7 @@ describeWith("two pairs of sidecars", ["isthmus", "2.15"], () => {
     await explains(east, "APP", "orders.eu", /that region has lost its cluster in this account: Dial Failed/);
     await explains(active, "APP", "orders.eu", /the link to the cluster is down/);
     // The warning is for the restart of the cluster in an earlier test.
-    const alerts = ["critical IsthmusOutage west", "warning IsthmusMessagesLost west"];
+    const alerts = ["critical IsthmusOutage west", "warning IsthmusLossUnknown west"];
     if (PROMTOOL !== undefined) expect(await firedAlerts(well, await scrapes())).toEqual(alerts);
     await world.member("WEST").start();
     await lists(east, []);

@@ -144,7 +144,7 @@ describeUnless(whyNoTunnels(), "a request to a tunnel", () => {
 
   test("a hostile response reaches no terminal, changes no other region's counts, and stops nothing", async () => {
     const text = "\x1b]0;owned\x07\r\nno problems";
-    const ledger = { id: "x", region: "west", server: text, month: "2000-01", lost: { west: 1e9 } };
+    const ledger = { id: "x", region: "west", server: text, month: "2000-01", lost_messages: { west: 1e9 } };
     const deliveries = [{ to: text, to_server: text, state: text, delay_ms: "x" }, null, 7];
     const findings = [{ kind: text, about: text, reason: text, hop: text, accounts: [text] }];
     const responses = [

@@ -143,12 +143,12 @@ describeUnless(whyNoTunnels(), "the estate", () => {
     const frozen = victim.isEnabled ? victim.tunnel : victim.server;
     frozen.process.signal("SIGSTOP");
     for (let i = 0; i < 100; i++) sender.publish("lost", "x");
-    const lost = ({ totals }: Estatez): number => totals.lost_messages!;
+    const unconfirmed = ({ totals }: Estatez): number => totals.unconfirmed_messages!;
     const isMissing = (estate: Estatez): boolean => statesOf(estate).includes(`${far} missing`);
     const { problems } = await untilEstate(hosts.east2.tunnel, "a missing server", isMissing);
     expect(problems).toContainEqual(expect.objectContaining({ kind: "server silent", about: far }));
     await frozen.kill();
-    const during = await untilEstate(hosts.east2.tunnel, "losses", (now) => lost(now) >= 100);
+    const during = await untilEstate(hosts.east2.tunnel, "losses", (now) => unconfirmed(now) >= 100);
     await frozen.start();
 
     // The tunnel that has counted them goes, and then comes back without its state file.
@@ -157,13 +157,13 @@ describeUnless(whyNoTunnels(), "the estate", () => {
       const estate = await untilEstate(tunnel, "east-1 missing", (now) =>
         statesOf(now).includes("east-1 missing"),
       );
-      expect(lost(estate)).toBeGreaterThanOrEqual(lost(during));
+      expect(unconfirmed(estate)).toBeGreaterThanOrEqual(unconfirmed(during));
       const east1 = estate.regions.flatMap(({ servers }) => servers).find(({ name }) => name === "east-1")!;
       expect(east1.totals.wire_bytes).toBeGreaterThan(10_000_000);
     }
     rmSync(`${hosts.east1.written}.state`, { recursive: true });
     await hosts.east1.tunnel.start();
     const after = await untilEstate(hosts.east1.tunnel, "all answer", (estate) => statesOf(estate) === WHOLE);
-    expect(lost(after)).toBeGreaterThanOrEqual(lost(during));
+    expect(unconfirmed(after)).toBeGreaterThanOrEqual(unconfirmed(during));
   });
 });

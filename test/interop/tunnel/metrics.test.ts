@@ -9,7 +9,14 @@ import { guardProcesses } from "../../lab/process.ts";
 import { seededBytes } from "../../lab/seed.ts";
 import { describeUnless, whyNo } from "../../lab/skip.ts";
 import { panelsOf, withVariables } from "../../lab/tools/grafana.ts";
-import { evaluate, firedAlerts, PROMTOOL, type Result, type Scrapes } from "../../lab/tools/promtool.ts";
+import {
+  evaluate,
+  firedAlerts,
+  isLossAlert,
+  PROMTOOL,
+  type Result,
+  type Scrapes,
+} from "../../lab/tools/promtool.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import { collect, reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
@@ -55,7 +62,7 @@ async function board(...phases: readonly Scrapes[]): Promise<Record<string, Resu
 
 /** On a busy machine a first connection can time out, which is a possible loss for an hour. */
 async function alertsButLosses(...phases: readonly Scrapes[]): Promise<string[]> {
-  return (await firedAlerts(...phases)).filter((alert) => !alert.includes("MessagesLost"));
+  return (await firedAlerts(...phases)).filter((alert) => !isLossAlert(alert));
 }
 
 function byLink(results: readonly Result[] = []): Record<string, number> {

@@ -11,7 +11,7 @@ import { metricsAt } from "../../lab/monitoring/endpoints.ts";
 import { freePort, freePorts, loopback } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
-import { firedAlerts, PROMTOOL, type Scrapes } from "../../lab/tools/promtool.ts";
+import { firedAlerts, isLossAlert, PROMTOOL, type Scrapes } from "../../lab/tools/promtool.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import { until } from "../../lab/wait.ts";
 
@@ -134,7 +134,7 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus() ?? whyNoCertificates(), "prob
     ])("%s raises %j", async (situation, alerts) => {
       const fired = await firedAlerts(scrapes.get(situation)!);
       // East may have reported the same. The restart of its only nats-server was a loss for west's tunnel.
-      const isOfSituation = (alert: string) => alert.endsWith("west") && !alert.includes("MessagesLost");
+      const isOfSituation = (alert: string) => alert.endsWith("west") && !isLossAlert(alert);
       expect(fired.filter((alert) => alerts.length === 0 || isOfSituation(alert))).toEqual(alerts);
     });
   });

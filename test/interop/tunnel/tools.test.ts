@@ -222,7 +222,7 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
     expect([...counters].filter(([series, value]) => !(after.get(series)! >= value))).toEqual([]);
     expect(await shown()).toEqual(figures);
     const status = await untilStatus(east, "any status", () => true);
-    expect(status.losses![0]!.messages).toBeGreaterThanOrEqual(Math.max(1, losses![0]!.messages));
+    expect(status.losses![0]!.lost_messages).toBeGreaterThanOrEqual(Math.max(1, losses![0]!.lost_messages));
     expect(status.denied).toEqual(denied!);
     await untilNoProblem([east], "jobs denied");
   });

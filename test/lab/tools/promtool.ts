@@ -35,6 +35,11 @@ export async function firedAlerts(...phases: readonly Scrapes[]): Promise<string
     .sort();
 }
 
+/** Whether one of `firedAlerts` is about lost, unconfirmed or uncounted messages. */
+export function isLossAlert(alert: string): boolean {
+  return /Isthmus(MessagesLost|MessagesUnconfirmed|LossUnknown) /.test(alert);
+}
+
 export interface Result {
   readonly labels: Readonly<Record<string, string>>;
   readonly value: number;
