@@ -165,7 +165,7 @@ describe.each([...BOTH])("with tunnels: %s", (tunnels) => {
     expect(world.arrived.at(-1)).toBeGreaterThan(2_800);
   });
 
-  test("what a peer had not confirmed counts as lost if the connection is closed", () => {
+  test("what a peer had not confirmed is counted if the connection is closed", () => {
     const world = new Failing({ tunnels, servers: 1 }).connect();
     world.cause("busy", 60_000);
     world.publish(200);
@@ -344,7 +344,18 @@ test("a frozen server that is being left gets no backlog either, once it is give
   expect(world.arrived.length * 10_000).toBeLessThan(3 * WINDOW_BYTES);
 });
 
-test("what the reset of a stale connection discards in a plain socket counts as lost", () => {
+test("what a remote tunnel discards for a stale connection counts as unconfirmed", () => {
+  const world = new Failing().connect();
+  const { drops } = world.session.egress.queue!;
+  world.cause("freeze", 60_000);
+  world.publish(200);
+  world.pass(10_000);
+  world.dialer.send("-ERR 'Stale Connection'\r\n");
+  world.pass(1_000);
+  expect([world.arrived.length, drops.unconfirmedMessages, drops.messages]).toEqual([0, 20, 20]);
+});
+
+test("what the reset of a stale connection discards in a plain socket is counted", () => {
   const world = new Failing({ tunnels: "none", rate: 500 }).connect();
   const { drops } = world.connection.dialed!.egress.queue!;
   world.publish(1_000, 10_000);

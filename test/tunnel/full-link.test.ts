@@ -256,21 +256,18 @@ describe("backpressure", () => {
   });
 });
 
-test("messages that wait for a nats-server which does not read count as lost when it is closed", () => {
+test("giving up on a nats-server that does not read is an unknown loss, also after its dialer has left", () => {
   const world = new Tunneled();
   const { log } = new Incidents(world.west.core);
   // The dialer has no tunnel, so the messages cannot be returned.
   const { dialer, acceptor } = world.connect({}, "gw.west", 7222);
-  dialer.send(message("APP first").repeat(500));
-  world.pass(1_000);
   world.path("west", "gw.west").rate = 0.001;
-  dialer.send(message("APP second").repeat(1_000));
+  dialer.send(message("APP x").repeat(1_000));
+  world.pass(100);
+  dialer.end.end();
   world.pass(25_000);
-  const [loss, ...others] = log.all.filter(({ unconfirmed }) => unconfirmed > 0);
-  const missing = 1_500 - acceptor.messages.length;
-  expect([loss?.about, others, missing > 900]).toEqual(["east", [], true]);
-  // The socket has taken some, which nobody counts.
-  expect(loss!.unconfirmed).toBeWithin(missing - 100, missing + 1);
+  expect(acceptor.messages.length).toBeLessThan(100);
+  expect(log.all).toMatchObject([{ about: "east", lost: 0, isUncounted: true }]);
 });
 
 describe("the version of the nats-server", () => {

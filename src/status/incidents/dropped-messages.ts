@@ -9,7 +9,6 @@ import { ClientSession } from "../../sessions/client/session.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { LeafSession } from "../../sessions/leaf/session.ts";
-import { DialedSession } from "../../tunnel/sockets/dialed-session.ts";
 import type { IncidentLog } from "./incident-log.ts";
 import { aboutOf, useOf } from "./link-use.ts";
 
@@ -55,9 +54,6 @@ export class DroppedMessages {
   /** Records the last drops of a closed connection, including the messages that were still queued for it. */
   ended(session: Session, now: Millis): void {
     this.check(session, now);
-    // A tunnel's connection to its own cluster has no queue, so its undelivered messages are counted here.
-    if (session instanceof DialedSession && session.side === "cluster" && session.untakenMessages > 0)
-      this.#record(session, [["unconfirmed", "", session.untakenMessages]], now);
     if (session instanceof ClientSession && session.closing!.startsWith("Slow Consumer")) {
       const accounts = [this.core.accounts.text(session.account)];
       this.log.add({ about: aboutOf(session), cause: "slow_consumer", at: now, accounts });

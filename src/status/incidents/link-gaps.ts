@@ -10,6 +10,7 @@ import { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { HubSession } from "../../sessions/leaf/hub-session.ts";
 import { AcceptedSession } from "../../tunnel/sockets/accepted-session.ts";
+import { DialedSession } from "../../tunnel/sockets/dialed-session.ts";
 import { About, type IncidentLog } from "./incident-log.ts";
 import { aboutOf, silentSince, useOf } from "./link-use.ts";
 import { Redials } from "./redials.ts";
@@ -109,6 +110,7 @@ export class LinkGaps {
   /** A connection has ended. The messages that were under way on it may be lost. */
   ended(session: Session, now: Millis): void {
     if (session instanceof AcceptedSession) this.#tunneledEnded(session, now);
+    else if (session instanceof DialedSession) this.#deliveryEnded(session, now);
     else if (!this.#interrupts(session)) return;
     else if (session instanceof GatewayOutbound) {
       const isListed = [...this.core.regions.remotes.keys()].map(regionOf).includes(aboutOf(session));
@@ -144,6 +146,14 @@ export class LinkGaps {
     // A tunnel has several connections to a region, so the end of one does not begin an outage.
     if (gap === undefined && this.core.isTunnel) return;
     this.#gaps.set(about, { since: Math.min(since, gap?.since ?? NEVER), misses: 0, isLoss: true });
+  }
+
+  /** If a tunnel gives up on output for its own cluster, it also discards what the socket has buffered, so
+   *  the number of messages is unknown. While messages are being returned, the sending tunnel counts them as
+   *  unconfirmed. */
+  #deliveryEnded(dialed: DialedSession, now: Millis): void {
+    if (dialed.side === "cluster" && dialed.lostBytes > 0 && !dialed.connection!.farEnd?.isReturning)
+      this.log.add({ about: aboutOf(dialed), cause: "disconnect", at: now });
   }
 
   /** A tunneled connection has ended. The nats-server that dialed it drops its messages until it has

@@ -5,7 +5,6 @@
 
 import { loginFor } from "../../accounts/passwords.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
-import { Count } from "../../lib/counters.ts";
 import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
 import { makeLinkId } from "../../lib/random.ts";
 import { type Fields, gatewayInfo } from "../../protocol/documents.ts";
@@ -54,11 +53,6 @@ export interface DialedContext extends SocketContext {
 
 export class DialedSession extends TunnelSession implements Successor {
   readonly kind = Kind.GatewayOutbound;
-  /** The number of messages that the socket is known to have taken. It grows to `#markedMessages` when the
-   *  output is sent up to `#markedPosition`. */
-  #takenMessages = 0;
-  #markedMessages = 0;
-  #markedPosition = 0;
   /** null: the socket is not part of a connection, or not yet. */
   connection: DialedOwner | null = null;
   /** The peer's first INFO; null before. */
@@ -222,12 +216,13 @@ export class DialedSession extends TunnelSession implements Successor {
     return true;
   }
 
-  /** After a close by our own side, a working peer still gets all that it was sent, unless the socket is
-   *  reset. A resumable link counts that loss by itself. */
+  /** After an orderly close by our own side, a working peer still passes on all that it was sent. After any
+   *  other end, only an answered PING proves that a message has arrived: a remote tunnel acknowledges a
+   *  message before its server has read it, and discards it if the connection was stale. */
   override lost(reason: CloseReason, now: Millis): void {
     const hasFailed = this.connection?.closedBy !== this.opposite || this.disconnectedAt !== NEVER;
-    const isDiscarded = this.abort && this.closing === "Stale Connection" && this.resumable === null;
-    if ((hasFailed || isDiscarded) && !this.ended) this.failover?.sent.settle();
+    const isOrderly = !hasFailed && !this.abort && this.closing !== "Stale Connection";
+    if (!isOrderly && !this.ended) this.failover?.sent.settle();
     super.lost(reason, now);
   }
 
@@ -291,17 +286,6 @@ export class DialedSession extends TunnelSession implements Successor {
     const { egress } = this;
     if (this.#waitingAtPosition >= 0 && egress.sentBytes > this.#waitingAtPosition) this.#aliveAt = now;
     this.#waitingAtPosition = egress.sendableBytes > 0 ? egress.sentBytes : -1;
-    if (egress.sentBytes < this.#markedPosition) return;
-    const written = this.counters[Count.OutMessages]!;
-    this.#takenMessages = egress.pendingBytes === 0 ? written : this.#markedMessages;
-    this.#markedPosition = egress.position;
-    this.#markedMessages = written;
-  }
-
-  /** An upper bound of the messages that the socket had not taken when it ended. It is needed only for
-   *  sockets to our cluster: on a WAN socket, the queue counts the lost messages. */
-  get untakenMessages(): number {
-    return this.lostBytes === 0 ? 0 : this.counters[Count.OutMessages]! - this.#takenMessages;
   }
 
   protected onClosing(): void {
