@@ -5,6 +5,7 @@ import {
   bytesPerSecond,
   count,
   duration,
+  IN_CURRENCY,
   many,
   namesText,
   savedText,
@@ -20,6 +21,7 @@ import type {
 } from "../monitoring-api/shapes/estatez.ts";
 import { findingsText } from "../monitoring-api/status.ts";
 import { costText } from "../monitoring-api/traffic.ts";
+import { table } from "./output.ts";
 import { narrowTable, wrapped } from "./screen.ts";
 
 /** With more links than this, the first screen has a row for each region instead. */
@@ -30,33 +32,29 @@ const UNKNOWN = "?";
 
 const DELIVERY_HEADS = ["DELIVERY", "DELAY"];
 
+/** The columns that are left out of a table that is too wide, in this order. */
+const OPTIONAL_HEADS = ["SAVED", "COST", "SENT", "RATE", "RTT"];
+
 export function estateLines(estate: Estatez, columns: number, isWhole: boolean): string[] {
   const { regions, links, totals, server_name: name, version } = estate;
   const servers = regions.flatMap((region) => region.servers);
   const size = `${many(regions.length, "region")} and ${many(servers.length, "server")}`;
   const byLink = isWhole || links.length <= LINKS_MAX;
+  const isPart = links.some(({ uncounted }) => uncounted.length > 0);
+  const tableColumns = isWhole ? Number.POSITIVE_INFINITY : columns;
   return [
     ...wrapped(`${findingsText(estate)} in ${size}, as seen by isthmus ${version} at ${name}`, columns, ""),
-    ...wrapped(
-      totalsText(
-        estate.month,
-        totals,
-        links.some(({ uncounted }) => uncounted.length > 0),
-      ),
-      columns,
-      "",
-    ),
-    ...wrapped(lossTotalsText(totals), columns, ""),
+    ...totalsTexts(totals, isPart).flatMap((text) => wrapped(text, columns, "")),
     "",
-    ...(byLink ? linkTable(estate, columns) : regionTable(estate, columns)),
+    ...(byLink ? linkTable(estate, tableColumns) : regionTable(estate, columns)),
     ...uncountedLines(links, columns),
-    ...(isWhole ? ["", ...serverTable(estate, columns)] : []),
+    ...(isWhole ? ["", ...serverTable(estate)] : []),
     ...(byLink && !isWhole ? ["", ...regions.flatMap((region) => serverLines(region, columns))] : []),
   ];
 }
 
 /** Throws an Error if no server has this name. */
-export function oneServerLines({ regions, month }: Estatez, name: string, columns: number): string[] {
+export function oneServerLines({ regions }: Estatez, name: string, columns: number): string[] {
   const region = regions.find(({ servers }) => servers.some((server) => server.name === name));
   if (region === undefined) throw new Error(`no server is named "${name}"; isthmus status --all lists them`);
   const server = region.servers.find((each) => each.name === name)!;
@@ -86,19 +84,24 @@ export function oneServerLines({ regions, month }: Estatez, name: string, column
       columns,
       "",
     ),
-    ...(totals.wire_bytes === undefined ? [] : wrapped(totalsText(month, totals), columns, "")),
-    ...(totals.lost_messages === undefined ? [] : wrapped(lossTotalsText(totals), columns, "")),
-    ...(rows.length === 0 ? [] : ["", ...narrowTable([heads, ...rows], columns)]),
+    ...(totals.lost_messages === undefined ? [] : totalsTexts(totals)).flatMap((text) =>
+      wrapped(text, columns, ""),
+    ),
+    ...(rows.length === 0 ? [] : ["", ...fittingTable([heads, ...rows], columns)]),
   ];
 }
 
-/** Such as "2026-12: 1.2 GB sent, 3.4 GB saved (73 %); cost 0.024, 0.068 saved". */
-function totalsText(month: string, totals: EstateTotals, isPart = false): string {
+/** Returns a line each for the bytes, the cost and the losses. `isPart`: some traffic is not counted. */
+function totalsTexts(totals: EstateTotals, isPart = false): string[] {
   const { wire_bytes: wire = 0, saved_bytes: saved = 0, cost, saved_cost } = totals;
   const share = savedText({ wire_bytes: wire, saved_bytes: saved });
-  const money = cost === undefined ? "" : `; cost ${costText(cost)}, ${costText(saved_cost)} saved`;
-  const saving = `${bytes(saved)} saved${share && ` (${share})`}`;
-  return `${month}: ${bytes(wire)}${isPart ? "+" : ""} sent, ${saving}${money}`;
+  const saving = `${bytes(saved)} saved by compression${share && ` (${share})`}`;
+  const money = `cost: ${costText(cost)} spent and ${costText(saved_cost)} saved, ${IN_CURRENCY}`;
+  return [
+    `this month: ${isPart ? "at least " : ""}${bytes(wire)} sent, ${saving}`,
+    ...(cost === undefined ? [] : [money]),
+    lossTotalsText(totals),
+  ];
 }
 
 /** Such as "all time: 7 messages lost, 46 unconfirmed, unknown losses in 2 incidents". */
@@ -109,12 +112,23 @@ function lossTotalsText(totals: EstateTotals): string {
   return `all time: ${messagesText(lost_messages)} lost, ${unconfirmed}${unknown}`;
 }
 
+/** Leaves out optional columns before it cuts any cell, because cells are longest during an outage. */
+function fittingTable(rows: readonly string[][], columns: number): string[] {
+  const fits = table(rows).every((line) => Bun.stringWidth(line) <= columns);
+  const at = OPTIONAL_HEADS.map((head) => rows[0]!.indexOf(head)).find((index) => index >= 0);
+  if (fits || at === undefined) return narrowTable(rows, columns);
+  return fittingTable(
+    rows.map((row) => row.toSpliced(at, 1)),
+    columns,
+  );
+}
+
 function linkTable({ links, totals }: Estatez, columns: number): string[] {
   const rows = links.map((link) => [
     ...[`${link.from} → ${link.to}`, ...deliveryCells(link)],
     ...totalCells(link.totals, totals, link.uncounted.length > 0),
   ]);
-  return narrowTable([["LINK", ...DELIVERY_HEADS, ...totalHeads(totals)], ...rows], columns);
+  return fittingTable([["LINK", ...DELIVERY_HEADS, ...totalHeads(totals)], ...rows], columns);
 }
 
 function regionTable({ regions, links, totals }: Estatez, columns: number): string[] {
@@ -143,10 +157,10 @@ function regionTable({ regions, links, totals }: Estatez, columns: number): stri
       ),
     ];
   });
-  return narrowTable([["FROM", "TUNNELS", ...DELIVERY_HEADS, ...totalHeads(totals)], ...rows], columns);
+  return fittingTable([["FROM", "TUNNELS", ...DELIVERY_HEADS, ...totalHeads(totals)], ...rows], columns);
 }
 
-function serverTable({ regions, totals: all }: Estatez, columns: number): string[] {
+function serverTable({ regions, totals: all }: Estatez): string[] {
   const rows = regions.flatMap(({ name: region, servers }) =>
     servers.map(({ name, address = "", state, version, server_version = "", totals }) => {
       return [
@@ -159,10 +173,8 @@ function serverTable({ regions, totals: all }: Estatez, columns: number): string
       ];
     }),
   );
-  return narrowTable(
-    [["REGION", "SERVER", "ADDRESS", "NATS", "TUNNEL", ...totalHeads(all).slice(1)], ...rows],
-    columns,
-  );
+  const heads = ["REGION", "SERVER", "ADDRESS", "NATS", "TUNNEL", ...totalHeads(all).slice(1)];
+  return narrowTable([heads, ...rows], Number.POSITIVE_INFINITY);
 }
 
 /** Such as "7 of 9". */
@@ -183,7 +195,11 @@ function serverLines({ name, servers }: EstateRegion, columns: number): string[]
 function uncountedLines(links: readonly EstateLink[], columns: number): string[] {
   const names = [...new Set(links.flatMap(({ uncounted }) => uncounted))];
   if (names.length === 0) return [];
-  return wrapped(`+ without some traffic of ${namesText(names)}, which is not counted here`, columns, "");
+  return wrapped(
+    `The totals leave out some traffic of ${namesText(names)}, which no tunnel has reported.`,
+    columns,
+    "",
+  );
 }
 
 function deliveryCells({ state, hop, delay_ms }: Delivery | EstateLink): string[] {
@@ -200,7 +216,7 @@ function millisText(millis: number | undefined): string {
 /** `estate`: the totals of all, which say whether there is a price, and any unconfirmed message. */
 function totalHeads(estate: EstateTotals): string[] {
   const cost = estate.cost === undefined ? [] : ["COST"];
-  return ["NOW", "SENT", "SAVED", ...cost, "LOST", ...(estate.unconfirmed_messages ? ["UNCONFIRMED"] : [])];
+  return ["RATE", "SENT", "SAVED", ...cost, "LOST", ...(estate.unconfirmed_messages ? ["UNCONFIRMED"] : [])];
 }
 
 /** `isPart`: more than this has crossed. */
@@ -210,7 +226,7 @@ function totalCells(totals: EstateTotals, estate: EstateTotals, isPart: boolean)
     value === undefined ? UNKNOWN : text(value);
   return [
     known(rate, bytesPerSecond),
-    known(wire_bytes, (wire) => bytes(wire) + (isPart ? "+" : "")),
+    known(wire_bytes, (wire) => (isPart ? "≥ " : "") + bytes(wire)),
     known(wire_bytes, (wire) => savedText({ wire_bytes: wire, saved_bytes }) || "0 %"),
     ...(estate.cost === undefined ? [] : [known(cost, costText)]),
     known(lost, count),

@@ -1,6 +1,6 @@
 // `isthmus traffic`: which subjects cross, what they cost, and which are denied or dropped, from /trafficz.
 
-import { bytes, count, many } from "../monitoring-api/format.ts";
+import { bytes, count, IN_CURRENCY, many } from "../monitoring-api/format.ts";
 import {
   type TrafficRow,
   type TrafficSort,
@@ -83,7 +83,11 @@ async function askServers(flags: Invocation["flags"]): Promise<Trafficz> {
 /** Without `limit` the lines fit the screen. With it, all links are shown, and no text is cut. */
 function trafficLines(found: Trafficz, { columns, rows }: Screen, limit?: number): string[] {
   const uncounted = uncountedText(found);
-  const note = [uncounted, found.active === undefined ? "" : "Repeat --url to add up several servers."];
+  const note = [
+    uncounted,
+    found.active === undefined ? "" : "Repeat --url to add up several servers.",
+    found.links.some(({ cost }) => cost !== undefined) ? `Costs are ${IN_CURRENCY}.` : "",
+  ];
   const place = found.tunnels === undefined ? found.server_name : many(found.tunnels, "tunnel");
   const head = [`Traffic of ${periodText(found)} at ${place}`, ...note.filter(Boolean)].flatMap((text) =>
     wrapped(text, columns, ""),

@@ -1,7 +1,7 @@
 // The row of figures above the estate, a region or a server.
 
 import type { JSX } from "preact";
-import { bytes, count, many, savedText } from "../monitoring-api/format.ts";
+import { bytes, count, IN_CURRENCY, many, savedText } from "../monitoring-api/format.ts";
 import type { EstateTotals } from "../monitoring-api/shapes/estatez.ts";
 import { moneyText, rateText, shown } from "./estate-texts.ts";
 import { Figure } from "./figure.tsx";
@@ -27,7 +27,9 @@ export function TotalFigures(props: { totals: EstateTotals; uncounted: number })
       <Figure
         name="Money saved"
         text={shown(saved_cost, moneyText)}
-        more={ifCounted(cost === undefined ? "needs a price per GB" : `${moneyText(cost)} spent this month`)}
+        more={ifCounted(
+          cost === undefined ? "needs a price per GB" : `${moneyText(cost)} spent this month, ${IN_CURRENCY}`,
+        )}
       />
       <Figure
         name="Messages lost, all time"

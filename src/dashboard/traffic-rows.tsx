@@ -1,7 +1,7 @@
 // The subject patterns of one verdict on the traffic page.
 
 import type { JSX } from "preact";
-import { bytes, count, many } from "../monitoring-api/format.ts";
+import { bytes, count, IN_CURRENCY, many } from "../monitoring-api/format.ts";
 import type { TrafficRow, Verdict } from "../monitoring-api/shapes/trafficz.ts";
 import {
   costText,
@@ -48,6 +48,7 @@ export function TrafficRows({ selection, isBrief, onSort, onAccount }: TrafficRo
           {total !== undefined && (
             <span class="quiet">
               {many(total.messages, "message")}, {bytes(total.bytes)}
+              {hasCost && verdict === "sent" && `; costs are ${IN_CURRENCY}`}
             </span>
           )}
         </h3>

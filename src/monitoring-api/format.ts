@@ -5,6 +5,9 @@ import type { Sent } from "./shapes/gatewayz.ts";
 /** Shown for a missing value. */
 export const NONE = "–";
 
+/** The unit of every cost. Isthmus knows only the number that the operator has given as the price. */
+export const IN_CURRENCY = "in the currency of your price per GB";
+
 const THOUSANDS = ["", " k", " M", " G", " T"] as const;
 const BYTES = [" B", " kB", " MB", " GB", " TB", " PB"] as const;
 
@@ -29,13 +32,14 @@ export function bytes(value: number | null): string {
   return scaled(value, BYTES);
 }
 
-/** Formats what was sent in a period: "1.2 GB, 3.1 GB saved, cost 0.02". */
+/** Formats what was sent in a period: "1.2 GB, 3.1 GB saved, cost 0.02 in your currency". */
 export function sentText(sent: Sent | undefined): string {
   if (sent === undefined) return bytes(0);
   const { wire_bytes: wire, saved_bytes: saved, cost } = sent;
   const parts = [bytes(wire)];
   if (saved > 0) parts.push(`${bytes(saved)} saved`);
-  if (cost !== undefined) parts.push(`cost ${cost > 0 && cost < 0.01 ? "under 0.01" : cost.toFixed(2)}`);
+  if (cost !== undefined)
+    parts.push(`cost ${cost > 0 && cost < 0.01 ? "under 0.01" : cost.toFixed(2)} in your currency`);
   return parts.join(", ");
 }
 

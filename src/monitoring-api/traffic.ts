@@ -126,7 +126,7 @@ export function linkText({ from, region, direction }: Link): string {
 }
 
 export function patternText(row: Subjects): string {
-  if (isRemainder(row)) return "(all smaller patterns)";
+  if (isRemainder(row)) return "(other subjects)";
   return row.stream === undefined ? row.pattern : `${row.pattern} (stream ${row.stream})`;
 }
 

@@ -56,8 +56,8 @@ function causeName({ kind, account, name }: SurveyCause): string {
 
 export function causeCells(cause: SurveyCause): string[] {
   const { links, lag } = cause;
-  const more = links.length > 1 ? ` +${links.length - 1}` : "";
-  return [causeName(cause), (links[0] ?? "") + more, lag ? count(lag) : "", ...rateCells(cause).slice(1)];
+  const where = links.length > 1 ? many(links.length, "link") : (links[0] ?? "");
+  return [causeName(cause), where, lag ? count(lag) : "", ...rateCells(cause).slice(1)];
 }
 
 /** The signs of all links, and then the others. */

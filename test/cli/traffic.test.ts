@@ -35,6 +35,7 @@ test("the head has each link's totals and savings, and the rows their share and 
     ]),
   ]);
   expect(stdout).toBe(`Traffic of the last 1 min at east-1
+Costs are in the currency of your price per GB.
                                      ON THE               SAVED BY  SAVED BY
 LINK       MESSAGES   BYTES  DENIED    WIRE      COST  COMPRESSION  INTEREST
 from west         1    40 B       0
@@ -42,7 +43,7 @@ to west       1.2 k  240 kB       0    1 kB  0.000020         3 kB     500 B
 
 LINK       ACCOUNT  SUBJECTS                    VERDICT  MESSAGES   BYTES    SHARE       COST
 to west    SHOP     orders.*.new                sent        1.2 k  240 kB  100.0 %      0.012
-to west             (all smaller patterns)      sent            1   120 B   <0.1 %  <0.000001
+to west             (other subjects)            sent            1   120 B   <0.1 %  <0.000001
 from west  SHOP     $JS.ACK.LOG.> (stream LOG)  sent            1    40 B  100.0 %
 `);
 });

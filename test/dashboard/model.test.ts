@@ -67,7 +67,7 @@ describe("figures", () => {
   test("what was sent has the saved bytes and the cost, if there are any", () => {
     expect(sentText({ wire_bytes: 1_500_000, saved_bytes: 0 })).toBe("1.5 MB");
     expect(sentText({ wire_bytes: 1_500_000, saved_bytes: 3e6, cost: 0.031 })).toBe(
-      "1.5 MB, 3 MB saved, cost 0.03",
+      "1.5 MB, 3 MB saved, cost 0.03 in your currency",
     );
     expect(sentText(undefined)).toBe("0 B");
   });

@@ -325,6 +325,7 @@ describe("status", () => {
     const lines = statusLines({ ...found, problems: [] }, { columns: 120, rows: 40 });
     const count = dropped(us).toLocaleString("en-US");
     expect(lines[0]).toStartWith(`no problems now, ${count} messages lost in the last hour`);
-    expect(lines).toContain(`lost 10 min ago between A and us: ${count} messages of ACC (max_pending)`);
+    const cause = "(the queue for the link was full)";
+    expect(lines).toContain(`10 min ago between A and us: ${count} messages of ACC lost ${cause}`);
   });
 });

@@ -25,7 +25,7 @@ test("the losses of one link within a minute of each other are one record", () =
   ]);
 });
 
-test("lost and unconfirmed messages are counted apart, and an incident with unknown losses counts once", () => {
+test("lost and unconfirmed messages are counted separately, and each unknown loss once", () => {
   const { log } = logOf();
   log.add({ about: "west", cause: "closed", at: START, messages: 7 });
   log.add({ about: "west", cause: "unconfirmed", at: START, messages: 46 });

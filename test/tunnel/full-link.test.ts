@@ -256,7 +256,7 @@ describe("backpressure", () => {
   });
 });
 
-test("giving up on a nats-server that does not read is an unknown loss, also after its dialer has left", () => {
+test("giving up on a nats-server that does not read is an unknown loss, even if the dialer has left", () => {
   const world = new Tunneled();
   const { log } = new Incidents(world.west.core);
   // The dialer has no tunnel, so the messages cannot be returned.

@@ -34,7 +34,7 @@ const PROCESS = {
   isthmus_notices: gauge("region kind", "Notices in `isthmus status`. They put no message at risk."),
   isthmus_lost_messages: gauge(
     "region",
-    "Messages that certainly did not arrive, in the incidents of the last hour. A tunnel reports only its own.",
+    "Messages that certainly did not arrive, in incidents of the last hour. A tunnel has only its own.",
   ),
   isthmus_unconfirmed_messages: gauge(
     "region",
@@ -167,7 +167,7 @@ const GATEWAYS = {
   isthmus_gateway_payload_bytes_total: counter(LINK, "Payload bytes of these messages, including headers."),
   isthmus_gateway_dropped_messages_total: counter(
     "gateway region direction cause",
-    "Messages dropped although the receiver had interest. Those with the cause `unconfirmed` may have arrived.",
+    "Messages dropped although the receiver had interest. `unconfirmed` ones may have arrived.",
   ),
   isthmus_gateway_lane_pending_bytes: gauge(
     "gateway region lane",
@@ -219,7 +219,7 @@ const TUNNELS = {
   isthmus_link_month_saved_cost: gauge("from to month", "The same for the saved bytes."),
   isthmus_link_lost_messages_total: counter(
     "from to",
-    "Messages that certainly did not arrive, across restarts. `to` is empty for a loss that is not on one link.",
+    "Messages that certainly did not arrive, across restarts. `to` is empty if no single link lost them.",
   ),
   isthmus_link_unconfirmed_messages_total: counter(
     "from to",
@@ -312,7 +312,7 @@ const LEAFS = {
   ),
   isthmus_leaf_dropped_messages_total: counter(
     `${LEAF} cause`,
-    "Messages dropped although the receiver had interest. Those with the cause `unconfirmed` may have arrived.",
+    "Messages dropped although the receiver had interest. `unconfirmed` ones may have arrived.",
   ),
   isthmus_leaf_lane_pending_bytes: gauge(
     `${LEAF} lane`,

@@ -169,7 +169,7 @@ function symptomOf(tunnel: Tunnel, { failover, dialed, region }: TunnelConnectio
     SILENT_HANDSHAKE.test(failover!.dialFailure?.why ?? "") && dialed!.progress.tcp?.isStuck;
   if (suspect === "mtu" || isHandshakeLost) return "small packets pass, but large ones do not";
   if (!isHeardFrom(tunnel, region)) return "the network passes nothing";
-  return "its own connections work, so a firewall may have closed its gateway port";
+  return `connections from ${region} still work, so a firewall may be blocking the gateway port there`;
 }
 
 function farDelay(connection: TunnelConnection, now: Millis): DeliveryFault | null {
