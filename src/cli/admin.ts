@@ -7,14 +7,11 @@ import { namesText } from "../monitoring-api/format.ts";
 import type { Dismissal } from "../monitoring-api/shapes/estatez.ts";
 import { EXIT_REFUSED, type Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
-import { ServerClient } from "./server-client.ts";
+import type { ServerClient } from "./server-client.ts";
 
 /** Time limit for a response. It is long, because a switchover can wait for minutes until congested links
  *  have drained. Unit: milliseconds. */
 const RESPONSE_MILLIS = 300_000;
-
-/** Time limit for `announceRemoval`. Unit: milliseconds. */
-const ANNOUNCE_MILLIS = 2_900;
 
 interface Reloaded extends Partial<AppliedPlan> {
   readonly diagnostics?: readonly { file: string; line: number; path: string; message: string }[];
@@ -63,16 +60,6 @@ export const dismiss = adminCommand<Dismissal>(
       : [`${namesText(unreached)} did not answer; repeat this command if the problem comes back with them`]),
   ],
 );
-
-/**
- * Makes the tunnel at this admin socket tell all others that it is being removed on purpose, so that they do
- * not report its server as in bypass. The tunnel may go on running afterwards. Resolves within 3 s and never
- * rejects: if the announcement fails, `isthmus dismiss` has the same effect later.
- */
-export async function announceRemoval(adminSocket: string): Promise<void> {
-  const tunnel = new ServerClient({ admin: adminSocket });
-  await tunnel.request("/-/retire", { method: "POST", timeoutMillis: ANNOUNCE_MILLIS }).catch(() => {});
-}
 
 /** A command that sends one request and prints the answer. It exits with 1 if the server refuses, or says
  *  that a switchover may have lost messages. */

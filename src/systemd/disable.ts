@@ -10,7 +10,7 @@ import {
   removeDropIn,
   type TunnelSetup,
 } from "./drop-ins.ts";
-import { awaitRegions, lastingRegions, NO_REGIONS, natsRegions } from "./gateway-watch.ts";
+import { announceRemoval, awaitRegions, lastingRegions, NO_REGIONS, natsRegions } from "./gateway-watch.ts";
 import { commandLineOf, commandOf, isNatsServer, type NatsUnit, readNatsUnit } from "./nats-unit.ts";
 import { natsRefusal } from "./preflight.ts";
 import { beginRestart, endRestart, pendingRegions, restart } from "./restart.ts";
@@ -48,6 +48,10 @@ export async function disableTunnel(name: string, progress: Progress): Promise<v
   const setup = noteIn<TunnelSetup>(readDropIn(tunnelDropIn));
   // From now on, the next start of the nats-server stops the tunnel, and runs the server's own command.
   removeDropIn(natsDropIn);
+  if (!(await announceRemoval(places.socket)))
+    progress.say(
+      "Not all tunnels could be told. If one reports this server as in bypass, run isthmus dismiss.",
+    );
   let hasFailed = false;
   if (isSystemdRunning()) {
     await systemctl("daemon-reload");

@@ -2,12 +2,14 @@
 
 import { networkInterfaces } from "node:os";
 import { authority } from "../lib/system-error.ts";
+import type { Dismissal } from "../monitoring-api/shapes/estatez.ts";
 import type { Statusz } from "../monitoring-api/shapes/statusz.ts";
-import { parseJson, readText, sendRequest } from "../net/http-client.ts";
+import { type HttpRequest, parseJson, readText, sendRequest } from "../net/http-client.ts";
 import type { GatewayRegions } from "./drop-ins.ts";
 import type { NatsFlags } from "./nats-flags.ts";
 
 const RESPONSE_MILLIS = 2_000;
+const ANNOUNCEMENT_MILLIS = 10_000;
 const POLL_MILLIS = 100;
 
 /** A far server refuses a login only after the connection has begun, so a gateway must last this long. */
@@ -47,7 +49,7 @@ export async function findMonitor({ scheme, port }: NonNullable<NatsFlags["monit
 
 /** Null if the tunnel does not answer. */
 export function tunnelStatus(socket: string): Promise<Statusz | null> {
-  return jsonAt("http://admin/statusz", socket);
+  return jsonAt("http://admin/statusz", { unix: socket });
 }
 
 export async function tunnelRegions(socket: string): Promise<GatewayRegions | null> {
@@ -56,6 +58,13 @@ export async function tunnelRegions(socket: string): Promise<GatewayRegions | nu
   const names = (direction: keyof GatewayRegions): string[] =>
     regions.filter(({ connections }) => connections?.[direction] > 0).map(({ name }) => name);
   return { outbound: names("outbound"), inbound: names("inbound") };
+}
+
+/** Makes the tunnel at this admin socket tell all others that it is being removed on purpose, so that they do
+ *  not report its server as in bypass. Returns whether all of them have confirmed that. */
+export async function announceRemoval(socket: string): Promise<boolean> {
+  const request = { unix: socket, method: "POST", timeoutMillis: ANNOUNCEMENT_MILLIS };
+  return (await jsonAt<Partial<Dismissal>>("http://admin/-/retire", request))?.unreached?.length === 0;
 }
 
 export interface GatewayWait {
@@ -94,10 +103,10 @@ export async function awaitRegions(
 }
 
 /** Null after any failure. The certificate of a monitoring port rarely names the loopback address. */
-async function jsonAt<Body>(url: string, unix?: string): Promise<Body | null> {
+async function jsonAt<Body>(url: string, more: Partial<HttpRequest> = {}): Promise<Body | null> {
   if (!/^https?:/.test(url)) return null;
   try {
-    const request = { unix, tls: { rejectUnauthorized: false }, timeoutMillis: RESPONSE_MILLIS };
+    const request = { tls: { rejectUnauthorized: false }, timeoutMillis: RESPONSE_MILLIS, ...more };
     const response = await sendRequest(url, request);
     const text = await readText(response);
     return response.ok ? (parseJson(text) as Body) : null;

@@ -153,6 +153,8 @@ describeUnless(whyNoFleet ?? whyMissing("2.10"), "a super-cluster:", () => {
       await change(server, "disable");
       const folders = "/etc/systemd /run/systemd/system /var/lib/isthmus-tunnel/ /run/isthmus-tunnel*/";
       expect(await at(server.name, `find ${folders} -mindepth 1 -path '*isthmus*'`)).toBe("");
+      for (const { name } of servers)
+        expect(await at(name, "isthmus status").catch(String)).not.toContain("bypass");
     }
   });
 });
