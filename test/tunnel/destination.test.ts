@@ -105,3 +105,12 @@ describe("behind a service mesh that waits 10 s for the dialer's first byte", ()
     expect(outageAt(world.near.tunnel.regions.get("west")!)?.why).toContain("no INFO");
   });
 });
+
+test("a URL that accepts connections and stays silent is given up before the nats-server gives up", () => {
+  const world = new Failing({ tunnels: "none", servers: 1 });
+  world.network.stopListening("west1", GATEWAY_PORT);
+  world.network.listen("west1", GATEWAY_PORT, (end) => void new Peer(world, end));
+  world.toWest.dial();
+  world.pass(20_000);
+  expect(world.near.tunnel.regions.get("west")!.lastError).toContain("no INFO within");
+});

@@ -38,11 +38,11 @@ import { type SocketContext, TunnelSession } from "./session.ts";
 
 /** Returns the maximum time until the peer's first INFO. A nats-server of our cluster sends it at once.
  *  Across the WAN, a service mesh may hold the connection for seconds while it waits for the dialer's first
- *  byte. So unless we speak first, the limit is that of a nats-server with the default ping settings.
- *  Source: watchForStaleConnection in client.go of nats-server. */
+ *  byte, by default for up to 10 s. A nats-server waits 45 s, but then tries another URL. Our dial must
+ *  fail before that, or a silent URL would never be avoided. */
 function greetingMillisOf({ destination, firstLine }: SocketDial): Millis {
   if (destination.side === "cluster") return 2_000;
-  return firstLine === null ? 45_000 : 8_000;
+  return firstLine === null ? 12_000 : 8_000;
 }
 
 export interface DialedContext extends SocketContext {
