@@ -267,10 +267,9 @@ export class Tunnel {
       dialed.egress.pendingMax = pendingMaxOf(options, region);
       connection.configureQueue();
     }
-    if (relay === null) return;
     const [old, next] = [before, options].map(({ rules }) => configuredRules(rules, region));
     // Apply new rules to a closing connection too, because it still sends its waiting messages.
-    if (!isDeepStrictEqual(old, next) && !relay.reviewRules(this.host.now()))
+    if (relay !== null && !isDeepStrictEqual(old, next) && !relay.reviewRules(this.host.now()))
       accepted.close("Configuration Changed");
     const { login } = accepted;
     if (login === null || accepted.closing !== null) return;

@@ -124,6 +124,23 @@ describe("before the login", () => {
     expect([peer.isClosed, older[0]!.isClosed, older[0]!.lines]).toEqual([true, true, []]);
   });
 
+  test("a login after a shared INFO is not passed on if a reload revokes it during the dial", () => {
+    const world = new Tunneled();
+    flood(world, "attacker", 100, "");
+    world.pass(50);
+    const peer = world.open("east", "gw.west", GATEWAY_PORT)!;
+    world.pass(300);
+    const dials: Peer[] = [];
+    world.network.stopListening("west", CLUSTER_PORT);
+    world.network.listen("west", CLUSTER_PORT, (end) => void dials.push(new Peer(world, end)));
+    peer.send(connectLine(EAST) + infoLine(EAST));
+    world.pass(100);
+    world.west.reload({ gateway: { authorization: { user: LOGIN.user, password: "another" } } });
+    for (const dial of dials) dial.send(infoLine({ gateway: "west" }));
+    world.pass(300);
+    expect([peer.isClosed, dials.flatMap((dial) => dial.got("CONNECT"))]).toEqual([true, []]);
+  });
+
   test("silent connections that a nats-server times out say nothing about the destination", () => {
     const world = new Tunneled();
     const peer = world.open("attacker", "gw.east", TUNNEL_PORT)!;
