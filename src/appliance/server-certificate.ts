@@ -14,11 +14,14 @@ import type { TlsConfiguration } from "../config/blocks/tls.ts";
 import type { Millis } from "../lib/clock.ts";
 import { keyDigestOf, validityOf } from "../net/tls/certificate.ts";
 import { issue, NO_EXPIRY } from "../net/tls/issue.ts";
+import { checkOptions, type TlsFiles } from "../net/tls/options.ts";
+import { checkReplacement, checkSupported } from "./secrets/certificate-checks.ts";
 import { SecretWatch } from "./secrets/secret-watch.ts";
+import { tlsOptions } from "./secrets/tls-contexts.ts";
 import { stateOf } from "./secrets/watched-files.ts";
 
-/** The files of `gateway.tls`; null if the gateways have no TLS. */
-type RealFiles = Pick<TlsConfiguration, "certFile" | "keyFile"> | null;
+/** null if the gateways have no TLS. */
+type RealFiles = TlsConfiguration | null;
 
 export class ServerCertificate {
   /** The digest of the public key, as in `pinned_certs`. */
@@ -27,6 +30,8 @@ export class ServerCertificate {
   /** Notices the changes that the system does not report, such as those behind a symbolic link. */
   readonly #poll = new SecretWatch(() => this.#update());
   #watchers: FSWatcher[] = [];
+  /** The real files whose date is shown. */
+  #shown: TlsFiles | null = null;
 
   /** Writes the certificate to `path` with `write`, for the key in `keyFile` and the server's loopback
    *  address `host`. Throws the error of `write` unless the file already has a certificate for that key. */
@@ -57,12 +62,26 @@ export class ServerCertificate {
   /** The old date stays while the real files cannot be used, as it does when a server's reload fails. */
   #update(): void {
     const { real, path } = this;
-    const expiry = real === null ? NO_EXPIRY : expiryOf(real.certFile!, real.keyFile!);
+    const expiry = real === null ? NO_EXPIRY : this.#acceptedExpiry(real);
     try {
       if (expiry !== null && expiry !== validityOf(readFileSync(path, "utf8")).to)
         this.write(path, this.#issue(expiry));
     } catch (error) {
       console.error(`The nats-server will report an old certificate expiry: ${(error as Error).message}`);
+    }
+  }
+
+  /** Returns null if the tunnel refuses these files as a renewal, and so keeps the previous certificate. */
+  #acceptedExpiry(tls: TlsConfiguration): Millis | null {
+    try {
+      const files = tlsOptions(tls);
+      checkOptions(files);
+      checkSupported({ who: "gateways", tls, isTunnel: true, advertised: null }, files);
+      if (this.#shown !== null) checkReplacement(this.#shown, files, Date.now());
+      this.#shown = files;
+      return validityOf(files.cert!).to;
+    } catch {
+      return null;
     }
   }
 

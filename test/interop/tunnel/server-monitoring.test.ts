@@ -94,16 +94,20 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a nats-server behind its tunnel"
     await host.enable();
     expect([plain, await shownExpiry(server)]).toEqual([expiryOf(tls["cert_file"]), plain]);
 
-    const renew = async (days: number): Promise<number> => {
+    const renew = (days: number): number => {
       authority.renew(tls, { days });
-      const expiry = expiryOf(tls["cert_file"]);
-      await until("the tunnel has followed", () => expiryOf(`${written}.server.crt`) === expiry, 30_000);
-      return expiry;
+      return expiryOf(tls["cert_file"]);
     };
+    const offered = () => expiryOf(`${written}.server.crt`);
+    // A renewal that the tunnel refuses must not silence an alert about the certificate in use.
+    const past = renew(-1);
+    await tunnel.process.logged(/expired.*the previous certificate stays in use/, 30_000);
+    expect(offered()).toBe(plain);
     // The server loads a date that has passed, and is not reloaded after the next renewal.
-    const past = await renew(-1);
+    await tunnel.restart();
     await server.reload((config) => config);
-    const future = await renew(5);
+    const future = renew(5);
+    await until("the tunnel has followed", () => offered() === future, 30_000);
     await tunnel.restart();
     await cluster.linked();
     await allReach(await cluster.client("east"), await cluster.client("west"));
