@@ -251,6 +251,17 @@ describe("the trade-offs", () => {
       expect(worse(usual, between(10, 30, LOST), { application, fault, seconds: 40 })).toEqual(["lost"]);
   });
 
+  test("let a stale connection lose only what was sent to a paused server before its pings timed out", () => {
+    const paused = { fault: "pause", hasShortPings: true } as const;
+    const consumer = (maxDeliver: number) =>
+      ({ kind: "push consumer", acks: { waitSeconds: 1, maxDeliver, maxPending: 200 } }) as const;
+    const early = between(10, 13, LOST);
+    expect(worse(usual, early, { ...paused, application: consumer(3) })).toEqual(["lost: No late messages"]);
+    expect(worse(usual, between(10, 20, LOST), { ...paused, application: consumer(3) })).toEqual(["lost"]);
+    for (const maxDeliver of [5, -1])
+      expect(worse(usual, early, { ...paused, application: consumer(maxDeliver) })).toEqual(["lost"]);
+  });
+
   test("let a reader catch up more slowly, but not more slowly than the rest of the link allows", () => {
     const application = { kind: "mirror", perSecond: 0, backlog: 600, payloadBytes: 4_000 } as const;
     const caughtUpAt = (second: number) => () => ({ sentAt: 0, arrivedAt: second * 1_000 });

@@ -36,6 +36,8 @@ const RESUME_MILLIS = 3_000;
 const IN_FLIGHT_MILLIS = 1_000;
 /** With its default settings, a nats-server gives up a silent gateway connection after 30 to 45 s. */
 const PINGS_SECONDS_MIN = 30;
+/** With the short ping settings of a plan, it does so after at most this time. */
+const SHORT_PINGS_SECONDS = 3;
 
 const WHOLE_RUN: Period = { from: Number.NEGATIVE_INFINITY, to: Number.POSITIVE_INFINITY };
 
@@ -98,6 +100,22 @@ export const TRADE_OFFS: readonly TradeOff[] = [
         observed,
         ({ kind, seconds }) => isPause(kind) && seconds >= secondsMin,
       );
+    },
+  },
+  {
+    name: "No late messages",
+    sentence:
+      "If the pings time out while a remote server is paused, the tunnels discard the messages that were on their way to it. A gateway may still deliver them when the server resumes, behind newer ones. A consumer skips those whose `max_deliver` attempts were all among them.",
+    periods({ measure, application }, plan, observed) {
+      const { acks, to } = application;
+      const attempts = acks === undefined || acks.maxDeliver < 0 ? Number.POSITIVE_INFINITY : acks.maxDeliver;
+      const usesUpAttempts = (attempts - 1) * (acks?.waitSeconds ?? 1) < SHORT_PINGS_SECONDS;
+      if (!plan.hasShortPings || measure !== "lost" || (isReader(application) && !usesUpAttempts)) return [];
+      return observed.faults.flatMap(({ from }, at) => {
+        const { kind, region, seconds } = plan.faults[at]!;
+        const isStale = isPause(kind) && to.includes(region) && seconds >= SHORT_PINGS_SECONDS;
+        return isStale ? { from, to: from + SHORT_PINGS_SECONDS * 1_000 } : [];
+      });
     },
   },
   {
