@@ -33,7 +33,9 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a tunnel beside a nats-server", 
     const regions = entry ? Object.entries(peers).map(([name, peer]) => new PlayedRegion(name, peer)) : [];
     const gateways = regions.map(({ name, port }) => ({ name, ...entry!(loopback(port)) }));
     const ports = freePorts();
-    const block = gatewayText(`${host}:${ports.gateway}`, { gateways, ...row.gateway });
+    // On a busy machine, a handshake that times out would look like a refusal.
+    const tls = row.gateway["tls"] ? { tls: { ...(row.gateway["tls"] as JsonObject), timeout: 60 } } : {};
+    const block = gatewayText(`${host}:${ports.gateway}`, { gateways, ...row.gateway, ...tls });
     const server = world.add("east-1", "2.15", `listen: "${loopback(ports.client)}"\n${block}${more}`, ports);
     server.command = ["env", ...environment, ...commandFor("2.15")];
 
@@ -57,7 +59,8 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a tunnel beside a nats-server", 
     const beside = new HostTunnel(world, server);
     const serving = beside.enable().then(() => beside.untilServing());
     const allowed = (names: string[]) => names.filter((name) => !stricter.includes(name));
-    expect(await decisionsOf(beside.tunnel, serving)).toEqual({
+    const tunneled = await decisionsOf(beside.tunnel, serving);
+    expect(tunneled, `${beside.tunnel.log}${server.log}`).toEqual({
       admitted: allowed(plain.admitted),
       dialed: allowed(plain.dialed),
     });
