@@ -69,7 +69,7 @@ export class ServerLinks {
       if (link.isClosed || link.session === null) continue;
       this.#dueTimes.set(link, now + CHECK_MILLIS);
       if (link.session.egress.queue?.rateMax) this.#limited.add(link);
-      check(link, link.session, now);
+      if (!link.isUnauthenticated) check(link, link.session, now);
     }
   }
 }

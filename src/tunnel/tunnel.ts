@@ -37,6 +37,9 @@ import { DialedSession } from "./sockets/dialed-session.ts";
 /** An estimate of the memory of two idle sessions. */
 const CONNECTION_BYTES = 64 * 1024;
 
+/** More pending sockets than this make an extra tick too expensive. */
+const FLOOD_SOCKETS = 1_000;
+
 export class Tunnel {
   readonly cluster: Destination;
   readonly home: Home;
@@ -111,9 +114,10 @@ export class Tunnel {
   }
 
   /** Requests an early tick, because a new connection must dial before the next regular one. All new
-   *  connections share one timer, since each tick visits every connection. */
+   *  connections share one timer, since each tick visits every connection. In a flood they wait for the
+   *  regular tick. */
   #planTick(now: Millis): void {
-    if (now < this.#wakesAt) return;
+    if (now < this.#wakesAt || this.pending.size > FLOOD_SOCKETS) return;
     this.#wakesAt = now + DIAL_DELAY_MILLIS;
     this.host.world.wakeIn?.(DIAL_DELAY_MILLIS + 1);
   }
