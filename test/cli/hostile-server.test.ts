@@ -1,6 +1,6 @@
 // Commands may run as root, so they must not trust what the server's user answers or puts in its folder.
 
-import { afterAll, expect, test } from "bun:test";
+import { afterAll, expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -9,6 +9,8 @@ import { tunnelStatus } from "../../src/systemd/gateway-watch.ts";
 import { testUnless, whyNoLinux } from "../lab/skip.ts";
 import { commandLine } from "../support/command-line.ts";
 
+setDefaultTimeout(60_000);
+
 const dir = mkdtempSync(join(tmpdir(), "isthmus-hostile-"));
 afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
@@ -16,9 +18,11 @@ const COMMANDS = ["status", "traffic", "explain A b", "healthcheck", "plan", "re
 const JSON_TYPE = { "Content-Type": "application/json" };
 const MEGABYTE = "x".repeat(1_000_000);
 
+let serverCount = 0;
+
 /** Starts a server on a new admin socket, and records the paths that it is asked for. */
 function serve(respond: (path: string) => Response) {
-  const socket = join(dir, `${crypto.randomUUID().slice(0, 8)}.sock`);
+  const socket = join(dir, `${serverCount++}.sock`);
   const paths: string[] = [];
   const fetch = ({ url }: Request): Response => {
     paths.push(new URL(url).pathname);

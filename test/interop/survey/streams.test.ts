@@ -1,7 +1,6 @@
 // `isthmus survey` on the mirrors and consumers of real nats-servers, also of old ones.
 
 import { describe, expect, test } from "bun:test";
-import { randomBytes } from "node:crypto";
 import { AckPolicy, jetstream, jetstreamManager } from "@nats-io/jetstream";
 import { throttle } from "../../lab/faults/faults.ts";
 import { contentOf, linkOf, Steady, savedPercent, survey } from "../../lab/survey.ts";
@@ -21,7 +20,7 @@ describe("a survey of JetStream", () => {
     await addStream(east, "east", { name: "CLICKS", subjects: ["clicks"] });
     const { consumers } = await jetstreamManager(east, { checkAPI: false });
     // Each tenant chooses the size of its metadata, which the survey must not pull across.
-    const metadata = { note: randomBytes(90_000).toString("base64") };
+    const metadata = { note: contentOf("noise", 90_000, 0).toBase64() };
     for (let at = 0; at < 5; at++)
       await consumers.add("ORDERS", { durable_name: `idle${at}`, ack_policy: AckPolicy.None, metadata });
     for (const [name, client, filter] of [
