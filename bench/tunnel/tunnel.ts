@@ -22,6 +22,7 @@ import { ROUND_TRIP_MILLIS, SERVER_COUNT } from "./regions.ts";
 import { REST_CASE } from "./rest.ts";
 import { SURVEY_CASES } from "./survey.ts";
 import { TRANSFER_CASES } from "./transfers.ts";
+import { UPGRADE_CASES } from "./upgrade.ts";
 import { WAN_BYTES_CASES } from "./wan-bytes.ts";
 import { WAY_IN_CASE } from "./way-in.ts";
 
@@ -35,6 +36,7 @@ const CASES: readonly Case[] = [
   ...OUTAGE_CASES,
   ...LOST_REGION_CASES,
   ...FAILOVER_CASES,
+  ...UPGRADE_CASES,
   ...PAUSE_CASES,
   ...IDLE_PEER_CASES,
   ...SURVEY_CASES,
