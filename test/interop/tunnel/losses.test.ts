@@ -1,0 +1,85 @@
+// What `isthmus status` reports as lost, compared with what became of numbered messages between clients.
+
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import type { Estatez } from "../../../src/monitoring-api/shapes/estatez.ts";
+import { commandAt, untilEstate } from "../../lab/monitoring/commands.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { describeUnless, whyNoLinux } from "../../lab/skip.ts";
+import type { HostTunnel } from "../../lab/topology/host-tunnel.ts";
+import { SuperCluster } from "../../lab/topology/super-cluster.ts";
+import { totalOf } from "../../lab/traffic/delivery.ts";
+import { underTraffic } from "../../lab/traffic/flow.ts";
+import { until } from "../../lab/wait.ts";
+import { whyNoTunnels } from "./checks.ts";
+
+setDefaultTimeout(240_000);
+guardProcesses();
+
+const WITHIN_MILLIS = 60_000;
+
+let cluster: SuperCluster;
+
+/** Runs `act` under traffic between the servers with this index, and returns how many messages were lost. */
+async function lostDuring(index: number, act: () => Promise<unknown>): Promise<number> {
+  const ends = [await cluster.client("east", { index }), await cluster.client("west", { index })] as const;
+  const deliveries = await underTraffic([ends], act, { withinMillis: WITHIN_MILLIS });
+  await cluster.world.closeClients();
+  return totalOf(deliveries).lost;
+}
+
+/** Restarts one host after the other in lame duck mode, each time with a new tunnel, as `enable` does. */
+async function restartAll(): Promise<void> {
+  for (const index of [0, 1])
+    await lostDuring(1 - index, async () => {
+      for (const region of cluster.regions) await restart(cluster.hosts(region)[index]!);
+    });
+}
+
+async function restart(host: HostTunnel): Promise<void> {
+  host.server.process.signal("SIGUSR2");
+  await until(`${host.server.name} has stopped`, () => !host.server.running, WITHIN_MILLIS);
+  await host.enable();
+  await cluster.linked(WITHIN_MILLIS);
+}
+
+function untilAllAnswer(isWanted: (estate: Estatez) => boolean = () => true): Promise<Estatez> {
+  return untilEstate(cluster.tunnels()[0]!, "all tunnels answer", (estate) => {
+    const servers = estate.regions.flatMap(({ servers }) => servers);
+    return servers.filter(({ state }) => state === "tunnel").length === 4 && isWanted(estate);
+  });
+}
+
+describeUnless(whyNoTunnels() ?? whyNoLinux(), "status", () => {
+  beforeAll(async () => {
+    cluster = new SuperCluster({ servers: 2, tunnels: "beside" });
+    await cluster.world.startAll(cluster.servers());
+    await cluster.linked();
+  });
+  afterAll(() => cluster?.[Symbol.asyncDispose]());
+
+  test("reports no lost message after enabling tunnels, a rolling restart and a reload", async () => {
+    await restartAll();
+    await restartAll();
+    const reloadAll = () => Promise.all(cluster.tunnels().map((tunnel) => commandAt(tunnel, "reload")));
+    expect(await lostDuring(0, reloadAll)).toBe(0);
+    expect((await untilAllAnswer()).totals.lost_messages).toBe(0);
+    expect((await commandAt(cluster.tunnels()[0]!, "status")).out).toContain("all time: 0 messages lost");
+  });
+
+  test("says that losses are unknown when a tunnel was upgraded next to its running server", async () => {
+    const before = (await untilAllAnswer()).totals;
+    const { tunnel, server } = cluster.hosts("east")[0]!;
+    const lost = await lostDuring(0, () => tunnel.restart());
+    expect(lost).toBeGreaterThan(0);
+    const { totals } = await untilAllAnswer(({ losses = [] }) =>
+      losses.some(
+        ({ servers, causes, uncounted }) =>
+          servers.includes(server.name) && causes.includes("stop") && uncounted,
+      ),
+    );
+    expect(totals.lost_messages! - before.lost_messages!).toBeLessThanOrEqual(lost);
+    const { out } = await commandAt(tunnel, "status", "--all");
+    expect(out).toMatch(/^all time: .*, unknown losses in \d+ incident/m);
+    expect(out.replaceAll(/\s+/g, " ")).toMatch(/unknown number.* possibly lost.*Isthmus was stopped/);
+  });
+});
