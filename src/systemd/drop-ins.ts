@@ -177,7 +177,14 @@ export function watchDropInText(unit: NatsUnit): string {
 /** Who the unit's commands run as and in which environment, as `KEY=VALUE` without escapes.
  *  `environmentFile` must hold environmentFileText(). */
 export function contextOf({ name, properties }: NatsUnit, environmentFile: string): string[] {
-  const copied = ["User", "Group", "SupplementaryGroups", "PassEnvironment", "UnsetEnvironment"];
+  const copied = [
+    "User",
+    "Group",
+    "SupplementaryGroups",
+    "PassEnvironment",
+    "UnsetEnvironment",
+    "LimitNOFILE",
+  ];
   const files = [...(properties["EnvironmentFiles"] ?? "").matchAll(/^(.*) \(ignore_errors=(yes|no)\)$/gm)]
     .filter(([, path]) => path !== placesOf(name).argumentsFile)
     .map(([, path, isOptional]) => `${isOptional === "yes" ? "-" : ""}${path}`);

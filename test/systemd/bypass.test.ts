@@ -193,7 +193,7 @@ describeUnless(whyNoFleet, "with JetStream and traffic,", () => {
     await dropIn(DEBIAN, "nats-server", lines.join("\n"));
     await change(DEBIAN, `isthmus tunnel enable --dry-run && ${RESTART}`);
     await expectHolder(DEBIAN, "isthmus");
-    for (const key of ["Slice", "InaccessiblePaths", "MemoryMax", "IPAddressDeny"])
+    for (const key of ["Slice", "InaccessiblePaths", "MemoryMax", "IPAddressDeny", "LimitNOFILE"])
       expect(await property(DEBIAN, TUNNEL, key)).toBe(await property(DEBIAN, "nats-server", key));
     expect(await at(DEBIAN, `grep -c opensesame /proc/${await pidOf(DEBIAN, TUNNEL)}/environ`)).toBe("1\n");
     const readable =
