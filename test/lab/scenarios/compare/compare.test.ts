@@ -251,6 +251,17 @@ describe("the trade-offs", () => {
       expect(worse(usual, between(10, 30, LOST), { application, fault, seconds: 40 })).toEqual(["lost"]);
   });
 
+  test("let the backlog of a paused host delay the recovery, but not that of a paused server", () => {
+    const draining: Fates = (second) =>
+      second >= 10 && second < 21 && { arrivedAt: second < 17 ? 21_000 : 21_500 };
+    const recovery = (fault: FaultKind) =>
+      worse(held(10, 17), draining, { fault, seconds: 7 }).filter((each) => each.startsWith("recovery"));
+    expect([recovery("pause host"), recovery("pause")]).toEqual([
+      ["recovery: Waiting out an outage"],
+      ["recovery"],
+    ]);
+  });
+
   test("let a stale connection lose only what was sent to a paused server before its pings timed out", () => {
     const paused = { fault: "pause", hasShortPings: true } as const;
     const consumer = (maxDeliver: number) =>

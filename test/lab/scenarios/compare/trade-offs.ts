@@ -72,7 +72,7 @@ export const TRADE_OFFS: readonly TradeOff[] = [
   {
     name: "Waiting out an outage",
     sentence:
-      "During a network outage, with the default ping settings, core messages and requests wait for the link instead of being lost or answered with *no responders*. Afterwards, consumers share the link with that backlog.",
+      "During a network outage, with the default ping settings, core messages and requests wait for the link instead of being lost or answered with *no responders*. Afterwards, consumers share the link with that backlog. A paused host looks like an outage, so its messages cross the link only after the pause, where a gateway would already have filled its socket.",
     periods(difference, plan, observed) {
       const { application } = difference;
       if (plan.hasShortPings || !isWaiting(difference)) return [];
@@ -82,6 +82,7 @@ export const TRADE_OFFS: readonly TradeOff[] = [
         const hasWaited = messages.some(
           ({ sentAt, arrivedAt, copies }) => copies > 0 && sentAt < outage.to && arrivedAt >= outage.to,
         );
+        if (kind === "pause host") return hasWaited && difference.measure === "recovery";
         return isNetworkFault(kind) && (hasWaited || !isOneWay(difference));
       });
     },
