@@ -62,7 +62,7 @@ beforeAll(async () => {
   const found = findNatsServer("2.15");
   if (found !== undefined) symlinkSync(found.path, natsServer);
   // Two demos that start together can choose the same free port before either has bound it.
-  demos["stand-ins"] = await start(DEMO, /^Status counts/m);
+  demos["stand-ins"] = await start(DEMO, / traffic --url /);
   if (found !== undefined) demos["nats-servers"] = await start(REAL, / survey /);
 });
 afterAll(async () => {

@@ -177,7 +177,9 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
         ({ problems, losses }) => losses !== undefined && problems.some((each) => Bun.deepMatch(slow, each)),
       );
       const { code, out } = await commandAt(east, "status", "--all");
-      expect(out).toMatch(/^lost .* ago between east and west: [\d,]+ messages? of APP\s+\(max_age\)/m);
+      expect(out.replaceAll("\n    ", " ")).toMatch(
+        /ago between east and west: [\d,]+ messages? of APP lost \(messages waited longer than max_age\)/,
+      );
       expect([code, out]).toEqual([
         1,
         expect.stringMatching(/^notice: account fills link in east for .*: APP$/m),
