@@ -52,7 +52,8 @@ export class ServerCertificate {
    *  the script that renews them usually reloads the server next. Does not keep the process alive. */
   follow(real: RealFiles): void {
     this.real = real;
-    const files = [real?.certFile, real?.keyFile].filter((file) => file != null);
+    // A renewal that was refused for its issuer is accepted once that is in the CA file.
+    const files = [real?.certFile, real?.keyFile, real?.caFile].filter((file) => file != null);
     this.#poll.watch(files);
     for (const watcher of this.#watchers) watcher.close();
     this.#watchers = files.flatMap((file) => watchFile(file, () => this.#update()) ?? []);

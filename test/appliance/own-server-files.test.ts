@@ -1,15 +1,29 @@
-// The files that a tunnel keeps about its nats-server: the snapshot of its settings, and its predecessors.
+// The files that a tunnel keeps about its nats-server: the snapshot of its settings, its predecessors, and its
+// loopback certificate.
 
 import { afterAll, beforeEach, describe, expect, test } from "bun:test";
-import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { X509Certificate } from "node:crypto";
+import {
+  appendFileSync,
+  copyFileSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { Predecessors } from "../../src/appliance/predecessors.ts";
+import { ServerCertificate } from "../../src/appliance/server-certificate.ts";
 import { Snapshot } from "../../src/appliance/snapshot.ts";
+import { buildTls } from "../../src/config/blocks/tls.ts";
 import { loadConfiguration } from "../../src/config/load.ts";
 import { SystemClock } from "../../src/lib/clock.ts";
 import { Log } from "../../src/lib/log.ts";
+import { newKey } from "../../src/net/tls/issue.ts";
 import { Authority } from "../lab/certificates.ts";
+import { until } from "../lab/wait.ts";
 
 const root = mkdtempSync(join(tmpdir(), "isthmus-own-server-"));
 afterAll(() => rmSync(root, { recursive: true }));
@@ -101,3 +115,27 @@ test("the predecessors are sorted and well-formed, and are written only when the
   update("[fd00::1]:7222");
   expect(readFileSync(path, "utf8")).toBe("");
 });
+
+test("the loopback certificate follows a renewal from another CA once that is trusted", async () => {
+  const folder = dirname(path);
+  const [old, other] = [new Authority(folder, "old"), new Authority(folder, "other")];
+  const defaults = {
+    insecure: false,
+    timeout: 2_000,
+    min_version: "1.2",
+    allow_insecure_cipher_suites: false,
+  } as const;
+  const tls = buildTls({ ...old.ownFiles("east", { days: 1 }), ...defaults });
+  const expiryOf = (file: string): string => new X509Certificate(readFileSync(file)).validTo;
+  const before = expiryOf(tls.certFile!);
+  writeFileSync(`${path}.key`, newKey());
+  const shown = new ServerCertificate(path, `${path}.key`, "127.0.0.1", tls, writeFileSync);
+  const renewed = other.tls("renewed", { days: 2 }) as Record<"cert_file" | "key_file", string>;
+  copyFileSync(renewed.cert_file, tls.certFile!);
+  copyFileSync(renewed.key_file, tls.keyFile!);
+  shown.follow(tls);
+  expect(expiryOf(path)).toBe(before);
+  appendFileSync(tls.caFile!, readFileSync(other.certificate));
+  await until("the date has changed", () => expiryOf(path) === expiryOf(renewed.cert_file));
+  shown.follow(null);
+}, 60_000);
