@@ -8,12 +8,17 @@ import { isOff, type UnitFile, type UnitSetting, unitSettings, wordsOf } from ".
 
 const PROGRAM = /^nats-server(?:[-_]v?\d[\w.-]*)?$/;
 
+/** A line that replaces the command, or empties a list to which our drop-ins add. */
+const OVERRIDE = /^\s*(?:ExecStart\s*=|(?:ExecStartPre|EnvironmentFile)\s*=\s*$)/m;
+
 export interface NatsUnit {
   /** Without ".service". */
   readonly name: string;
   readonly properties: UnitProperties;
   /** Those of its own files, without our drop-ins. */
   readonly settings: readonly UnitSetting[];
+  /** The paths of its drop-ins that would override a setting of ours. */
+  readonly overriding: readonly string[];
 }
 
 /** The name of the only unit that runs a nats-server, or is among `enabled`: a tunnel that fails closed keeps
@@ -73,7 +78,13 @@ function withFiles(properties: UnitProperties): NatsUnit {
 
 export function natsUnitOf(properties: UnitProperties, files: readonly UnitFile[]): NatsUnit {
   const own = files.filter(({ path }) => !basename(path).startsWith(DROP_IN_PREFIX));
-  return { name: properties["Id"]!.replace(/\.service$/, ""), properties, settings: unitSettings(own) };
+  const overriding = own
+    .filter(
+      ({ path, text }) => path.endsWith(".conf") && basename(path) > DROP_IN_PREFIX && OVERRIDE.test(text),
+    )
+    .map(({ path }) => path);
+  const name = properties["Id"]!.replace(/\.service$/, "");
+  return { name, properties, settings: unitSettings(own), overriding };
 }
 
 export function startSetting({ settings }: NatsUnit): UnitSetting | undefined {
@@ -129,11 +140,13 @@ const HARMLESS = /^(?:mkdir|chown|chgrp|chmod|sleep|test|true)$/;
 
 /** Why no tunnel can be added to this unit, each with its place and remedy. Empty if one can. */
 export function refusalsOf(unit: NatsUnit): string[] {
-  const { name, properties, settings } = unit;
+  const { name, properties, settings, overriding } = unit;
   if (properties["LoadState"] !== "loaded")
     return [`the unit ${name} is ${properties["LoadState"]}; write --unit with that of the nats-server`];
   if (properties["Transient"] === "yes") return [`${name} is a transient unit; give it a unit file`];
   if (!/^\w[\w.@-]*$/.test(name)) return [`the name ${name} may have only letters, digits and _.@-`];
+  if (overriding.length > 0)
+    return overriding.map((path) => `${path} would override ${DROP_IN_PREFIX}.conf; give it an earlier name`);
   return settings.flatMap((setting) => {
     if (isOff(settings, setting.key)) return [];
     const reason = refusalOf(setting);
@@ -141,15 +154,13 @@ export function refusalsOf(unit: NatsUnit): string[] {
   });
 }
 
-function refusalOf({ key, value, file }: UnitSetting): string | undefined {
+function refusalOf({ key, value }: UnitSetting): string | undefined {
   const byHand = "or start isthmus tunnel run yourself";
   const program = wordsOf(value)[0]?.replace(/^[-@:+!|]+/, "") ?? "";
   if (key === "ExecStart") {
     if (!isNatsServer(program))
       return `${program} is no nats-server; start the nats-server directly, ${byHand}`;
     if (/^-?[@:+!|]/.test(value)) return `its prefix changes how the command runs; remove it, ${byHand}`;
-    if (file.endsWith(".conf") && basename(file) > DROP_IN_PREFIX)
-      return `this drop-in would override ${DROP_IN_PREFIX}.conf; give it an earlier name`;
   }
   if (key === "ExecStartPre" && !isNatsServer(program) && !HARMLESS.test(basename(program)))
     return `${program} may write files that the tunnel has read before; move it to an earlier unit, ${byHand}`;

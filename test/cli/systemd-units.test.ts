@@ -79,10 +79,14 @@ describe("a unit", () => {
     expect(refusalsOf(unitOf("[Service]\nDynamicUser=yes", { "/a.conf": "DynamicUser=no" }))).toEqual([]);
   });
 
-  test("is refused if its drop-in would override ours", () => {
-    const unit = unitOf("", { "/zzz.conf": "ExecStart=/usr/sbin/nats-server" });
-    expect(refusalsOf(unit)).toEqual([expect.stringContaining("give it an earlier name")]);
-  });
+  test.each(["ExecStart=/usr/sbin/nats-server", "ExecStartPre=", "EnvironmentFile ="])(
+    "is refused if a drop-in with %s would override ours",
+    (line) => {
+      const unit = unitOf("", { "/zzz.conf": line });
+      expect(refusalsOf(unit)).toEqual([expect.stringMatching(/zzz.conf .*give it an earlier name/)]);
+      expect(refusalsOf(unitOf("", { "/zzz.conf": "EnvironmentFile=/etc/default/nats" }))).toEqual([]);
+    },
+  );
 
   test("has a command with the specifiers of systemd and the quotes of its file", () => {
     const unit = unitOf(unitText("template"));
