@@ -52,6 +52,8 @@ export function placesOf(name: string) {
     /** Exists only if the nats-server was started with its tunnel. */
     argumentsFile: `${startFolder}/arguments`,
     environmentFile: `${startFolder}/environment`,
+    /** The arguments with which the supervisor checks that the nats-server would start again. */
+    checkFile: `${startFolder}/check`,
     /** Says why the nats-server has no tunnel. */
     bypassFile: `${startFolder}/bypass`,
     /** The switch: with this file, each start of the nats-server tries to start the tunnel. */

@@ -118,19 +118,28 @@ async function natsArgumentsOf(unit: NatsUnit): Promise<string[]> {
 
 /** Why the nats-server would not start with its command and `words`; null if it would. */
 export async function natsRefusal(unit: NatsUnit, words: readonly string[] = []): Promise<string | null> {
+  const { failure } = await runAs(unit, [...commandOf(unit), ...words, "-t"], natsSandbox(unit));
+  return failure?.split("\n").every((line) => WARNING.test(line)) === false ? failure : null;
+}
+
+/** The arguments of `systemd-run` for the same check of the server's own command. The supervisor runs it
+ *  without this executable. `environmentFile` must hold environmentFileText(). */
+export function natsCheckArguments(unit: NatsUnit, environmentFile: string): string[] {
+  return runArguments(unit, [...commandOf(unit), "-t"], natsSandbox(unit), environmentFile);
+}
+
+function natsSandbox(unit: NatsUnit): string[] {
   // The server creates some folders while it reads its file, so it keeps its own limits on writing.
   const own = ["ProtectSystem", "NoNewPrivileges", "PrivateTmp", "CapabilityBoundingSet"].map(
     (key) => `${key}=${unit.properties[key]}`,
   );
   const writable = folderPaths(unit).flatMap(([, paths]) => paths.map((path) => `-${path}`));
-  const settings = [
+  return [
     ...own,
     `ReadWritePaths=${[unit.properties["ReadWritePaths"] ?? "", ...writable].join(" ").trim()}`,
     "UnsetEnvironment=LD_PRELOAD LD_AUDIT LD_LIBRARY_PATH",
     ...foldersOf(unit),
   ];
-  const { failure } = await runAs(unit, [...commandOf(unit), ...words, "-t"], settings);
-  return failure?.split("\n").every((line) => WARNING.test(line)) === false ? failure : null;
 }
 
 function folderPaths({ properties }: NatsUnit): [kind: string, paths: string[]][] {
@@ -154,18 +163,11 @@ async function runAs(unit: NatsUnit, command: readonly string[], settings: reado
   const [outputFile, errorsFile] = [join(folder, "output"), join(folder, "errors")];
   const environmentFile = join(folder, "environment");
   try {
-    const properties = [
-      ...["Type=oneshot", `TimeoutStartSec=${CHECK_SECONDS}`, "UMask=0077", ...settings],
-      ...[...contextOf(unit, environmentFile), ...inheritedRestrictions(unit)],
-      ...[`StandardOutput=file:${outputFile}`, `StandardError=file:${errorsFile}`],
-    ];
+    const outputs = [`StandardOutput=file:${outputFile}`, `StandardError=file:${errorsFile}`];
     for (const file of [outputFile, errorsFile]) writeFileSync(file, "", { mode: 0o600 });
     writeFileSync(environmentFile, environmentFileText(unit), { mode: 0o600 });
-    const options = [
-      ...["--quiet", "--collect", `--description=Isthmus, a check for the tunnel of ${unit.name}`],
-      ...properties.map((property) => `--property=${property}`),
-    ];
-    const error = await runTool("systemd-run", ...options, "--", ...command).then(
+    const words = runArguments(unit, command, [...settings, ...outputs], environmentFile);
+    const error = await runTool("systemd-run", ...words).then(
       () => null,
       ({ message }: Error) =>
         `${command[0]} does not run with the user and environment of ${unit.name}: ${message}`,
@@ -175,6 +177,23 @@ async function runAs(unit: NatsUnit, command: readonly string[], settings: reado
   } finally {
     rmSync(folder, { recursive: true });
   }
+}
+
+function runArguments(
+  unit: NatsUnit,
+  command: readonly string[],
+  settings: readonly string[],
+  environmentFile: string,
+): string[] {
+  const properties = [
+    ...["Type=oneshot", `TimeoutStartSec=${CHECK_SECONDS}`, "UMask=0077", ...settings],
+    ...[...contextOf(unit, environmentFile), ...inheritedRestrictions(unit)],
+  ];
+  return [
+    ...["--quiet", "--collect", `--description=Isthmus, a check for the tunnel of ${unit.name}`],
+    ...properties.map((property) => `--property=${property}`),
+    ...["--", ...command],
+  ];
 }
 
 function headOf(path: string): string {

@@ -14,7 +14,7 @@ import {
   writeDropIn,
 } from "./drop-ins.ts";
 import { readNatsUnit, startFileMode } from "./nats-unit.ts";
-import { checkTunnel } from "./preflight.ts";
+import { checkTunnel, natsCheckArguments } from "./preflight.ts";
 import { lastLogLines, systemctl } from "./systemctl.ts";
 
 const LOG_LINES = 8;
@@ -27,6 +27,7 @@ export async function prepareTunnel(name: string): Promise<string[]> {
   const unit = await readNatsUnit(name);
   const { setup } = await checkTunnel(unit, choices.config, "in place");
   writeDropIn(places.environmentFile, environmentFileText(unit), 0o600);
+  writeDropIn(places.checkFile, natsCheckArguments(unit, places.environmentFile).join("\0"), 0o600);
   const changed = [
     { path: places.tunnelDropIn, text: tunnelDropInText(unit, setup), mode: 0o644 },
     { path: places.watchDropIn, text: watchDropInText(unit), mode: 0o644 },

@@ -221,6 +221,11 @@ describeUnless(whyNoFleet, "with JetStream and traffic,", () => {
       expect(await pidOf(DEBIAN)).toBe("0");
       expect(await statusOf(DEBIAN)).toMatch(/was not started.*fail closed/s);
     }
+    const reset = "/etc/systemd/system/nats-server.service.d/zzz.conf";
+    await put(DEBIAN, reset, "[Service]\nExecStartPre=\n");
+    await rejectionOf(at(DEBIAN, `systemctl daemon-reload; systemctl reset-failed; ${RESTART}`));
+    expect(await pidOf(DEBIAN)).toBe("0");
+    await at(DEBIAN, `rm ${reset}; systemctl daemon-reload`);
     await at(DEBIAN, `mv /srv/isthmus /usr/bin/isthmus; echo '${RULES}' >${YAML}; ${RESTART}`);
 
     const pid = await pidOf(DEBIAN);
@@ -252,6 +257,15 @@ describeUnless(whyNoFleet, "with JetStream and traffic,", () => {
     );
     await Bun.sleep(5_000);
     expect([await pidOf(host), await pidOf(host, TUNNEL), await restarts()]).toEqual([pid, "0", before + 1]);
+  });
+
+  test("a server that would not start again keeps running until its nats.conf is corrected", async () => {
+    const pid = await pidOf(HARDENED);
+    await change(HARDENED, `echo 'typo: {' >>${CONF}; ${REMOVE_EXECUTABLE}; ${KILL_TUNNEL}`);
+    await prints(HARDENED, "journalctl --unit 'isthmus-tunnel-watch@*'", /would not start again/);
+    expect(await pidOf(HARDENED)).toBe(pid);
+    await at(HARDENED, `cat good >${CONF}`);
+    await expectHolder(HARDENED, "nats-server");
   });
 
   test("if the tunnels of a region all crash in a loop, its servers restart one after the other", async () => {
