@@ -15,7 +15,7 @@ import type { Millis } from "../lib/clock.ts";
 import { keyDigestOf, validityOf } from "../net/tls/certificate.ts";
 import { issue, NO_EXPIRY } from "../net/tls/issue.ts";
 import { checkOptions, type TlsFiles } from "../net/tls/options.ts";
-import { checkReplacement, checkSupported } from "./secrets/certificate-checks.ts";
+import { checkKeepsName, checkReplacement, checkSupported } from "./secrets/certificate-checks.ts";
 import { SecretWatch } from "./secrets/secret-watch.ts";
 import { tlsOptions } from "./secrets/tls-contexts.ts";
 import { stateOf } from "./secrets/watched-files.ts";
@@ -32,6 +32,8 @@ export class ServerCertificate {
   #watchers: FSWatcher[] = [];
   /** The real files whose date is shown. */
   #shown: TlsFiles | null = null;
+  /** The host name that a renewal must keep; null for none. */
+  #advertised: string | null = null;
 
   /** Writes the certificate to `path` with `write`, for the key in `keyFile` and the server's loopback
    *  address `host`. Throws the error of `write` unless the file already has a certificate for that key. */
@@ -50,14 +52,17 @@ export class ServerCertificate {
 
   /** From now on, writes the certificate again whenever these files are renewed. It does so at once, because
    *  the script that renews them usually reloads the server next. Does not keep the process alive. */
-  follow(real: RealFiles): void {
+  follow(real: RealFiles, advertised: string | null = null): void {
     this.real = real;
     // A renewal that was refused for its issuer is accepted once that is in the CA file.
     const files = [real?.certFile, real?.keyFile, real?.caFile].filter((file) => file != null);
     this.#poll.watch(files);
     for (const watcher of this.#watchers) watcher.close();
     this.#watchers = files.flatMap((file) => watchFile(file, () => this.#update()) ?? []);
+    // A reload also accepts a certificate without the advertised name.
+    this.#advertised = null;
     this.#update();
+    this.#advertised = advertised;
   }
 
   /** The old date stays while the real files cannot be used, as it does when a server's reload fails. */
@@ -78,7 +83,10 @@ export class ServerCertificate {
       const files = tlsOptions(tls);
       checkOptions(files);
       checkSupported({ who: "gateways", tls, isTunnel: true, advertised: null }, files);
-      if (this.#shown !== null) checkReplacement(this.#shown, files, Date.now());
+      if (this.#shown !== null) {
+        checkReplacement(this.#shown, files, Date.now());
+        checkKeepsName(this.#shown, files, this.#advertised);
+      }
       this.#shown = files;
       return validityOf(files.cert!).to;
     } catch {

@@ -50,7 +50,7 @@ export async function prepareHost(
   const hopTls = buildTls({ ...files, ...byKey, ...choices, timeout: gateway.authTimeoutMillis });
   return (loaded) => {
     const next = loaded.configuration.gateway!;
-    shown.follow(next.tls);
+    shown.follow(next.tls, advertise?.host);
     // The addresses stay those of the written file.
     const { hop, clusterUrls } = gateway.tunnel!;
     const completed = { ...next, listen, advertise, tunnel: { ...next.tunnel!, hop, clusterUrls, hopTls } };

@@ -1,7 +1,9 @@
 // Finds out whether peers will refuse a certificate of this server, before a handshake shows it.
 
+import { X509Certificate } from "node:crypto";
 import type { Millis } from "../../lib/clock.ts";
 import { leadsToAuthority, validityOf } from "../../net/tls/certificate.ts";
+import { isFor } from "../../net/tls/context.ts";
 import type { TlsFiles } from "../../net/tls/options.ts";
 import { unsupportedInChain, unsupportedInOwn } from "../../net/tls/unsupported.ts";
 import { isAddress } from "../../sessions/dialing/tls-name.ts";
@@ -21,6 +23,17 @@ export function checkReplacement(inUse: TlsFiles, next: TlsFiles, date: Millis):
   if (isForeign(next) && leadsToAuthority(inUse)) {
     throw new Error(`the certificate ${FOREIGN}; add its authority to ca_file on all servers first`);
   }
+}
+
+/** Throws an Error if `next` lacks the advertised host name that the certificate in use has. A nats-server
+ *  would not notice such a file before a reload, so it must not take effect without one. */
+export function checkKeepsName(inUse: TlsFiles, next: TlsFiles, advertised: string | null): void {
+  if (advertised === null || isAddress(advertised)) return;
+  const covers = ({ cert }: TlsFiles) => cert === null || isFor(new X509Certificate(cert), [advertised]);
+  if (covers(inUse) && !covers(next))
+    throw new Error(
+      `the certificate is not valid for ${advertised}, which is advertised; reload to use it anyway`,
+    );
 }
 
 /**

@@ -6,6 +6,7 @@ import { checkOptions } from "../../net/tls/options.ts";
 import {
   aboutCertificate,
   certificateWarnings,
+  checkKeepsName,
   checkReplacement,
   checkSupported,
   dateProblem,
@@ -114,6 +115,7 @@ export class CertificateWatch {
         checkOptions(options);
         checkSupported(use, options);
         checkReplacement(context.files, options, dateOf(this.clock));
+        checkKeepsName(context.files, options, use.advertised);
       }
       this.replace(one.uses, () => {
         for (const { context, options } of renewed) context.renew(options);

@@ -256,7 +256,7 @@ function refusalOfLone(certificate: X509Certificate, names: ServerNames, ca: str
 /** Whether the certificate is valid for one of the names. As in nats-server, a wildcard matches the first
  *  label, however few labels follow. The TLS library's own matching would refuse `*.nats-headless`, which
  *  names the pods of a service in Kubernetes. */
-function isFor(certificate: X509Certificate | undefined, names: ServerNames): boolean {
+export function isFor(certificate: X509Certificate | undefined, names: ServerNames): boolean {
   const find = (name: string): string | undefined => {
     if (isIP(name) !== 0) return certificate?.checkIP(name);
     const host = name.replace(/\.$/, "");

@@ -175,14 +175,15 @@ describeUnless(why, "certificates on disk", () => {
     expect(lines[2]).toMatch(/^error TLS of clients, gateways: the certificate .* expired at 20/);
   });
 
-  test("a renewed certificate without the host of gateway.advertise is used, with a warning", () => {
+  test("a renewed certificate without the host of gateway.advertise waits for a reload", () => {
     put(made.elsewhere);
     watch.check();
     watch.check();
-    expect(isOld()).toBe(false);
-    expect(lines[1]).toMatch(
-      /^warn TLS of gateways: the certificate .*live\.pem is not valid for gw\.example\.com, which is advertised/,
-    );
+    expect(isOld()).toBe(true);
+    expect(lines).toEqual([
+      expect.stringMatching(/^error .*not valid for gw\.example\.com.*reload to use it/),
+    ]);
+    watch.checkReplacements(contexts.uses);
   });
 
   test("a certificate whose authority never was in ca_file can be renewed", () => {
@@ -198,7 +199,7 @@ describeUnless(why, "certificates on disk", () => {
 
   test("a certificate of an intermediate authority is used when its file has the chain", () => {
     const intermediate = new Authority(dir, "intermediate", authority);
-    put(intermediate.tls("chained", { days: 200 }));
+    put(intermediate.tls("chained", { names: "DNS:*.example.com", days: 200 }));
     now = Date.now();
     watch.check();
     watch.check();
