@@ -24,7 +24,7 @@ const CAUSE_TEXTS = {
   cluster_split: "the cluster was partitioned",
   failover: "a sidecar failed over",
   switchover: "a switchover was interrupted",
-  crash: "Isthmus crashed or was killed",
+  crash: "Isthmus crashed, was killed, or could not save its state",
   stop: "Isthmus was stopped or restarted",
 } as const;
 
