@@ -259,6 +259,14 @@ describeUnless(whyNoFleet, "with JetStream and traffic,", () => {
     expect([await pidOf(host), await pidOf(host, TUNNEL), await restarts()]).toEqual([pid, "0", before + 1]);
   });
 
+  test("after systemctl revert, the next start leaves no tunnel behind, and status says why", async () => {
+    await change("east-3", `systemctl revert nats-server; ${RESTART}`);
+    await prints("east-3", `systemctl show --value --property=SubState ${TUNNEL}`, /dead/);
+    await expectHolder("east-3", "nats-server");
+    expect(await statusOf("east-3")).toContain("systemctl revert");
+    await at("east-3", `isthmus tunnel enable -c ${YAML}`);
+  });
+
   test("a server that would not start again keeps running until its nats.conf is corrected", async () => {
     const pid = await pidOf(HARDENED);
     await change(HARDENED, `echo 'typo: {' >>${CONF}; ${REMOVE_EXECUTABLE}; ${KILL_TUNNEL}`);

@@ -55,6 +55,7 @@ describeUnless(whyNoFleet ?? whyMissing("2.10"), "a super-cluster:", () => {
     const before = await counts();
     const said = await at(name, `isthmus tunnel ${verb}`);
     times.push(`${verb} ${name}: ${/[\d.]+ s(?= after its start)/.exec(said)?.[0] ?? "no monitoring port"}`);
+    expect(said).not.toContain("Not all tunnels could be told");
     await mesh.flows();
     expect(await counts()).toEqual(before.map((each) => each + 1));
     expect(await gatewayHolders(name)).toEqual([verb === "enable" ? "isthmus" : "nats-server"]);
