@@ -1,5 +1,5 @@
-// The files that a tunnel keeps about its nats-server: the snapshot of its settings, its predecessors, and its
-// loopback certificate.
+// The files that a tunnel keeps about its nats-server: the snapshot of its settings, its predecessors, and
+// its loopback certificate.
 
 import { afterAll, beforeEach, describe, expect, test } from "bun:test";
 import { X509Certificate } from "node:crypto";
