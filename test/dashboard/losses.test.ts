@@ -149,7 +149,13 @@ describeWith("lost messages", ["isthmus", "2.15"], () => {
 
   test("status shows it, and the exit code is 0", async () => {
     const url = world.member(await standby()).monitorUrl;
-    const { code, out } = await isthmus("status", "--all", "--url", url);
+    // West's reports take a moment to arrive, so its notice about the killed server can reach east after west
+    // itself has dropped it.
+    const withoutNotice = async () => {
+      const result = await isthmus("status", "--all", "--url", url);
+      return !result.out.includes("notice: server down") && result;
+    };
+    const { code, out } = await until("west's notice has ended", withoutNotice, WAIT_MILLIS);
     expect([code, out]).toEqual([
       0,
       expect.stringMatching(/^no problems now, .*\d+ messages lost.* in\s+the\s+last/),
