@@ -13,6 +13,7 @@ import { run as network } from "./network/network.ts";
 import { run as reload } from "./reload/reload.ts";
 import { run as rest } from "./rest/rest.ts";
 import { run as sidecar } from "./sidecar/sidecar.ts";
+import { run as throughput } from "./throughput/throughput.ts";
 import { run as traffic } from "./traffic/traffic.ts";
 import { run as transition } from "./transition/transition.ts";
 import { run as tunnel } from "./tunnel/tunnel.ts";
@@ -23,6 +24,7 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   transition: [transition, "accounts that switch to interest-only, with and without live traffic"],
   sidecar: [sidecar, "the whole path between two clusters, as it is deployed"],
   tunnel: [tunnel, "a super-cluster with and without tunnels: full link, outages, cost; needs root"],
+  throughput: [throughput, "tunnels on a fast link, beside gateways, leaf nodes and a relay; needs root"],
   forward: [forward, "one hop between a gateway and clients or leaf nodes"],
   traffic: [traffic, "the counting of traffic by subject: its accuracy, memory and CPU time"],
   link: [link, "a slow, metered or interrupted link between two regions"],
