@@ -54,13 +54,14 @@ export class ResumableLinks {
   readonly #load: ThreadLoad;
 
   constructor(private readonly driver: Driver) {
-    this.#load = new ThreadLoad(driver.clock);
+    this.#load = new ThreadLoad(driver.clock.now());
   }
 
   tick(now: Millis): void {
+    const load = this.#load.at(now, this.driver.ticker.busyMillis);
     let isAnyDisconnected = false;
     for (const { transport } of this.#entries.values()) {
-      transport.tick(now, this.#load.at(now));
+      transport.tick(now, load);
       isAnyDisconnected ||= transport.isDisconnected;
     }
     if (isAnyDisconnected) this.#limitDisconnected();
@@ -190,7 +191,7 @@ export class ResumableLinks {
         driver.planTurn();
       },
       overdue: (isOverdue) => session.linkOverdue(isOverdue),
-      rttMillis: () => session.keepalive.distanceMillis || clock.now() - session.startedAt,
+      rttMillis: () => distanceOf(session, clock.now()),
       over: (reason, why) => {
         this.#entries.delete(id);
         reserved?.release?.();
@@ -222,6 +223,13 @@ export class ResumableLinks {
     session.resumableBegins(clock.now());
     return transport;
   }
+}
+
+/** The round trip of the path itself. PINGs wait behind the load of both ends, so only the quickest one ever
+ *  counts, and the session's age until one is answered. The kernel's minimum notices when a resumed link
+ *  takes a longer path, but cannot replace the PINGs, because it ends at the first proxy. */
+function distanceOf({ keepalive, progress, startedAt }: Session, now: Millis): Millis {
+  return Math.max(keepalive.shortestMillis || now - startedAt, progress.tcp?.shortestRttMillis ?? 0);
 }
 
 function heldBytes({ transport, session }: Entry): number {

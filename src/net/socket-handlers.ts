@@ -37,6 +37,7 @@ export function socketHandlers(
       if (chunk.length >= FREED_BYTES) freeBytes(chunk);
     },
     drain: (socket: Socket<Link>) => {
+      driver.wake();
       socket.data.drained();
       driver.planTurn();
     },

@@ -13,7 +13,8 @@ const HIGH_LEVEL = 9;
 export const NEAR_MILLIS: Millis = 5;
 /** A link is full when it has refused bytes for this long. Shorter waits are bursts. */
 const FULL_MILLIS: Millis = 500;
-/** How long a link still counts as full after it was full, and how long a lowered level stays low. */
+/** How long a link still counts as full after it was full, and how long the level stays low after a high
+ *  load. */
 const HOLD_MILLIS: Millis = 60_000;
 
 /** Thresholds of the thread's CPU load. A level higher than FAST_LEVEL may begin while the load is below
@@ -39,7 +40,7 @@ export class CompressionLevel {
   value = 0;
   #blockedSince: Millis = NEVER;
   #fullAt: Millis = Number.NEGATIVE_INFINITY;
-  #loweredAt: Millis = Number.NEGATIVE_INFINITY;
+  #busyAt: Millis = Number.NEGATIVE_INFINITY;
   #isSuspended = false;
 
   /** Must be called before the first chunk, and then several times a second. */
@@ -49,8 +50,8 @@ export class CompressionLevel {
     if (now - this.#blockedSince >= FULL_MILLIS) this.#fullAt = now;
     const isScarce = link.isMetered || now - this.#fullAt < HOLD_MILLIS;
     const isHigh = this.value > FAST_LEVEL;
-    if (isHigh && load > LOWER_LOAD) this.#loweredAt = now;
-    const mayBeHigh = (isHigh || load < RAISE_LOAD) && now - this.#loweredAt >= HOLD_MILLIS;
+    if (load > LOWER_LOAD) this.#busyAt = now;
+    const mayBeHigh = (isHigh || load < RAISE_LOAD) && now - this.#busyAt >= HOLD_MILLIS;
     this.#isSuspended = !isScarce && load > (this.#isSuspended ? RESUME_LOAD : SUSPEND_LOAD);
     const wanted = wantedLevel(link, isScarce);
     this.value = this.#isSuspended ? 0 : mayBeHigh ? wanted : Math.min(wanted, FAST_LEVEL);

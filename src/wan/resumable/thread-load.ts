@@ -1,28 +1,23 @@
-// The share of a core that this thread has used in the last few seconds. Time in which it waited for a core
-// does not count.
+// The share of the last few seconds in which this thread had work to do. That includes the time in which it
+// waited for a core, so the load also reaches 1 on a shared core or under a CPU limit.
 
-import type { Clock, Millis } from "../../lib/clock.ts";
+import type { Millis } from "../../lib/clock.ts";
 
 const SAMPLE_MILLIS: Millis = 1_000;
 
 export class ThreadLoad {
   #load = 0;
-  #sampledAt: Millis;
-  #cpuMillis: Millis;
+  #busyMillis: Millis = 0;
 
-  constructor(private readonly clock: Clock) {
-    this.#sampledAt = clock.now();
-    this.#cpuMillis = clock.cpuMillis?.() ?? 0;
-  }
+  constructor(private sampledAt: Millis) {}
 
-  /** Returns the load, from 0 to 1. The last second has a weight of one half, so a short burst does not look
-   *  like an overload. */
-  at(now: Millis): number {
-    if (now - this.#sampledAt < SAMPLE_MILLIS) return this.#load;
-    const cpuMillis = this.clock.cpuMillis?.() ?? 0;
-    this.#load = (this.#load + (cpuMillis - this.#cpuMillis) / (now - this.#sampledAt)) / 2;
-    this.#sampledAt = now;
-    this.#cpuMillis = cpuMillis;
+  /** Returns the load, from 0 to 1. `busyMillis` is the total so far; see Ticker.busyMillis. The last second
+   *  has a weight of one half, so a short burst does not look like an overload. */
+  at(now: Millis, busyMillis: Millis): number {
+    if (now - this.sampledAt < SAMPLE_MILLIS) return this.#load;
+    this.#load = (this.#load + Math.min(1, (busyMillis - this.#busyMillis) / (now - this.sampledAt))) / 2;
+    this.sampledAt = now;
+    this.#busyMillis = busyMillis;
     return this.#load;
   }
 }

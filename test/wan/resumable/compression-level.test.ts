@@ -12,9 +12,9 @@ const COST: Readonly<Record<number, number>> = { 0: 1, 1: 2, 3: 2.5, 9: 5, 19: 1
 
 class Link {
   #now = 0;
-  #cpuMillis = 0;
+  #busyMillis = 0;
   readonly #level = new CompressionLevel();
-  readonly #load = new ThreadLoad({ now: () => this.#now, cpuMillis: () => this.#cpuMillis });
+  readonly #load = new ThreadLoad(0);
 
   /** Returns the levels in their order. `plainLoad`: the thread's load without compression. */
   run(
@@ -24,10 +24,11 @@ class Link {
   ): number[] {
     const levels: number[] = [];
     for (const until = this.#now + seconds * 1_000; this.#now < until; this.#now += TICK_MILLIS) {
-      this.#level.update({ ...FAR, load: this.#load.at(this.#now), ...state(this.#level.value) }, this.#now);
+      const load = this.#load.at(this.#now, this.#busyMillis);
+      this.#level.update({ ...FAR, load, ...state(this.#level.value) }, this.#now);
       const { value } = this.#level;
       if (levels.at(-1) !== value) levels.push(value);
-      this.#cpuMillis += TICK_MILLIS * Math.min(1, plainLoad * COST[value]!);
+      this.#busyMillis += TICK_MILLIS * Math.min(1, plainLoad * COST[value]!);
     }
     return levels;
   }
@@ -68,6 +69,13 @@ test("a full link stays at level 1 if the thread has no time for more, and is ne
 
 test("a level that takes too much time is lowered, and tried again after a minute", () => {
   expect(new Link().run(100, 0.02, () => ({ compression: 19 }))).toEqual([19, 1, 19, 1]);
+});
+
+test("a metered link with repeated bursts stays at level 1 in the pauses between them", () => {
+  const [link, metered] = [new Link(), () => ({ isMetered: true })];
+  expect(link.run(5, 0.6, metered)).toEqual([9, 1]);
+  for (let burst = 0; burst < 10; burst++)
+    expect([link.run(20, 0, metered), link.run(5, 0.6, metered)]).toEqual([[1], [1]]);
 });
 
 test("compression stops while the thread is the limit, but not for a burst", () => {
