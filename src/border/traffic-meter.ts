@@ -43,6 +43,8 @@ export interface TrafficMeter {
    *  `weight` is the number of messages to count: normally 1, more for a sample that stands for several
    *  messages, and -1 to undo a count. */
   count(crossing: Crossing, gateway: string, account: number, message: MeteredMessage, weight: number): void;
+  /** Counts one message like count(). Under heavy traffic in its account, it counts only a sample. */
+  sample(crossing: Crossing, gateway: string, account: number, message: MeteredMessage): void;
   /** Returns the current sampling rate for the account: samples per byte of subjects and payloads. */
   samplesPerByte(account: number): number;
   /** The caller has counted a sample that stands for this many bytes. */

@@ -5,6 +5,7 @@ import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { hashBytes } from "../../lib/hash.ts";
 import type { NameTable } from "../../lib/intern.ts";
+import { SeededRandom } from "../../lib/random.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import type { TrafficDirection } from "../../monitoring-api/shapes/trafficz.ts";
 import { PatternTree, type TrafficGroup } from "./pattern-tree.ts";
@@ -59,6 +60,9 @@ export class Interval implements TrafficMeter {
   readonly #passed: PatternTree;
   readonly #denied: PatternTree;
   readonly #group: TrafficGroup;
+  /** The countdown to the next sample, from which each message subtracts its probability. */
+  #untilSample = 1;
+  readonly #random: SeededRandom;
 
   constructor(
     private readonly accounts: Pick<NameTable, "text">,
@@ -68,6 +72,7 @@ export class Interval implements TrafficMeter {
   ) {
     this.#previousBytes = previous === null ? new Map() : previous.#sampledBytes;
     this.#tokens = new Tokens(seed);
+    this.#random = new SeededRandom(seed + from);
     this.#passed = new PatternTree(PASSED_NODES_MAX, this.#tokens);
     this.#denied = new PatternTree(DENIED_NODES_MAX, this.#tokens);
     const link = new LinkCounts("", "outbound", seed);
@@ -93,6 +98,22 @@ export class Interval implements TrafficMeter {
       counts.messages += weight;
       counts.bytes += bytes;
     }
+  }
+
+  /** @hot Uses threshold sampling, as `meter` in fast-path.as does. */
+  sample(crossing: Crossing, gateway: string, account: number, message: MeteredMessage): void {
+    const bytes = message.size + message.subjectTo - message.subjectFrom;
+    const chance = bytes * this.samplesPerByte(account);
+    let weight = 1;
+    if (chance < 1) {
+      this.#untilSample -= chance;
+      if (this.#untilSample >= 0) return;
+      // Random distances keep the samples out of step with a publisher that repeats a sequence of messages.
+      for (weight = 0; this.#untilSample < 0; weight += 1 / chance)
+        this.#untilSample += 0.5 + this.#random.uint32() / 2 ** 32;
+    }
+    this.count(crossing, gateway, account, message, weight);
+    this.sampled(account, weight * bytes);
   }
 
   /** @hot */

@@ -123,9 +123,11 @@ export class Relay {
     const { rules } = account;
     const own = rules.isOpen ? -1 : rules.denyingRule(buf, subjectFrom, subjectTo);
     const rule = own >= 0 ? own : rules.ruleAgainstNamed(frame);
-    const crossing = rule >= 0 ? this.#crossings.denied : this.#crossings.passed;
-    this.#host.meter?.count(crossing, this.connection.region, account.account, frame, 1);
-    if (rule >= 0) return account.countDenied(rule, frame.queuesTo > frame.queuesFrom, now);
+    if (rule >= 0) {
+      this.#host.meter?.count(this.#crossings.denied, this.connection.region, account.account, frame, 1);
+      return account.countDenied(rule, frame.queuesTo > frame.queuesFrom, now);
+    }
+    this.#host.meter?.sample(this.#crossings.passed, this.connection.region, account.account, frame);
     if (account.account === this.#observed) this.#observe(frame, now);
     account.messages++;
     account.bytes += size;
