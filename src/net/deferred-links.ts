@@ -49,10 +49,9 @@ export class DeferredLinks {
 
   /** Pauses a sender while the output that it caused waits for this thread to compress or write it. Otherwise
    *  the sender would outrun the compression, and even a receiver that reads promptly would become a slow
-   *  consumer. A tunnel's socket is not paused for a receiver with a queue, because a flow gets its share
-   *  only once its messages are in that queue. */
+   *  consumer. The messages would also take the longer way through the fair queue, just when this thread has
+   *  the least time for that. */
   stall(sender: Link, receiver: Link): void {
-    if (sender.session?.source.isTunneled === true && receiver.session?.egress.queue != null) return;
     const until = this.#stalls.get(sender)?.until ?? this.driver.clock.now() + STALL_MILLIS;
     this.#stalls.set(sender, { receiver, until });
     sender.pauseInput();

@@ -133,16 +133,12 @@ test("a publisher waits for the compression that it causes, and other clients do
   expect(publisher.isPaused).toBe(false);
 });
 
-test("a tunnel's socket does not wait for the compression of a link, whose queue must get its messages", () => {
+test("a source waits for the compression of a link that keeps up, instead of filling its queue", () => {
   const hub = new SlowServer();
   const [source, leaf] = [hub.client(), hub.slowWrites(hub.resumable("LS+ big\r\n"))];
-  source.session.source.isTunneled = true;
   leaf.session.egress.pendingMax = 20 * PAYLOAD.length;
-  const pauses = [PUBLISH, PUBLISH, PUBLISH, PUBLISH].map((message) => {
-    source.send(message);
-    return source.isPaused;
-  });
-  expect(pauses).toEqual([false, false, false, false]);
+  source.send(PUBLISH);
+  expect(source.isPaused).toBe(true);
 });
 
 test("receivers cannot stop a publisher for long", () => {
