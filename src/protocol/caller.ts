@@ -6,6 +6,12 @@ import { CR, LF } from "../lib/ascii.ts";
 import { bytesOf, startsWith, textOf } from "../lib/bytes.ts";
 
 const NAME = bytesOf("Nats-Request-Info");
+/** For each byte, how far the search for NAME may advance if that byte is where the name would end. Source:
+ *  Horspool, "Practical fast searching in strings", 1980. */
+const NAME_SHIFTS = Uint8Array.from(
+  { length: 256 },
+  (_, byte) => NAME.length - 1 - NAME.lastIndexOf(byte, -2),
+);
 const LINE_START = bytesOf("\r\nNats-Request-Info: {");
 /** It cannot occur inside another field, because JSON escapes the quotes of a string. */
 const FIELD = bytesOf('"acc":"');
@@ -35,7 +41,7 @@ const AMBIGUOUS: Caller = { name: null, isFollowed: false };
  * on. Source: setHeader and getHeaderKeyIndex in client.go of nats-server.
  */
 export function callerOf(buf: Uint8Array, from: number, to: number): Caller {
-  const nameAt = find(buf, from, to, NAME);
+  const nameAt = findName(buf, from, to);
   if (nameAt < 0) return NO_CALLER;
   const lineAt = nameAt - "\r\n".length;
   if (lineAt < from || !startsWith(buf, lineAt, to, LINE_START)) return AMBIGUOUS;
@@ -53,7 +59,14 @@ export function callerOf(buf: Uint8Array, from: number, to: number): Caller {
   }
 }
 
-/** @hot Returns where `word` first occurs in buf[from, to), or -1. */
+/** @hot Like find() for NAME, which is searched in the headers of every message. */
+function findName(buf: Uint8Array, from: number, to: number): number {
+  for (let at = from; at <= to - NAME.length; at += NAME_SHIFTS[buf[at + NAME.length - 1]!]!)
+    if (startsWith(buf, at, to, NAME)) return at;
+  return -1;
+}
+
+/** Returns where `word` first occurs in buf[from, to), or -1. */
 function find(buf: Uint8Array, from: number, to: number, word: Uint8Array): number {
   const first = word[0];
   for (let at = from; at <= to - word.length; at++)

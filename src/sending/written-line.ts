@@ -37,27 +37,31 @@ export class WrittenLine {
 
   /** @hot Reads the line at `at`. `namesAccount`: messages name their account, as between gateways. */
   read(buf: Uint8Array, at: number, namesAccount: boolean): void {
-    const newline = buf.indexOf(LF, at);
-    assert(newline > at, "a written line has no end");
-    this.end = newline + 1;
     this.isMessage = isMessage(buf, at);
-    if (!this.isMessage) return;
+    if (!this.isMessage) {
+      this.end = buf.indexOf(LF, at) + 1;
+      assert(this.end > at + 1, "a written line has no end");
+      return;
+    }
     this.accountFrom = this.accountTo = this.subjectFrom = at + VERB_BYTES;
     if (namesAccount) {
-      this.accountTo = tokenEnd(buf, this.accountFrom, newline);
+      this.accountTo = tokenEnd(buf, this.accountFrom, buf.length);
       this.subjectFrom = this.accountTo + 1;
     }
-    this.subjectTo = tokenEnd(buf, this.subjectFrom, newline);
-    assert(this.subjectTo < newline, "a written message has no size");
+    this.subjectTo = tokenEnd(buf, this.subjectFrom, buf.length);
+    // The rest of the line is short, so loops are faster than indexOf().
+    let newline = this.subjectTo;
+    while (newline < buf.length && buf[newline] !== LF) newline++;
+    assert(newline < buf.length, "a written message has no size");
     // The last number is the size of headers and payload together.
     let size = 0;
     let space = newline - 2;
     for (let unit = 1; buf[space] !== SP; unit *= 10) size += (buf[space--]! - ZERO) * unit;
     this.size = size;
-    this.end += size + CRLF_BYTES;
+    this.end = newline + 1 + size + CRLF_BYTES;
     const hasHeaders = buf[at] === H;
     const lastSpace = space;
-    if (hasHeaders) space = buf.lastIndexOf(SP, space - 1);
+    if (hasHeaders) while (buf[--space] !== SP);
     this.headersFrom = newline + 1;
     this.headersTo = this.headersFrom + (hasHeaders ? parseDecimal(buf, space + 1, lastSpace) : 0);
     // Between subject and sizes is a reply, `+ reply groups` or `| groups`.
