@@ -67,6 +67,8 @@ export class ResumableTransport implements Transport, Carried {
   /** See ResumableRequest. */
   keepsSilentSocket = false;
   readonly chunkBytes = PLAIN_BYTES_MAX;
+  /** Compressing these takes about the output budget of one turn. */
+  readonly chunksMax = 4;
 
   constructor(
     id: string,
@@ -108,6 +110,7 @@ export class ResumableTransport implements Transport, Carried {
   }
 
   tookMessages(count: number): void {
+    this.#writer.endOfLine();
     this.marks.add(this.#resumable.acknowledged + this.#resumable.keptBytes, count);
   }
 
@@ -315,17 +318,14 @@ export class ResumableTransport implements Transport, Carried {
 
   // ---- output ----
 
+  /** Takes all bytes or none, so the caller decides how much is committed to the link at once. */
   write(buf: Uint8Array, from: number, length: number): number {
     if (this.#isOver || this.#isEnding) return -1;
-    let taken = 0;
-    while (taken < length && this.#takesMore) {
-      const end = Math.min(length, taken + PLAIN_BYTES_MAX);
-      this.#writer.write(buf, from + taken, from + end, this.#level.value);
-      taken = end;
-      this.#pump();
-    }
-    this.#isFull = taken < length;
-    return taken;
+    if (!this.isReady()) return 0;
+    for (let at = from, to = from + length; at < to; at += PLAIN_BYTES_MAX)
+      this.#writer.write(buf, at, Math.min(to, at + PLAIN_BYTES_MAX), this.#level.value);
+    this.#pump();
+    return length;
   }
 
   writePart(part: MessagePart): void {

@@ -11,13 +11,15 @@ export class BegunMessages {
   readonly all = new Set<BegunMessage>();
   /** The peer's limit in bytes; 0: it takes no parts. Set by the driver. */
   bytesMax = 0;
+  /** See Egress.promptBytes. */
+  promptBytes = 0;
   #bytes = 0;
   /** Channels that were used before. All higher ones are free too. */
   readonly #freeChannels: number[] = [];
 
   /** @hot Whether a message of this size crosses in parts. */
   isLarge(size: number): boolean {
-    return size > WHOLE_BYTES_MAX && size <= this.bytesMax;
+    return size > WHOLE_BYTES_MAX && size > this.promptBytes && size <= this.bytesMax;
   }
 
   /** Returns the message that must be finished before the flow can begin its next one; null if it can. */

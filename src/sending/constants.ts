@@ -76,7 +76,8 @@ export const CATCH_UP_MILLIS: Millis = 1_000;
 export const DEQUEUE_MILLIS: Millis = 5;
 export const DEQUEUE_BYTES_MIN = 4 * 1024;
 export const DEQUEUE_BYTES_MAX = 32 * 1024;
-/** A larger message in the queue crosses in parts, if the peer takes parts. */
+/** A larger message in the queue crosses in parts, if the peer takes parts and the link needs more than
+ *  UNSORTED_MILLIS for it. */
 export const WHOLE_BYTES_MAX = 32 * 1024;
 /** An account begins a further large message only while its begun ones take at most this part of what the
  *  peer holds. */

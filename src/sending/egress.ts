@@ -20,6 +20,9 @@ const GROWTH = 8;
  *  The next write must offer it the same bytes again. */
 export const OFFERED_BYTES_MAX = 64 * 1024;
 
+/** The rate of a link is measured over at least this time. */
+const RATE_MILLIS: Millis = 200;
+
 /** The peers that have bytes to flush in this turn, without duplicates. */
 export class DirtyList {
   readonly list: Egress[] = [];
@@ -49,6 +52,11 @@ export class Egress implements ArenaBlock {
   #unconfirmedBytes = 0;
   /** The size of the largest message that was written since the queue was last considered. */
   #largestBytes = 0;
+  /** What the link has recently sent in UNSORTED_MILLIS. So much may be given to it at once without holding
+   *  up an urgent message. It is counted on the wire, because the next bytes may not compress. */
+  promptBytes = 0;
+  #measuredAt: Millis = 0;
+  #measuredWireBytes = 0;
   /** Bytes that the transport has taken, before encoding. */
   sentBytes = 0;
   /** Bytes that the transport has taken, as they were on the wire. */
@@ -309,12 +317,23 @@ export class Egress implements ArenaBlock {
   /** Expires old messages even while nothing is written or flushed. Call it at each tick with the bytes that
    *  the peer has not acknowledged: if they decrease, the link makes progress although the socket is full. */
   age(now: Millis, unconfirmedBytes: number): void {
-    if (this.queue === null || this.pendingBytes === 0) return;
+    if (this.queue === null) return;
+    this.#measureRate(this.queue, now);
+    if (this.pendingBytes === 0) return;
     if (unconfirmedBytes < this.#unconfirmedBytes) this.queue.moves();
     this.#unconfirmedBytes = unconfirmedBytes;
     this.#useQueue(this.queue, false);
     this.queue.expire(now);
     this.#updateFull();
+  }
+
+  #measureRate({ begun }: FlowQueue, now: Millis): void {
+    const millis = now - this.#measuredAt;
+    if (millis < RATE_MILLIS) return;
+    this.promptBytes = ((this.wireBytes - this.#measuredWireBytes) * UNSORTED_MILLIS) / millis;
+    begun.promptBytes = this.promptBytes;
+    this.#measuredAt = now;
+    this.#measuredWireBytes = this.wireBytes;
   }
 
   /** Moves all pending output to the queue, except bytes that the transport may have begun to send. */

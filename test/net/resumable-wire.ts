@@ -143,9 +143,14 @@ export class End {
     );
   }
 
-  /** Writes as much as is taken, and returns the rest. */
+  /** Offers one chunk at a time, as a slow link does, and returns what was not taken. */
   write(bytes: Buffer): Buffer {
-    return bytes.subarray(Math.max(0, this.transport.write(bytes, 0, bytes.length)));
+    const { transport } = this;
+    for (let at = 0; ; ) {
+      const taken = transport.write(bytes, at, Math.min(transport.chunkBytes, bytes.length - at));
+      if (taken <= 0) return bytes.subarray(at);
+      at += taken;
+    }
   }
 }
 

@@ -4,7 +4,7 @@
 import { NEVER } from "../../lib/clock.ts";
 import { overheadOf, TLS_RECORD } from "../../lib/wire-overhead.ts";
 import type { BatchWindow } from "../../sending/batch-window.ts";
-import { OFFERED_BYTES_MAX } from "../../sending/egress.ts";
+import { type Egress, OFFERED_BYTES_MAX } from "../../sending/egress.ts";
 import { isSlowFlush, type OutputBudget } from "../../sending/output-budget.ts";
 import { UNKNOWN_REGION } from "../../sending/turn-queue.ts";
 import type { UnsentLimit } from "../../sending/unsent-limit.ts";
@@ -16,7 +16,7 @@ import type { TlsDetails } from "../tls/context.ts";
 import type { TlsPolicy } from "../tls/settings.ts";
 import { LinkInput } from "./link-input.ts";
 import type { TcpConnection } from "./tcp-connection.ts";
-import { closeInOrder } from "./transport.ts";
+import { closeInOrder, type Transport } from "./transport.ts";
 
 const IGNORE = (): void => {};
 
@@ -141,7 +141,7 @@ export class Link extends LinkInput {
    *  null if it is closed. */
   #writeOutput({ egress, region }: Session, isTls: boolean): boolean | null {
     const { transport } = this;
-    const offered = transport.chunkBytes ?? (isTls && egress.queue !== null ? OFFERED_BYTES_MAX : Infinity);
+    const offered = offeredBytes(transport, egress, isTls);
     if (egress.queue !== null) egress.queue.begun.bytesMax = transport.unfinishedBytesMax ?? 0;
     for (let progress = false; ; progress = true) {
       if (progress && this.outputBudget?.isOver && egress.sendableBytes > 0) {
@@ -229,4 +229,12 @@ export class Link extends LinkInput {
     this.input = IGNORE;
     closeInOrder(this.transport, this.tls !== null || this.#isSecuring, this.clock);
   }
+}
+
+/** The most that one write offers. A fast link gets several chunks at once, because each write wakes the peer
+ *  and its nats-server. */
+function offeredBytes(transport: Transport, { queue, promptBytes }: Egress, isTls: boolean): number {
+  const { chunkBytes, chunksMax = 1 } = transport;
+  if (chunkBytes === undefined) return isTls && queue !== null ? OFFERED_BYTES_MAX : Infinity;
+  return chunkBytes * Math.max(1, Math.min(Math.floor(promptBytes / chunkBytes), chunksMax));
 }

@@ -30,6 +30,8 @@ export interface Transport {
   resume?(): void;
   /** For transports that compress: the bytes that they compress in one step. A write should offer no more. */
   readonly chunkBytes?: number | undefined;
+  /** On a fast link, a write may offer this many times `chunkBytes`; 1 if absent. */
+  readonly chunksMax?: number;
   /** Bytes sent on the wire so far, for transports where that differs from the bytes written. */
   readonly wireBytes?: number;
   /** Bytes of the transport's own buffers, apart from output that waits for an acknowledgement. */

@@ -13,6 +13,8 @@ export class ChunkWriter {
   /** By channel: the owner of the message that crosses in parts. Finding it takes time in proportion to the
    *  message's headers, so it is done only for the first part. */
   readonly #partOwners = new Map<number, Pick<LineOwners, "owner" | "isSystem">>();
+  /** False if the next bytes may be the middle of a line that `#owners` has not read. */
+  #knowsLines = true;
 
   constructor(
     private readonly link: Pick<ResumableLink, "write">,
@@ -24,20 +26,28 @@ export class ChunkWriter {
   }
 
   /** Writes buf[from, to), at most PLAIN_BYTES_MAX. `buf` holds whole lines; if `to` cuts one, the next call
-   *  begins with its rest. At `level` 0 nothing is compressed. */
+   *  begins with its rest. At `level` 0 the lines are not even read, so compression can begin
+   *  again only after endOfLine(). */
   write(buf: Uint8Array, from: number, to: number, level: number): void {
+    if (level === 0) this.#knowsLines = false;
+    if (!this.#knowsLines) return this.link.write(FrameType.Plain, buf.subarray(from, to));
     // Runs that stay plain share a chunk.
     let plainFrom = from;
     for (let at = from, end = from; at < to; at = end) {
       end = this.#owners.readRun(buf, at, to);
-      const encoded =
-        level === 0 ? null : this.compression.encode(buf.subarray(at, end), level, this.#owners);
+      const encoded = this.compression.encode(buf.subarray(at, end), level, this.#owners);
       if (encoded === null) continue;
       if (plainFrom < at) this.link.write(FrameType.Plain, buf.subarray(plainFrom, at));
       this.link.write(this.compression.frame, encoded);
       plainFrom = end;
     }
     if (plainFrom < to) this.link.write(FrameType.Plain, buf.subarray(plainFrom, to));
+  }
+
+  /** Call it when the bytes written so far end with a whole line. */
+  endOfLine(): void {
+    this.#knowsLines = true;
+    this.#owners.restart();
   }
 
   writePart(part: MessagePart, level: number): void {

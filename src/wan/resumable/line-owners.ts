@@ -60,6 +60,11 @@ export class LineOwners {
     return end - this.#restBytes;
   }
 
+  /** The next run begins with a new line. */
+  restart(): void {
+    this.#restBytes = 0;
+  }
+
   /** Reads one line, and returns where it ends. */
   readLine(buf: Uint8Array, at: number): number {
     if (this.carries === "one account") return buf.length;
