@@ -28,6 +28,8 @@ export const REMEDIES = {
   "tunnel not responding":
     "check if that tunnel, or a proxy before it, is frozen, and restart it if it does not recover",
   "tunnel overloaded": "give that tunnel more processor time: check its CPU limit and the load of its host",
+  "tunnel at capacity":
+    "check its CPU limit and the load of its host; if it has a whole core, spread the traffic over more servers",
   "tunnel was frozen":
     "check if its host was paused, swapped or out of processor time; this entry ends after a minute",
   "recent failover": "check that server, its tunnel and their host; this entry ends after a minute",

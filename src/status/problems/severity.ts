@@ -31,6 +31,7 @@ const NOTICE_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
   "account unmatched",
   "service not shared",
   "account fills link",
+  "tunnel at capacity",
   "old remote server",
   "untested nats-server",
   "system import local",

@@ -22,6 +22,7 @@ export const TUNNEL_CHECKS = [
   unlisted,
   systemAccount,
   untestedServers,
+  atCapacity,
   fullLinks,
   deniedJobs,
   otherRules,
@@ -165,6 +166,12 @@ function* untestedServers({ tunnel }: TunnelCore): Iterable<Found> {
       reason: `nats-server ${about} is not tested with this Isthmus, ${effect}`,
     };
   }
+}
+
+function* atCapacity({ tunnel }: TunnelCore): Iterable<Found> {
+  if (!tunnel.load.isAtCapacity) return;
+  const reason = "this tunnel is the bottleneck: it is working or waiting for a core nearly all the time";
+  yield { kind: "tunnel at capacity", hop: "local tunnel", reason };
 }
 
 function* fullLinks({ regions, world }: TunnelCore): Iterable<Found> {

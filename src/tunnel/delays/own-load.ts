@@ -7,6 +7,8 @@ import { SILENT_MILLIS, WINDOW_MILLIS } from "./round-trips.ts";
 const AVERAGED_MILLIS: Millis = 4_000;
 const SAMPLE_MILLIS: Millis = 500;
 const SATURATED_SHARE = 0.7;
+/** From this share on, the tunnel can pass hardly any more messages, whether or not they are late yet. */
+const CAPACITY_SHARE = 0.9;
 
 /** A gap between two ticks that is long enough for requests to time out. One is a hiccup, but a second one
  *  within WINDOW_MILLIS counts as a freeze. */
@@ -21,6 +23,10 @@ export class OwnLoad {
   #stalledAt: Millis = Number.NEGATIVE_INFINITY;
   #tickedAt: Millis | null = null;
   #sample: { readonly at: Millis; readonly busyMillis: Millis } | null = null;
+
+  get isAtCapacity(): boolean {
+    return this.#share >= CAPACITY_SHARE;
+  }
 
   /** Call it at least once a second. `busyMillis`: see Ticker.busyMillis. */
   tick(now: Millis, busyMillis: Millis): void {
