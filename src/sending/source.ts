@@ -24,6 +24,8 @@ export class MessageSource {
   rest = (_millis: Millis, _done: () => void): void => {};
   /** True for a gateway or route, where a pause for one account would hold up all others. */
   isShared = false;
+  /** True for a tunnel's socket, which backpressure.ts does not pause. */
+  isTunneled = false;
   /** True for a gateway of a region under an allow list. */
   isUntrustedRegion = false;
   /** For a gateway: the messages from its region that our cluster has not read yet. */

@@ -13,6 +13,7 @@ section, .pictures { margin: 10px 0; padding: 12px 16px; background: var(--panel
 h1 { margin: 0; font-size: 22px } h2 { margin: 0 0 4px; font-size: 15px } ul, section p { margin: 4px 0 0 }
 .quiet, th, summary { color: var(--quiet) }
 #verdict { border-left: 6px solid var(--ok) } #verdict[data-kind=full] { border-left-color: var(--full) }
+#verdict[data-kind="too busy"],
 #verdict[data-kind=unclear], #verdict[data-kind=unstable] { border-left-color: var(--warn) }
 .pictures { display: flex; flex-wrap: wrap; gap: 16px; align-items: center }
 #map { flex: 3 1 420px; min-width: 0; max-height: 420px } .pictures div { flex: 2 1 280px }

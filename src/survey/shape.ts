@@ -75,7 +75,7 @@ export interface SurveyCause extends SurveyTraffic {
 }
 
 export interface SurveyVerdict {
-  readonly kind: "full" | "expensive" | "unstable" | "not needed" | "unclear";
+  readonly kind: "too busy" | "full" | "expensive" | "unstable" | "not needed" | "unclear";
   readonly title: string;
   /** Whole sentences. */
   readonly reasons: readonly string[];

@@ -8,16 +8,21 @@ import type { Survey, SurveyLink, SurveyVerdict } from "./shape.ts";
 import { listOf } from "./signs.ts";
 import { linkName, money, savingOf } from "./tables.ts";
 
-/** Of one tunnel. Source: docs/operate/capacity.md and docs/develop/benchmarks-tunnel.md ("Cost", "At rest").
- *  At low rates each message wakes the process; above a quarter of a core, they share the wake-ups. */
+/** Of one tunnel on a Xeon at 2.0 GHz. Source: docs/operate/tunnel-production.md ("Capacity") and
+ *  docs/develop/benchmarks-tunnel.md. At low rates each message wakes the process; above a quarter of a core,
+ *  they share the wake-ups. */
 const TUNNEL = {
   memoryBytes: 160 << 20,
   restCores: 0.005,
   singleCoreSeconds: 125e-6,
   wakeUpCores: 0.25,
-  batchedCoreSeconds: 11e-6,
-  plannedMessagesPerSecond: 45_000,
+  /** At the maximum rate, with compression. */
+  messageCoreSeconds: 1.5e-6,
+  byteCoreSeconds: 10e-9,
 };
+
+/** Traffic that takes this share of a tunnel's one core leaves too little room for peaks. */
+const CEILING_SHARE = 0.6;
 
 /** A saving is worth a new program if it pays for its cores and this much more. Unit: money a month. */
 const WORTH_MIN = 50;
@@ -48,7 +53,17 @@ export function verdictOf(found: Findings, blindSpot: string, hasTunnels: boolea
       "Tunnels run already.",
       "The servers count bytes before compression: see isthmus status.",
     );
-  const needs = needsText(tunnels, Math.max(0, ...loads));
+  const [busiest] = loads.toSorted((one, other) => ceilingShareOf(other) - ceilingShareOf(one));
+  if (busiest !== undefined && ceilingShareOf(busiest) >= CEILING_SHARE) {
+    const advice = "A tunnel uses one core, so first spread this traffic over more servers.";
+    return verdict(
+      "too busy",
+      "Do not use tunnels: they would be a bottleneck.",
+      ceilingText(busiest),
+      advice,
+    );
+  }
+  const needs = needsText(tunnels);
   const saving = savingText(found);
   const [full, unstable] = ["full", "unstable"].map((state) => links.filter((link) => link.state === state));
   if (full!.length > 0) {
@@ -86,18 +101,41 @@ export function verdictOf(found: Findings, blindSpot: string, hasTunnels: boolea
   );
 }
 
-/** The messages a second that would pass each tunnel, if a region's servers share them evenly. */
-function loadsOf({ regions, links }: Findings): number[] {
-  return regions.flatMap(({ name, servers, silent_servers }) => {
+/** What would pass one tunnel per second, in both directions together. */
+interface Load {
+  readonly region: string;
+  readonly messages: number;
+  readonly bytes: number;
+}
+
+/** Returns the load of each tunnel, if a region's servers share its traffic evenly. */
+function loadsOf({ regions, links }: Findings): Load[] {
+  return regions.flatMap(({ name: region, servers, silent_servers }) => {
     const length = servers.length + silent_servers;
-    const own = links.filter(({ from, to }) => from === name || to === name);
-    return Array.from({ length }, () => sumOf(own, (link) => link.messages_per_second) / length);
+    const own = links.filter(({ from, to }) => from === region || to === region);
+    const messages = sumOf(own, (link) => link.messages_per_second) / length;
+    const bytes = sumOf(own, (link) => link.bytes_per_second) / length;
+    return Array.from({ length }, () => ({ region, messages, bytes }));
   });
 }
 
-function coresFor(messagesPerSecond: number): number {
-  const batched = TUNNEL.wakeUpCores + messagesPerSecond * TUNNEL.batchedCoreSeconds;
-  return TUNNEL.restCores + Math.min(messagesPerSecond * TUNNEL.singleCoreSeconds, batched);
+/** The load as a share of the most that one tunnel can carry. */
+function ceilingShareOf(load: Load): number {
+  return load.messages * TUNNEL.messageCoreSeconds + load.bytes * TUNNEL.byteCoreSeconds;
+}
+
+function coresFor(load: Load): number {
+  const batched = TUNNEL.wakeUpCores + ceilingShareOf(load);
+  return (
+    TUNNEL.restCores +
+    Math.min(load.messages * TUNNEL.singleCoreSeconds + load.bytes * TUNNEL.byteCoreSeconds, batched)
+  );
+}
+
+function ceilingText(load: Load): string {
+  const traffic = `${count(Math.round(load.messages))} messages and ${bytes(Math.round(load.bytes))} per second`;
+  const share = Math.round(100 * ceilingShareOf(load));
+  return `Each server in ${load.region} exchanges ${traffic}, which is ${share}% of what one tunnel can carry.`;
 }
 
 function subjectOf(links: readonly SurveyLink[]): string {
@@ -125,13 +163,9 @@ function savingText({ totals, links }: Findings): string {
   );
 }
 
-function needsText({ count: length, cores }: SurveyVerdict["tunnels"], loadMax: number): string {
-  const isTooMuch = loadMax > TUNNEL.plannedMessagesPerSecond;
+function needsText({ count: length, cores }: SurveyVerdict["tunnels"]): string {
   return (
     `${many(length, "tunnel")} would need ${bytes(TUNNEL.memoryBytes)} each plus any backlog, and ` +
-    `${cores.toFixed(cores < 0.1 ? 2 : 1)} cores together.` +
-    (isTooMuch
-      ? ` But ${count(loadMax)} messages a second may be too many for the one core of a tunnel.`
-      : "")
+    `${cores.toFixed(cores < 0.1 ? 2 : 1)} cores together.`
   );
 }

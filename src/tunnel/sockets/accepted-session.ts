@@ -57,6 +57,7 @@ export class AcceptedSession extends TunnelSession {
     super(socket, tunnel, connection.direction === "outbound" ? "cluster" : "wan");
     this.reader.lineMax = UNKNOWN_LINE_BYTES;
     this.reader.keepsMessage = (bytes) => this.#keeps(bytes);
+    this.source.isTunneled = true;
   }
 
   get opposite(): TunnelSession | null {
