@@ -133,12 +133,20 @@ test("a publisher waits for the compression that it causes, and other clients do
   expect(publisher.isPaused).toBe(false);
 });
 
-test("a source waits for the compression of a link that keeps up, instead of filling its queue", () => {
+test.each([
+  ["does not wait for the compression of a slow link, whose queue must get its messages", 2_500_000, false],
+  ["waits for the compression of a fast link", 12_500_000, true],
+])("a tunnel's socket %s", (_, bytesPerSecond, isPaused) => {
   const hub = new SlowServer();
   const [source, leaf] = [hub.client(), hub.slowWrites(hub.resumable("LS+ big\r\n"))];
+  source.session.source.isTunneled = true;
   leaf.session.egress.pendingMax = 20 * PAYLOAD.length;
-  source.send(PUBLISH);
-  expect(source.isPaused).toBe(true);
+  leaf.session.egress.promptBytes = bytesPerSecond / 50;
+  const pauses = [PUBLISH, PUBLISH, PUBLISH, PUBLISH].map((message) => {
+    source.send(message);
+    return source.isPaused;
+  });
+  expect(pauses).toEqual(Array(4).fill(isPaused));
 });
 
 test("receivers cannot stop a publisher for long", () => {
