@@ -36,6 +36,11 @@ options of tunnel
   --seconds N       the duration of the loads that have one
   --isthmus PATH    a second one is the baseline for the bytes on the WAN
 
+options of throughput
+  --rounds N, --seconds N  the number and the length of the rounds
+  --system PATTERN  only the contenders whose name matches this regular expression
+  --isthmus PATH    further ones run beside the first
+
 Progress goes to stderr. The exit code is 1 if Isthmus lost, duplicated or changed a message, or a case failed.`;
 
 const FLAG = { type: "boolean", default: false } as const;

@@ -14,7 +14,7 @@ export interface SuiteOptions {
   /** NAME=VALUE, for the processes of Isthmus. */
   readonly env: readonly string[];
   // The rest is for the sidecar suite, as written on the command line. The tunnel suite reads `rounds`
-  // and `seconds`.
+  // and `seconds`, and the throughput suite also `system`.
   readonly mix?: string;
   readonly variant?: string;
   readonly system?: string;
