@@ -184,3 +184,16 @@ test("heavy traffic is counted as a sample, but every denied message is counted"
   expect(counts["rare"]).toBeWithin(2_700, 3_300);
   expect([counts["bulk"], counts["rare"]]).not.toEqual([297_000, 3_000]);
 });
+
+test("light traffic is counted exactly, however small a message is beside the others", () => {
+  const world = new Tunneled();
+  const periods = TrafficPeriods.start(world.east.core)!;
+  const { dialer } = world.connect();
+  for (let round = 0; round < 100; round++) {
+    dialer.send(message("APP bulk", 20_000) + message("APP small", 0).repeat(3));
+    world.pass(2);
+  }
+  const { rows } = runAtOnce(trafficOf(world.east.core, periods, { period: "minute" }));
+  const counts = Object.fromEntries(rows.map(({ pattern, messages }) => [pattern, messages]));
+  expect(counts).toEqual({ bulk: 100, small: 300 });
+});

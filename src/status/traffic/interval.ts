@@ -23,6 +23,13 @@ const DENIED_NODES_MAX = 2_048;
  */
 const SAMPLES = 65_536;
 
+/** The traffic of one account that its samples represent. */
+interface Volume {
+  bytes: number;
+  /** Only sample() counts these. */
+  messages: number;
+}
+
 /** The counts of one link that are not attributed to a subject pattern. */
 class LinkCounts implements CountedLink {
   readonly key: string;
@@ -52,10 +59,10 @@ export class Interval implements TrafficMeter {
   readonly #outbound = new Map<string, LinkCounts>();
   readonly #inbound = new Map<string, LinkCounts>();
   readonly #direct = new Map<string, LinkCounts>();
-  /** By account: the number of bytes that its samples represent. */
-  readonly #sampledBytes = new Map<number, { bytes: number }>();
-  /** The `#sampledBytes` of the interval before. */
-  readonly #previousBytes: ReadonlyMap<number, { bytes: number }>;
+  /** By account. */
+  readonly #volumes = new Map<number, Volume>();
+  /** The `#volumes` of the interval before. */
+  readonly #previousVolumes: ReadonlyMap<number, Volume>;
   readonly #tokens: Tokens;
   readonly #passed: PatternTree;
   readonly #denied: PatternTree;
@@ -70,7 +77,7 @@ export class Interval implements TrafficMeter {
     readonly from: Millis,
     previous: Interval | null = null,
   ) {
-    this.#previousBytes = previous === null ? new Map() : previous.#sampledBytes;
+    this.#previousVolumes = previous === null ? new Map() : previous.#volumes;
     this.#tokens = new Tokens(seed);
     this.#random = new SeededRandom(seed + from);
     this.#passed = new PatternTree(PASSED_NODES_MAX, this.#tokens);
@@ -100,10 +107,13 @@ export class Interval implements TrafficMeter {
     }
   }
 
-  /** @hot Uses threshold sampling, as `meter` in fast-path.as does. */
+  /** @hot Uses threshold sampling, as `meter` in fast-path.as does, once the account has SAMPLES messages in
+   *  this interval or had as many in the last one. */
   sample(crossing: Crossing, gateway: string, account: number, message: MeteredMessage): void {
     const bytes = message.size + message.subjectTo - message.subjectFrom;
-    const chance = bytes * this.samplesPerByte(account);
+    const volume = this.#volumeOf(account);
+    const isHeavy = Math.max(++volume.messages, this.#previousVolumes.get(account)?.messages ?? 0) > SAMPLES;
+    const chance = isHeavy ? bytes * this.samplesPerByte(account) : 1;
     let weight = 1;
     if (chance < 1) {
       this.#untilSample -= chance;
@@ -113,7 +123,7 @@ export class Interval implements TrafficMeter {
         this.#untilSample += 0.5 + this.#random.uint32() / 2 ** 32;
     }
     this.count(crossing, gateway, account, message, weight);
-    this.sampled(account, weight * bytes);
+    volume.bytes += weight * bytes;
   }
 
   /** @hot */
@@ -146,16 +156,23 @@ export class Interval implements TrafficMeter {
 
   /** @hot */
   samplesPerByte(account: number): number {
-    const before = this.#previousBytes.get(account)?.bytes ?? 0;
-    return SAMPLES / Math.max(1, before, this.#sampledBytes.get(account)?.bytes ?? 0);
+    const before = this.#previousVolumes.get(account)?.bytes ?? 0;
+    return SAMPLES / Math.max(1, before, this.#volumes.get(account)?.bytes ?? 0);
   }
 
   /** @hot */
   sampled(account: number, bytes: number): void {
-    const sum = this.#sampledBytes.get(account);
+    this.#volumeOf(account).bytes += bytes;
+  }
+
+  /** @hot */
+  #volumeOf(account: number): Volume {
+    let volume = this.#volumes.get(account);
+    if (volume !== undefined) return volume;
     // Allocates only for the first sample of an account.
-    if (sum === undefined) this.#sampledBytes.set(account, { bytes });
-    else sum.bytes += bytes;
+    volume = { bytes: 0, messages: 0 };
+    this.#volumes.set(account, volume);
+    return volume;
   }
 
   /** Yields the rows counted in this interval. Several rows may have the same pattern. */
