@@ -3,7 +3,6 @@
 
 import type { Millis } from "../lib/clock.ts";
 import { HELD_BYTES_MAX } from "../lib/limits.ts";
-import { FAST_PROMPT_BYTES } from "../sending/constants.ts";
 import { TurnQueue } from "../sending/turn-queue.ts";
 import type { Driver } from "./driver.ts";
 import { FIRST_CHUNK_BYTES } from "./link/deferred-input.ts";
@@ -53,12 +52,10 @@ export class DeferredLinks {
    *  consumer.
    *
    *  A tunnel's socket carries all accounts, and a flow gets its share only once its messages are in the
-   *  queue. So that socket is paused only for a fast link, where the queue would add to the shortage of CPU
-   *  time, and where the server's own buffer empties quickly. */
+   *  queue. So that socket is paused only while the link has room, when the queue would merely add to the
+   *  shortage of CPU time. */
   stall(sender: Link, receiver: Link): void {
-    const output = receiver.session?.egress;
-    const isSlow = output?.queue != null && output.promptBytes < FAST_PROMPT_BYTES;
-    if (isSlow && sender.session?.source.isTunneled === true) return;
+    if (receiver.isBlocked && sender.session?.source.isTunneled === true) return;
     const until = this.#stalls.get(sender)?.until ?? this.driver.clock.now() + STALL_MILLIS;
     this.#stalls.set(sender, { receiver, until });
     sender.pauseInput();

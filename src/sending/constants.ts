@@ -63,8 +63,6 @@ export const UNSORTED_MILLIS = 20;
 /** A larger message moves to the queue at once if it can cross in parts. Once begun, it would hold the
  *  link. */
 export const UNSORTED_MESSAGE_BYTES = 64 * 1024;
-/** A link is fast if it has recently sent this much in UNSORTED_MILLIS, which is 26 Mbit/s. */
-export const FAST_PROMPT_BYTES = 64 * 1024;
 /** Bytes that a flow, or an account of weight 1, may send in one round. */
 export const QUANTUM_BYTES = 4 * 1024;
 /** While both wait, live traffic sends this many bytes for each byte of catch-up traffic. So live traffic can

@@ -134,19 +134,23 @@ test("a publisher waits for the compression that it causes, and other clients do
 });
 
 test.each([
-  ["does not wait for the compression of a slow link, whose queue must get its messages", 2_500_000, false],
-  ["waits for the compression of a fast link", 12_500_000, true],
-])("a tunnel's socket %s", (_, bytesPerSecond, isPaused) => {
+  ["does not wait for the compression of a congested link, whose queue must get its messages", false],
+  ["waits for the compression of a link that has room", true],
+])("a tunnel's socket %s", (_, hasRoom) => {
   const hub = new SlowServer();
   const [source, leaf] = [hub.client(), hub.slowWrites(hub.resumable("LS+ big\r\n"))];
   source.session.source.isTunneled = true;
   leaf.session.egress.pendingMax = 20 * PAYLOAD.length;
-  leaf.session.egress.promptBytes = bytesPerSecond / 50;
+  if (!hasRoom)
+    leaf.write = () => {
+      hub.server.now += 2;
+      return 0;
+    };
   const pauses = [PUBLISH, PUBLISH, PUBLISH, PUBLISH].map((message) => {
     source.send(message);
     return source.isPaused;
   });
-  expect(pauses).toEqual(Array(4).fill(isPaused));
+  expect(pauses).toEqual(Array(4).fill(hasRoom));
 });
 
 test("receivers cannot stop a publisher for long", () => {

@@ -51,6 +51,7 @@ export class Link extends LinkInput {
   carried: Carried | null = null;
   /** For a session that outlives its transport; see moves.ts. Set by the driver. */
   moves: { park(session: Session): void; passOn(link: Link): void } | null = null;
+  #wasWritePartial = false;
   /** Set between startTls() and secured(), while nothing may be written. */
   #isSecuring = false;
 
@@ -58,6 +59,7 @@ export class Link extends LinkInput {
   write(buf: Uint8Array, from: number, length: number): number {
     const taken = this.transport.write(buf, from, length);
     this.unsentLimit?.wrote(taken, length);
+    this.#wasWritePartial = taken < length;
     return taken;
   }
 
@@ -90,6 +92,11 @@ export class Link extends LinkInput {
    *  for the peer to read. */
   get isOutputQueued(): boolean {
     return this.outputBudget?.isQueued(this.#flushNow) ?? false;
+  }
+
+  /** Whether the output waits for the network or the peer, because the transport takes no more. */
+  get isBlocked(): boolean {
+    return this.transport.isReady === undefined ? this.#wasWritePartial : !this.transport.isReady();
   }
 
   /** Whether a flush would be expensive: it writes or compresses much, begins a requested resumable link, or
