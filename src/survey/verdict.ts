@@ -17,8 +17,8 @@ const TUNNEL = {
   singleCoreSeconds: 125e-6,
   wakeUpCores: 0.25,
   /** At the maximum rate, with compression. */
-  messageCoreSeconds: 1.5e-6,
-  byteCoreSeconds: 10e-9,
+  messageCoreSeconds: 5e-6,
+  byteCoreSeconds: 9.5e-9,
 };
 
 /** Traffic that takes this share of a tunnel's one core leaves too little room for peaks. */

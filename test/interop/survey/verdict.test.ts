@@ -23,7 +23,7 @@ function verdictFor(servers: number, messages: number, size: number) {
 }
 
 test.each([
-  ["many small messages", 400_000, 128],
+  ["many small messages", 200_000, 128],
   ["a few large messages", 2_000, 65_536],
 ])("the survey advises against tunnels for %s, unless enough servers share them", (_, messages, size) => {
   expect(verdictFor(1, messages, size)).toMatchObject({
