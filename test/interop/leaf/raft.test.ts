@@ -10,9 +10,9 @@ import { guardProcesses } from "../../lab/process.ts";
 import { testUnless } from "../../lab/skip.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
+import { hasMetaLeader } from "../../lab/traffic/jetstream.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
-import { hasMetaLeader } from "../tunnel/same/deployment.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();
@@ -58,9 +58,9 @@ describeWith(
     test("each has its own leader and streams, and receives the messages of the other", async () => {
       const isSplit = async () => (await groups()).join() === OWN.join();
       await until("each has a leader", isSplit, ELECTION_MILLIS);
-      for (const side of sides) await hasMetaLeader(world.members(side));
       const clients = await Promise.all(sides.map((side) => world.client(side, { account: "APP" })));
       for (const [i, client] of clients.entries()) {
+        await hasMetaLeader(world.members(sides[i]!), client);
         const { streams } = await jetstreamManager(client, { timeout: 10_000 });
         await streams.add({ name: sides[i]!, subjects: [`only.${sides[i]}`], num_replicas: 3 });
         expect(await streams.names().next()).toEqual([sides[i]!]);

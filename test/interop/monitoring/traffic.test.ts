@@ -9,8 +9,8 @@ import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import { World } from "../../lab/topology/world.ts";
+import { hasMetaLeader } from "../../lab/traffic/jetstream.ts";
 import { collect, reaches } from "../../lab/traffic/messages.ts";
-import { hasMetaLeader } from "../tunnel/same/deployment.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -77,7 +77,7 @@ describeUnless(WHY_NOT, "tunnels", () => {
   });
 
   test("count the deliveries and acknowledgements of a consumer by stream", async () => {
-    await hasMetaLeader(cluster.servers());
+    await hasMetaLeader(cluster.servers(), west);
     const manager = await jetstreamManager(west, { timeout: 20_000 });
     await manager.streams.add({
       name: "JOBS",
@@ -86,6 +86,8 @@ describeUnless(WHY_NOT, "tunnels", () => {
     });
     await manager.consumers.add("JOBS", { durable_name: "worker", ack_policy: "explicit" });
     for (let at = 0; at < 50; at++) await jetstream(west).publish(`jobs.${at}`);
+    // East must know the consumer's interest in pull requests, which are not sent again.
+    await reaches(east, west);
     const consumer = await jetstream(east, { timeout: 20_000 }).consumers.get("JOBS", "worker");
     for await (const message of await consumer.fetch({ max_messages: 50 })) message.ack();
     await reaches(east, west);

@@ -14,10 +14,11 @@ import { describeUnless, whyNoLinux } from "../../lab/skip.ts";
 import type { HostTunnel } from "../../lab/topology/host-tunnel.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import { underTraffic } from "../../lab/traffic/flow.ts";
+import { hasMetaLeader } from "../../lab/traffic/jetstream.ts";
 import { allReach, collect, reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 import { connectionIds, gatewayOf, whyNoTunnels, withGateway } from "./checks.ts";
-import { hasMetaLeader, WAIT_MILLIS } from "./same/deployment.ts";
+import { WAIT_MILLIS } from "./same/deployment.ts";
 
 setDefaultTimeout(5 * WAIT_MILLIS);
 guardProcesses();
@@ -73,9 +74,9 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "tunnels beside their nats-server
   test("a new JetStream elects its leader, and only compressed bytes leave a host", async () => {
     const layout = { servers: 2, isSecure: true, jetstream: true, gateway: { link: { compression: 3 } } };
     await using cluster = await SuperCluster.up({ ...layout, tunnels: "beside", isTapped: true });
-    await hasMetaLeader(cluster.servers());
-    await expectPaths(cluster.hosts());
     const [east, west] = [await cluster.client("east"), await cluster.client("west")];
+    await hasMetaLeader(cluster.servers(), east);
+    await expectPaths(cluster.hosts());
     const orders = await collect(west, "orders");
     await reaches(east, west);
     for (let i = 0; i < 2_000; i++)

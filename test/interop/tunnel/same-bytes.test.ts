@@ -11,10 +11,11 @@ import { seededBytes } from "../../lab/seed.ts";
 import { describeUnless, whyNoLinux } from "../../lab/skip.ts";
 import { loginOf } from "../../lab/topology/description.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import { hasMetaLeader } from "../../lab/traffic/jetstream.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 import { expectSameBytes, publisherOf, READER } from "./same/comparison.ts";
-import { hasMetaLeader, REGIONS, WAIT_MILLIS } from "./same/deployment.ts";
+import { REGIONS, WAIT_MILLIS } from "./same/deployment.ts";
 import { addStream, read, store } from "./same/jetstream.ts";
 import { BULK, LARGE_SIZES, noise, oddOperations, publication } from "./same/odd-traffic.ts";
 import { RecordedCluster } from "./same/recorded-cluster.ts";
@@ -132,7 +133,7 @@ function linkCases(): void {
     // Subscribers of everything would hide that a stream does not answer yet.
     await cluster.world.closeClients();
     const [east, west, north] = await Promise.all(REGIONS.map((region) => cluster.client(region)));
-    await hasMetaLeader(cluster.servers());
+    await hasMetaLeader(cluster.servers(), east!);
     await addStream(east!, "west", { name: "ORIGIN", subjects: ["ORIGIN.>"] });
     await addStream(east!, "north", { name: "MIRROR", mirror: { name: "ORIGIN" } });
     const bodies = Array.from({ length: 50 }, (_, i) => seededBytes(i * 1_000));

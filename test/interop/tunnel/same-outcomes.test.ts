@@ -10,11 +10,12 @@ import { seededBytes } from "../../lab/seed.ts";
 import { describeUnless, whyNoLinux } from "../../lab/skip.ts";
 import { accountsOf } from "../../lab/topology/description.ts";
 import type { SuperCluster } from "../../lab/topology/super-cluster.ts";
+import { hasMetaLeader } from "../../lab/traffic/jetstream.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 import { gatewayOf, whyNoTunnels, withEntry } from "./checks.ts";
 import * as programs from "./same/behind-backlog.ts";
-import { hasMetaLeader, WAIT_MILLIS } from "./same/deployment.ts";
+import { WAIT_MILLIS } from "./same/deployment.ts";
 import { Twins } from "./same/twins.ts";
 
 setDefaultTimeout(3 * WAIT_MILLIS);
@@ -121,8 +122,9 @@ function backlogCases(): void {
 
 async function leadFrom(cluster: SuperCluster, region: string): Promise<void> {
   const system = await cluster.client(region, { account: "SYS" });
+  const client = await cluster.client(region);
   const leads = async (): Promise<boolean> => {
-    await hasMetaLeader(cluster.servers());
+    await hasMetaLeader(cluster.servers(), client);
     const jsz = await monitor<{ meta_cluster: { leader?: string } }>(cluster.servers(region)[0]!, "jsz");
     if (jsz.meta_cluster.leader === `${region}-1`) return true;
     await system.request("$JS.API.META.LEADER.STEPDOWN", JSON.stringify({ placement: { cluster: region } }));

@@ -12,9 +12,31 @@ import {
   jetstreamManager,
 } from "@nats-io/jetstream";
 import type { NatsConnection } from "@nats-io/transport-node";
-import { within } from "../wait.ts";
+import type { Member } from "../member.ts";
+import { monitor } from "../monitoring/endpoints.ts";
+import { until, within } from "../wait.ts";
 
 const STEP_MILLIS = 10_000;
+const ELECTION_MILLIS = 60_000;
+
+/**
+ * Waits until JetStream's meta leader knows all `servers`, and answers the API calls of `client`.
+ *
+ * /jsz names the leader as soon as it has won the election, but the leader ignores API calls until its first
+ * entry is committed (nats-server, `leaderState` in raft.go). No other server answers them either, so a call
+ * in between is lost, however long its timeout is.
+ */
+export async function hasMetaLeader(servers: readonly Member[], client: NatsConnection): Promise<void> {
+  type Jsz = { meta_cluster?: { leader?: string; replicas?: { offline?: boolean }[] } };
+  const leads = async (server: Member): Promise<boolean> => {
+    const { leader, replicas = [] } = (await monitor<Jsz>(server, "jsz")).meta_cluster ?? {};
+    return leader === server.name && replicas.filter(({ offline }) => !offline).length === servers.length - 1;
+  };
+  const anyLeads = async () => (await Promise.all(servers.map(leads))).includes(true);
+  await until("the meta leader knows all servers", anyLeads, ELECTION_MILLIS);
+  const manager = await jetstreamManager(client, { timeout: 1_000, checkAPI: false });
+  await until("the meta leader answers", () => manager.getAccountInfo(), ELECTION_MILLIS);
+}
 
 export class DistantStream {
   readonly stream: string;

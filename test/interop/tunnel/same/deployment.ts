@@ -6,12 +6,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { credsAuthenticator, type NatsConnection } from "@nats-io/transport-node";
 import { HAS_STAND_IN, type JsonObject, type Kind, type Member } from "../../../lab/member.ts";
-import { monitor } from "../../../lab/monitoring/endpoints.ts";
 import { Operator } from "../../../lab/operator.ts";
 import { freePorts, loopback } from "../../../lab/ports.ts";
 import { findNatsCli, nats } from "../../../lab/tools/nats-cli.ts";
 import { accountsOf, loginOf } from "../../../lab/topology/description.ts";
 import { SuperCluster } from "../../../lab/topology/super-cluster.ts";
+import { hasMetaLeader } from "../../../lab/traffic/jetstream.ts";
 import { until } from "../../../lab/wait.ts";
 import type { Measurable } from "../../sidecar/imports/measure.ts";
 import { accountsBlock, signedAccounts } from "../../sidecar/imports/regions.ts";
@@ -88,7 +88,7 @@ export class Deployment implements Measurable {
   async start(): Promise<void> {
     await this.cluster.start();
     await this.cluster.linked(WAIT_MILLIS);
-    await hasMetaLeader(this.cluster.servers());
+    await hasMetaLeader(this.cluster.servers(), await this.client("east"));
   }
 
   async close(): Promise<void> {
@@ -148,17 +148,6 @@ export class Deployment implements Measurable {
     if (code !== 0) throw new Error(`nats ${args.join(" ")} ended with ${code}:\n${out}\n${err}`);
     return out;
   }
-}
-
-/** Waits until JetStream has a leader that knows all other servers. */
-export async function hasMetaLeader(servers: readonly Member[]): Promise<void> {
-  type Jsz = { meta_cluster?: { leader?: string; replicas?: { offline?: boolean }[] } };
-  const leads = async (server: Member): Promise<boolean> => {
-    const { leader, replicas = [] } = (await monitor<Jsz>(server, "jsz")).meta_cluster ?? {};
-    return leader === server.name && replicas.filter(({ offline }) => !offline).length === servers.length - 1;
-  };
-  const anyLeads = async () => (await Promise.all(servers.map(leads))).includes(true);
-  await until("the meta leader knows all servers", anyLeads, WAIT_MILLIS);
 }
 
 function withPasswords(owner: JsonObject): Accounts {
