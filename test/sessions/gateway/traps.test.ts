@@ -1,16 +1,7 @@
-// The ten points of gateway.md §0 that are easy to get wrong, with one test each.
+// The points of gateway.md §0 that are easy to get wrong, and that no other test shows.
 
 import { expect, test } from "bun:test";
-import { hash6 } from "../../../src/lib/digest.ts";
-import {
-  complete,
-  infoOf,
-  MAPPED,
-  readable,
-  SERVER_ID,
-  start,
-  TestServer,
-} from "../../support/test-server.ts";
+import { complete, infoOf, readable, start, TestServer } from "../../support/test-server.ts";
 
 /** The first word of each received line. */
 const verbs = (lines: readonly string[]): string[] => lines.map((line) => line.split(" ")[0]!);
@@ -40,7 +31,7 @@ function busyLink(iom: boolean) {
   return { heardByDialer, heardByAcceptor: acceptor.received() };
 }
 
-test("trap 1: messages go only from dialer to acceptor, interest only from acceptor to dialer", () => {
+test("messages go only from dialer to acceptor, interest only from acceptor to dialer", () => {
   for (const iom of [true, false]) {
     const { heardByDialer, heardByAcceptor } = busyLink(iom);
     const isLine = (line: string): boolean => /^(CONNECT|INFO|R|H|A|P|\+|-)/.test(line);
@@ -52,36 +43,7 @@ test("trap 1: messages go only from dialer to acceptor, interest only from accep
   }
 });
 
-test("trap 2: with TLS, INFO is sent after the TLS handshake", () => {
-  // net/driver.ts creates the session when TLS is established. Here: a dial that is not connected has no
-  // session and sends nothing.
-  const server = new TestServer({
-    gateway: { remotes: [{ name: "B", urls: [{ host: "b", port: 1, user: null, password: null }] }] },
-  });
-  server.core.start(server.now);
-  expect(server.dials).toHaveLength(1);
-  expect(server.core.sessions.size).toBe(0);
-  server.failDial("B", { reason: "TLS Handshake Failure", kind: "other", why: "TLS handshake error" });
-  expect(server.core.sessions.size).toBe(0);
-});
-
-test("trap 3: the acceptor sends INFO first; the dialer must send CONNECT, then INFO", () => {
-  const server = new TestServer();
-  expect(verbs(server.rawInbound().received())).toEqual(["INFO"]);
-  for (const first of [infoOf("B"), "PING", "PONG", "+OK", "RS+ $G a", "A- $G", "HELLO", "RMSG $G a 0\r\n"]) {
-    const dialer = server.rawInbound();
-    dialer.received();
-    dialer.send(first);
-    expect(dialer.received()).toEqual(["-ERR 'Authorization Violation'"]);
-    expect(dialer.ended).not.toBeNull();
-  }
-  const remote = server.rawOutbound("B");
-  expect(remote.received()).toEqual([]);
-  remote.send(infoOf("B"));
-  expect(verbs(remote.received())).toEqual(["CONNECT", "INFO"]);
-});
-
-test("trap 4: gateway_cmd_payload is the account in base64, and an invalid one closes the connection", () => {
+test("gateway_cmd_payload is the account in base64, and an invalid one closes the connection", () => {
   const server = new TestServer();
   const heard = server.inbound("B").received();
   expect(heard.some((line) => line.includes('"gateway_cmd":2,"gateway_cmd_payload":"JEc="'))).toBe(true);
@@ -94,7 +56,7 @@ test("trap 4: gateway_cmd_payload is the account in base64, and an invalid one c
   }
 });
 
-test("trap 5: a plain RS+ before start is ignored, so accounts are listed after start", () => {
+test("a plain RS+ before start is ignored, so accounts are listed after start", () => {
   const server = new TestServer();
   const remote = server.outbound("B", { gateway_iom: true });
   const client = server.client();
@@ -124,7 +86,7 @@ const WRONG_SIDE: ["inbound" | "outbound", string][] = [
 ];
 
 for (const [kind, line] of WRONG_SIDE) {
-  test(`trap 6: ${line.split("\r\n")[0]} in the wrong direction (${kind}) closes its connection`, () => {
+  test(`${line.split("\r\n")[0]} in the wrong direction (${kind}) closes its connection`, () => {
     const server = new TestServer();
     const client = server.client();
     client.send("SUB foo 1");
@@ -143,69 +105,7 @@ for (const [kind, line] of WRONG_SIDE) {
   });
 }
 
-test("trap 6: our dialer never sends RS or A lines, and our acceptor never RMSG or A+", () => {
-  for (const iom of [true, false]) {
-    const { heardByDialer, heardByAcceptor } = busyLink(iom);
-    expect(heardByDialer.filter((line) => /^(RMSG|HMSG|A\+)/.test(line))).toEqual([]);
-    expect(heardByAcceptor.filter((line) => /^(RS\+|RS-|A\+|A-)/.test(line))).toEqual([]);
-  }
-});
-
-test("trap 7: no remote is dialed before our listener accepts, nor in a busy loop afterwards", () => {
-  const server = new TestServer();
-  server.inbound("B");
-  server.wait(5_000);
-  expect(server.dialCount).toBe(0);
-  server.core.start(server.now);
-  for (let i = 0; i < 100; i++) {
-    while (server.dials.length > 0) server.failDial("B");
-    server.wait(100);
-  }
-  expect(server.dialCount).toBeGreaterThan(5);
-  expect(server.dialCount).toBeLessThanOrEqual(11);
-});
-
-test("trap 8: only the queue groups named in the line get a message, and none if none is named", () => {
-  const server = new TestServer();
-  const client = server.client();
-  client.send("SUB foo q1 1", "SUB foo q2 2", "SUB foo q10 3");
-  const remote = server.inbound("B");
-  remote.send("RMSG $G foo 1\r\na");
-  expect(client.received()).toEqual([]);
-  remote.send("RMSG $G foo | q1 1\r\nb");
-  expect(client.received()).toEqual(["MSG foo 1 1", "b"]);
-  remote.send("RMSG $G foo | q2 q10 1\r\nc");
-  expect(
-    client
-      .received()
-      .filter((line) => line.startsWith("MSG"))
-      .sort(),
-  ).toEqual(["MSG foo 2 1", "MSG foo 3 1"]);
-  remote.send("RMSG $G foo | q 1\r\nd", "RMSG $G foo | q1x 1\r\ne");
-  expect(client.received()).toEqual([]);
-});
-
-test("trap 9: a response to a _GR_ reply goes only to the cluster of its hash, whatever the interest", () => {
-  const server = new TestServer();
-  const [b, c] = [server.outbound("B"), server.outbound("C")];
-  c.send(start("C", "$G"), "RS+ $G >", complete("C", "$G"));
-  const [service, watcher] = [server.client(), server.client()];
-  service.send("SUB svc 1");
-  watcher.send("SUB _INBOX.> 1");
-  const fromB = server.inbound("B");
-  fromB.received();
-  const reply = `_GR_.${hash6("B")}.tmG6pR._INBOX.abc.1`;
-  fromB.send(`RMSG $G svc ${reply} 3\r\nreq`);
-  expect(service.received()).toEqual(["MSG svc 1 _INBOX.abc.1 3", "req"]);
-  service.send("PUB _INBOX.abc.1 4\r\nresp");
-  expect(b.received()).toEqual([`RMSG $G ${reply} 4`, "resp"]);
-  expect([c.received(), watcher.received()]).toEqual([[], []]);
-  // The reverse: a response that returns is delivered without the prefix.
-  fromB.send(`RMSG $G ${MAPPED}${hash6(SERVER_ID)}._INBOX.mine 2\r\nhi`);
-  expect(watcher.received()).toEqual(["MSG _INBOX.mine 1 2", "hi"]);
-});
-
-test("trap 10: a message from one gateway is not sent to another", () => {
+test("a message from one gateway is not sent to another", () => {
   const server = new TestServer();
   const remotes = ["B", "C"].map((name) => {
     const remote = server.outbound(name, { gateway_iom: name === "B" });
