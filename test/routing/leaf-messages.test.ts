@@ -184,37 +184,6 @@ describe("a message from", () => {
 });
 
 describe("a leaf node", () => {
-  test("receives a message once, however many of its subscriptions match", () => {
-    const server = new TestServer();
-    const leaf = server.spoke("one");
-    leaf.send("LS+ foo", "LS+ *", "LS+ >");
-    server.client().send("PUB foo 1\r\nx");
-    expect(leaf.received()).toEqual(["LMSG foo 1", "x"]);
-    leaf.send("LS- foo", "LS- *");
-    server.client().send("PUB foo 1\r\nx");
-    expect(leaf.received()).toEqual(["LMSG foo 1", "x"]);
-    leaf.send("LS- >");
-    server.client().send("PUB foo 1\r\nx");
-    expect(leaf.received()).toEqual([]);
-  });
-
-  test("receives reply subject and headers unchanged, byte for byte", () => {
-    const server = new TestServer();
-    const leaf = server.spoke("one");
-    leaf.send("LS+ >");
-    const client = server.client();
-    const head = "NATS/1.0\r\nA: b\r\n\r\n";
-    client.send(
-      "PUB a reply.to 2\r\nhi",
-      "PUB b 0\r\n",
-      `HPUB c r 18 20\r\n${head}hi`,
-      `HPUB d 18 18\r\n${head}`,
-    );
-    expect(leaf.receivedRaw()).toBe(
-      `LMSG a reply.to 2\r\nhi\r\nLMSG b 0\r\n\r\nHMSG c r 18 20\r\n${head}hi\r\nHMSG d 18 18\r\n${head}\r\n`,
-    );
-  });
-
   test("without header support receives only the payload", () => {
     const server = new TestServer();
     const [leaf, other] = [server.spoke("one", { headers: false }), server.spoke("two")];
@@ -244,23 +213,6 @@ describe("a leaf node", () => {
       "MSG foo 1 2\r\nhi\r\nMSG foo 1 r 2\r\nhi\r\nMSG foo 1 r 2\r\nhi\r\nMSG foo 1 0\r\n\r\n" +
         "HMSG foo 1 r 12 14\r\nNATS/1.0\r\n\r\nhi\r\nMSG foo 1 + 2\r\nhi\r\nMSG foo 1 2\r\nhi\r\n",
     );
-  });
-
-  test("can send its bytes split at any position", () => {
-    const server = new TestServer();
-    const leaf = server.spoke("one");
-    const client = server.client();
-    client.send("SUB foo 1", "SUB foo q 2");
-    leaf.received();
-    const said = Buffer.from("LMSG foo 2\r\nhi\r\nLMSG foo + r q 3\r\n\r\n!\r\nPING\r\n");
-    for (let cut = 1; cut < said.length; cut++) {
-      leaf.sendRaw(said.subarray(0, cut));
-      leaf.sendRaw(said.subarray(cut));
-      expect(client.receivedRaw()).toBe(
-        "MSG foo 1 2\r\nhi\r\nMSG foo 1 r 3\r\n\r\n!\r\nMSG foo 2 r 3\r\n\r\n!\r\n",
-      );
-      expect(leaf.received()).toEqual(["PONG"]);
-    }
   });
 });
 

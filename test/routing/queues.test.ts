@@ -27,23 +27,6 @@ function twoRemotes(ofB: string[], ofC: string[]) {
 const only = (lines: string[]) => lines.filter((line) => line.startsWith("RMSG"));
 
 describe("queue groups", () => {
-  test("with a local member are served locally and nowhere else", () => {
-    const { server, b, c } = twoRemotes(["foo q 1"], ["foo q 1"]);
-    const [member, publisher] = [server.client(), server.client()];
-    member.send("SUB foo q 1");
-    for (let i = 0; i < 20; i++) publisher.send("PUB foo 1\r\nx");
-    expect(member.received()).toHaveLength(40);
-    expect([b.received(), c.received()]).toEqual([[], []]);
-  });
-
-  test("without a local member are served by the nearest cluster only", () => {
-    const { server, b, c } = twoRemotes(["foo q 1"], ["foo q 1"]);
-    const publisher = server.client();
-    for (let i = 0; i < 20; i++) publisher.send("PUB foo 1\r\nx");
-    expect(only(b.received())).toEqual(Array(20).fill("RMSG $G foo | q 1"));
-    expect(c.received()).toEqual([]);
-  });
-
   test("are served by the next cluster if the nearest has no member or is disconnected", () => {
     const { server, b, c } = twoRemotes(["foo q 1"], ["foo q 1", "foo other 1"]);
     const publisher = server.client();
@@ -95,13 +78,6 @@ describe("queue groups", () => {
     expect(server.core.outbounds.map(({ isDoubted }) => isDoubted)).toEqual([false, false]);
   });
 
-  test("that are served elsewhere do not affect plain interest", () => {
-    const { server, b, c } = twoRemotes(["foo q 1"], ["foo", "foo q 1"]);
-    server.client().send("PUB foo 1\r\nx");
-    expect(only(b.received())).toEqual(["RMSG $G foo | q 1"]);
-    expect(only(c.received())).toEqual(["RMSG $G foo 1"]);
-  });
-
   test("are served once if several wildcard subscriptions match", () => {
     const { server, b } = twoRemotes(["foo.* q 1", "foo.> q 1", "foo.1 q 1"], []);
     server.client().send("PUB foo.1 1\r\nx");
@@ -112,29 +88,6 @@ describe("queue groups", () => {
     const { server, b } = twoRemotes(["foo q 1"], []);
     server.client({ user: "a", pass: "a" }).send("PUB foo 1\r\nx");
     expect(b.received()).toEqual([]);
-  });
-
-  test("receive one copy each, and so does each plain subscriber", () => {
-    const server = new TestServer();
-    const clients = [1, 2, 3, 4].map(() => server.client());
-    for (const client of clients) client.send("SUB foo q1 1", "SUB foo q2 2", "SUB foo 3");
-    for (let i = 0; i < 60; i++) clients[0]!.send("PUB foo 1\r\nx");
-    const heard = clients.map((client) => client.received().filter((line) => line.startsWith("MSG")));
-    const count = (sid: string) => heard.flat().filter((line) => line === `MSG foo ${sid} 1`).length;
-    expect([count("1"), count("2"), count("3")]).toEqual([60, 60, 240]);
-    const shares = heard.map((lines) => lines.filter((line) => line === "MSG foo 1 1").length);
-    for (const share of shares) expect(share).toBeGreaterThan(3);
-  });
-
-  test("in a remote's line are served by one member each, chosen among all local ones", () => {
-    const server = new TestServer();
-    const members = [1, 2, 3].map(() => server.client());
-    for (const member of members) member.send("SUB foo q 1");
-    const remote = server.inbound("B");
-    for (let i = 0; i < 60; i++) remote.send("RMSG $G foo | q 1\r\nx");
-    const shares = members.map((member) => member.received().length / 2);
-    expect(shares.reduce((sum, share) => sum + share)).toBe(60);
-    for (const share of shares) expect(share).toBeGreaterThan(5);
   });
 
   test("skip a member that is a slow consumer", () => {

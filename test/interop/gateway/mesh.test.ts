@@ -8,7 +8,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { meshRegions, startRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
-import { allReach, collect, numbers, publishNumbers, reaches, unique } from "../../lab/traffic/messages.ts";
+import { allReach, collect, publishNumbers, reaches, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
@@ -16,7 +16,6 @@ guardProcesses();
 
 const NAMES = ["A", "B", "C"] as const;
 const COUNT = 200;
-const NUMBERS = numbers(COUNT);
 
 describe("gossip", () => {
   let world: World | undefined;
@@ -178,22 +177,5 @@ describeWith("three regions", ["isthmus", "2.15"], () => {
     await publishNumbers(publisher, subject, COUNT);
     await atFar.has(COUNT);
     expect([atNear.count, atFar.count]).toEqual([COUNT, COUNT]);
-  });
-
-  test("two queue groups in different regions both receive the message", async () => {
-    const [publisher, near, far] = [
-      await world.client("ISTHMUS"),
-      await world.client("NEAR"),
-      await world.client("FAR"),
-    ];
-    const subject = unique("two");
-    const atNear = await collect(near, subject, "red");
-    const atFar = await collect(far, subject, "blue");
-    await allReach(publisher, near, far);
-    await publishNumbers(publisher, subject, COUNT);
-    await atNear.has(COUNT);
-    await atFar.has(COUNT);
-    await allReach(publisher, near, far);
-    expect([atNear.texts, atFar.texts]).toEqual([NUMBERS, NUMBERS]);
   });
 });

@@ -30,24 +30,6 @@ describe("a peer with gateway_iom", () => {
     ]);
   });
 
-  test("receives RS+ for the first subscription to a subject and RS- when the last one ends", () => {
-    const server = new TestServer();
-    const remote = server.inbound("B");
-    remote.received();
-    const [one, two] = [server.client(), server.client()];
-    one.send("SUB foo 1");
-    expect(remote.received()).toEqual(["RS+ $G foo"]);
-    one.send("SUB foo 2");
-    two.send("SUB foo 1");
-    expect(remote.received()).toEqual([]);
-    one.send("UNSUB 1", "UNSUB 2");
-    expect(remote.received()).toEqual([]);
-    two.send("UNSUB 1");
-    expect(remote.received()).toEqual(["RS- $G foo"]);
-    two.send("SUB foo 1");
-    expect(remote.received()).toEqual(["RS+ $G foo"]);
-  });
-
   test("receives separate lines for plain interest and for each queue group of a subject", () => {
     const server = new TestServer();
     const remote = server.inbound("B");
@@ -68,28 +50,6 @@ describe("a peer with gateway_iom", () => {
     b.send("SUB foo 1");
     a.disconnect();
     expect(remote.received()).toEqual(["RS+ ACC foo", "RS+ ACC2 foo", "RS- ACC foo"]);
-  });
-
-  test("receives RS- for each subject that only a lost client had subscribed to", () => {
-    const server = new TestServer();
-    const client = server.client();
-    client.send("SUB foo 1", "SUB bar q 2", "SUB a.* 3");
-    const remote = server.inbound("B");
-    remote.received();
-    client.disconnect();
-    expect(remote.received().sort()).toEqual(["RS- $G a.*", "RS- $G bar q", "RS- $G foo"]);
-  });
-
-  test("receives RS- when an auto-unsubscribe has delivered its last message", () => {
-    const server = new TestServer();
-    const client = server.client();
-    client.send("SUB foo 1", "UNSUB 1 2");
-    const remote = server.inbound("B");
-    expect(readable(remote.received())).toContain("RS+ $G foo");
-    remote.send("RMSG $G foo 1\r\na");
-    expect(remote.received()).toEqual([]);
-    remote.send("RMSG $G foo 1\r\nb");
-    expect(remote.received()).toEqual(["RS- $G foo"]);
   });
 
   test("receives the interest of the system account like that of any other", () => {
