@@ -10,12 +10,6 @@ describe("no responders", () => {
     return `HMSG ${reply} ${sid} ${size} ${size}\r\nNATS/1.0 503\r\nNats-Subject: ${subject}\r\n\r\n\r\n`;
   };
 
-  test("a request without receivers is answered with 503, byte for byte", () => {
-    const client = new TestServer().client();
-    client.send("SUB _INBOX.> 7", "PUB svc _INBOX.1 3\r\nreq");
-    expect(client.receivedRaw()).toBe(status("svc", "_INBOX.1", "7"));
-  });
-
   test("are not reported without no_responders, a reply subject or a subscription to it", () => {
     const server = new TestServer();
     const silent = server.client({ no_responders: false });

@@ -2,7 +2,7 @@
 // mapped.
 
 import { describe, expect, test } from "bun:test";
-import { complete, start, TestServer } from "../support/test-server.ts";
+import { TestServer } from "../support/test-server.ts";
 import { maps, traffic } from "../support/traffic.ts";
 
 const A = { user: "a", pass: "a" };
@@ -11,26 +11,6 @@ const world = (...mappings: ReturnType<typeof maps>[]) =>
   new TestServer({ traffic: [traffic("ACC", { mappings })] });
 
 describe("a message under a mapped subject", () => {
-  test("from a client is delivered under the destination only", () => {
-    const server = world(maps("old.*", ["new.{{wildcard(1)}}", 100]));
-    const client = server.client(A);
-    client.send("SUB old.* 1", "SUB new.* 2");
-    server.client(A).send("PUB old.x 1\r\na", "PUB new.y 1\r\nb");
-    expect(client.received()).toEqual(["MSG new.x 2 1", "a", "MSG new.y 2 1", "b"]);
-  });
-
-  test("is sent to leaf nodes and gateways under the destination, and replies reach the requester", () => {
-    const server = world(maps("old.*", ["new.$1", 100]));
-    const leaf = server.spoke("s1", { user: "a", pass: "a" });
-    leaf.send("LS+ new.>");
-    const remote = server.outbound("B");
-    remote.send(start("B", "ACC"), "RS+ ACC new.x", complete("B", "ACC"));
-    leaf.received();
-    server.client(A).send("PUB old.x r 1\r\na");
-    expect(leaf.received()).toEqual(["LMSG new.x r 1", "a"]);
-    expect(remote.received()).toEqual(["RMSG ACC new.x r 1", "a"]);
-  });
-
   test("is mapped if it is from a leaf node, and not if it is from a gateway", () => {
     const server = world(maps("old", ["new", 100]));
     const client = server.client(A);

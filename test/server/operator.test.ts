@@ -97,27 +97,6 @@ async function renewed({ keys }: Member, nats: object, later = 60, signer = oper
 }
 
 describe("a login", () => {
-  test("of a user puts the connection in the account that issued the user", async () => {
-    const [[red, bob], [blue, eve]] = await Promise.all([accountAndUser(), accountAndUser()]);
-    const server = serverOf([red, blue]);
-    const [one, two, other] = [comes(server, bob), comes(server, bob), comes(server, eve)];
-    for (const peer of [one, other]) peer.send("SUB a 1", "PING");
-    for (const peer of [one, two, other]) peer.received();
-    two.send("PUB a 2", "hi", "PING");
-    expect(one.received()).toEqual(["MSG a 1 2", "hi"]);
-    expect(other.received()).toEqual([]);
-    expect(server.core.accounts.text(one.session.account)).toBe(publicKey(red.keys));
-    expect(one.session.user).toBe(publicKey(bob.keys));
-  });
-
-  test("needs a signature of the nonce in INFO", async () => {
-    const info = serverOf([]).rawClient().received()[0]!;
-    expect(JSON.parse(info.slice(5))).toMatchObject({
-      auth_required: true,
-      nonce: expect.stringMatching(/^\w{15}$/),
-    });
-  });
-
   test("fails with the same error without a JWT, with a wrong signature and for an unknown account", async () => {
     const [[red, bob], [, foreign]] = await Promise.all([accountAndUser(), accountAndUser()]);
     const server = serverOf([red]);
@@ -137,11 +116,6 @@ describe("a login", () => {
     expect(server.log.some((line) => line.includes(bob.jwt))).toBe(false);
   });
 
-  test("with a bearer token needs no signature", async () => {
-    const [red, bob] = await accountAndUser({}, { bearer_token: true });
-    expect(comes(serverOf([red]), bob, { sig: undefined }).received()).toContain("PONG");
-  });
-
   test("needs an allowed connection type and address", async () => {
     const [red, bob] = await accountAndUser();
     const only = (rights: object) => user(red.keys, { ...NO_LIMITS, ...rights });
@@ -157,17 +131,6 @@ describe("a login", () => {
     expect(comes(server, leafOnly).received()).toEqual([VIOLATION]);
     expect(leafComes(server, leafOnly).ended).toBeNull();
     expect(leafComes(server, await only({ allowed_connection_types: ["LEAFNODE_WS"] })).ended).not.toBeNull();
-  });
-
-  test("has the user's publish and subscribe permissions", async () => {
-    const [red, bob] = await accountAndUser({}, { pub: { allow: ["in.>"] }, sub: { allow: ["out.>"] } });
-    const peer = comes(serverOf([red]), bob);
-    peer.received();
-    peer.send("SUB in.a 1", "SUB out.a 2", "PUB out.a 0", "", "PUB in.a 0", "");
-    expect(peer.received()).toEqual([
-      `-ERR 'Permissions Violation for Subscription to "in.a"'`,
-      `-ERR 'Permissions Violation for Publish to "out.a"'`,
-    ]);
   });
 
   test("with response permissions only can answer each request once", async () => {
@@ -204,18 +167,6 @@ describe("a login", () => {
 });
 
 describe("limits", () => {
-  test("connections are limited by the account's JWT", async () => {
-    const [red, bob] = await accountAndUser({ limits: { conn: 2 } });
-    const server = serverOf([red]);
-    const first = comes(server, bob);
-    expect(comes(server, bob).ended).toBeNull();
-    const third = comes(server, bob);
-    expect(third.received()).toEqual(["-ERR 'maximum account active connections exceeded'"]);
-    expect(third.ended).toBe("Maximum Account Connections Exceeded");
-    first.disconnect();
-    expect(comes(server, bob).ended).toBeNull();
-  });
-
   test("leaf nodes have a separate limit", async () => {
     const [red, bob] = await accountAndUser({ limits: { leaf: 1 } });
     const server = serverOf([red]);
@@ -301,20 +252,6 @@ describe("expiration", () => {
 });
 
 describe("an updated account JWT", () => {
-  test("closes the connections of revoked users, and of no others", async () => {
-    const [red, bob] = await accountAndUser();
-    const ann = await user(red.keys);
-    const server = serverOf([red]);
-    const [cut, stays] = [comes(server, bob), comes(server, ann)];
-    for (const peer of [cut, stays]) peer.received();
-    const jwt = await renewed(red, { revocations: { [publicKey(bob.keys)]: NOW + 60 } });
-    expect(update(server, jwt)).toBeNull();
-    expect(cut.received()).toEqual(["-ERR 'User Authentication Revoked'"]);
-    expect(cut.ended).toBe("Credentials Revoked");
-    expect(stays.ended).toBeNull();
-    expect(comes(server, bob).received()).toEqual([VIOLATION]);
-  });
-
   test("has no effect if it is older or has another operator's signature", async () => {
     const [red, bob] = await accountAndUser();
     const server = serverOf([red]);

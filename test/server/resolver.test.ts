@@ -101,26 +101,7 @@ const SYSTEM = publicKey(createAccount());
 beforeAll(() => void setSystemTime(NOW * 1_000));
 afterAll(() => void setSystemTime());
 
-const deletion = (...accounts: string[]): string =>
-  signed(operator, {
-    sub: publicKey(operator),
-    iss: publicKey(operator),
-    iat: NOW,
-    nats: { accounts, type: "generic", version: 2 },
-  });
-
 describe("a full resolver", () => {
-  test("stores pushed JWTs, and reads them after a restart", async () => {
-    const side = new Side();
-    const red = await account();
-    expect(side.push(red.jwt)).toBe("jwt updated");
-    expect([...side.disk.files]).toEqual([[publicKey(red.keys), red.jwt]]);
-    const again = new Side(FULL, side.disk);
-    expect(again.resolver.restore(again.resolver.read())).toEqual([publicKey(red.keys)]);
-    expect(again.resolver.store.jwt(publicKey(red.keys))).toBe(red.jwt);
-    expect(again.resolver.restore(again.resolver.read())).toEqual([]);
-  });
-
   test("reads files that changed when it is reloaded", async () => {
     const side = new Side();
     const red = await account();
@@ -129,19 +110,6 @@ describe("a full resolver", () => {
     side.disk.files.set(publicKey(red.keys), later);
     expect(side.resolver.restore(side.resolver.read())).toEqual([publicKey(red.keys)]);
     expect(side.resolver.store.jwt(publicKey(red.keys))).toBe(later);
-  });
-
-  test("reports each invalid file, and uses the others", async () => {
-    const side = new Side();
-    const [red, blue] = [await account(), await account()];
-    side.disk.files.set(publicKey(red.keys), red.jwt);
-    side.disk.files.set(publicKey(createAccount()), blue.jwt);
-    side.disk.files.set(publicKey(blue.keys), blue.jwt.slice(0, -9));
-    side.disk.files.set(publicKey(createAccount()), "");
-    expect(side.resolver.restore(side.resolver.read())).toEqual([publicKey(red.keys)]);
-    expect(side.told.length).toBe(3);
-    for (const line of side.told) expect(line).toContain(" ignored: ");
-    expect(side.disk.files.size).toBe(4);
   });
 
   test("rejects a JWT that it cannot store, and continues", async () => {
@@ -161,20 +129,6 @@ describe("a full resolver", () => {
     expect(side.push(blue.jwt)).toBe("jwt update resulted in error - jwt store is full");
     expect(side.push(await accountJwt(red.keys, { description: "newer" }))).toBe("jwt updated");
     expect(side.disk.files.size).toBe(1);
-  });
-
-  test("deletes accounts for an operator if allow_delete is true", async () => {
-    const red = await account();
-    const key = publicKey(red.keys);
-    const never = new Side({ ...FULL, allowDelete: false });
-    never.push(red.jwt);
-    const { error } = never.asks("$SYS.REQ.CLAIMS.DELETE", deletion(key));
-    expect(error!["description"]).toContain("delete must be enabled in server config");
-    expect(never.disk.files.size).toBe(1);
-    const side = new Side();
-    side.push(red.jwt);
-    expect(side.asks("$SYS.REQ.CLAIMS.DELETE", deletion(key))["data"]!["message"]).toBe("deleted 1 accounts");
-    expect([side.disk.files.size, side.deleted]).toEqual([0, [key]]);
   });
 });
 

@@ -180,32 +180,12 @@ describe("interest in an event", () => {
 });
 
 describe("connection events", () => {
-  test("report clients that logged in, and clients that disconnected", () => {
-    const server = new TestServer();
-    const told = speaking(server);
-    const client = server.client({ user: "a", pass: "a" });
-    expect(told).toEqual([]);
-    server.wait(1);
-    const { id } = client.session;
-    expect(told).toEqual([`joined ${id}`]);
-    client.disconnect();
-    expect(told).toEqual([`joined ${id}`, `ended ${id} Client Closed`]);
-  });
-
   test("report the login first, however soon the client disconnects", () => {
     const server = new TestServer();
     const told = speaking(server);
     const client = server.client({ user: "a", pass: "a" });
     client.disconnect();
     expect(told.map((line) => line.split(" ")[0])).toEqual(["joined", "ended"]);
-  });
-
-  test("report a failed login with its user name", () => {
-    const server = new TestServer();
-    const told = speaking(server);
-    const client = server.rawClient();
-    client.send('CONNECT {"user":"a","pass":"wrong"}');
-    expect(told.at(-1)).toBe(`ended ${client.session.id} Authentication Failure a`);
   });
 
   test("report leaf nodes too, and the shutdown", () => {

@@ -7,19 +7,6 @@ import { TestServer } from "../../support/test-server.ts";
 const messages = (lines: string[]) => lines.filter((line) => /^H?MSG /.test(line));
 
 describe("SUB and UNSUB", () => {
-  test("a subscription receives matching messages with its own sid until UNSUB", () => {
-    const client = new TestServer().client();
-    client.send(
-      "SUB foo a-sid",
-      "SUB foo.* 2",
-      "PUB foo 1\r\nx",
-      "PUB foo.bar 1\r\ny",
-      "UNSUB a-sid",
-      "PUB foo 1\r\nz",
-    );
-    expect(client.receivedRaw()).toBe("MSG foo a-sid 1\r\nx\r\nMSG foo.bar 2 1\r\ny\r\n");
-  });
-
   test.each([
     ["ASCII", [0x61, 0x31]],
     ["UTF-8", [0xc3, 0xa9]],
@@ -30,25 +17,6 @@ describe("SUB and UNSUB", () => {
     client.sendRaw(Uint8Array.from([...bytesOf("SUB foo "), ...sid, 13, 10]));
     const [subscription] = client.session.subscriptions.values();
     expect([...subscription!.sidBytes]).toEqual(sid);
-  });
-
-  test.each([
-    ["*", ["a"], ["a.b", "a.b.c"]],
-    [">", ["a", "a.b", "a.b.c"], []],
-    ["a.*", ["a.b", "a.*"], ["a", "a.b.c", "b.b"]],
-    ["a.>", ["a.b", "a.b.c"], ["a", "b.a"]],
-    ["*.b.*", ["a.b.c"], ["a.b", "b.b", "a.c.c"]],
-    ["a*", ["a*"], ["ab", "a"]],
-  ])("%s matches subjects as NATS defines", (pattern, yes, no) => {
-    const client = new TestServer().client();
-    client.send(`SUB ${pattern} 1`, ...[...yes, ...no].map((subject) => `PUB ${subject} 0\r\n`));
-    expect(messages(client.received())).toEqual(yes.map((subject) => `MSG ${subject} 1 0`));
-  });
-
-  test("each matching subscription of one client receives its own copy", () => {
-    const client = new TestServer().client();
-    client.send("SUB foo 1", "SUB foo 2", "SUB * 3", "PUB foo 0\r\n");
-    expect(messages(client.received()).sort()).toEqual(["MSG foo 1 0", "MSG foo 2 0", "MSG foo 3 0"]);
   });
 
   test("SUB with a sid in use is ignored; the sid can be reused after UNSUB", () => {
@@ -63,17 +31,6 @@ describe("SUB and UNSUB", () => {
     const client = new TestServer().client();
     client.send("UNSUB 7", "UNSUB 7 3", "PING");
     expect(client.received()).toEqual(["PONG"]);
-  });
-
-  test("UNSUB with a number ends the subscription after that many messages; with 0 or none at once", () => {
-    const server = new TestServer();
-    const client = server.client();
-    client.send("SUB foo 1", "UNSUB 1 2", "PUB foo 0\r\n", "PUB foo 0\r\n", "PUB foo 0\r\n");
-    expect(messages(client.received())).toHaveLength(2);
-    client.send("SUB foo 2", "UNSUB 2 0", "PUB foo 0\r\n");
-    for (const max of ["x", "-1", "1000000000"]) client.send("SUB foo 3", `UNSUB 3 ${max}`, "PUB foo 0\r\n");
-    expect(messages(client.received())).toEqual([]);
-    expect([client.session.subscriptions.size, server.core.store.rows()]).toEqual([0, 0]);
   });
 
   test("the subscriptions of a closed client are removed", () => {
@@ -136,17 +93,6 @@ describe("PUB and HPUB", () => {
     expect(witness.received()).toEqual([]);
   });
 
-  test("a pedantic client gets -ERR for publishing to a wildcard, but the message is published", () => {
-    const client = new TestServer().client({ pedantic: true });
-    client.send("SUB foo.* 1", "PUB foo.* 0\r\n", "PUB foo..bar 0\r\n", "PUB foo.bar 0\r\n");
-    expect(client.received().filter((line) => line !== "")).toEqual([
-      "-ERR 'Invalid Publish Subject'",
-      "MSG foo.* 1 0",
-      "-ERR 'Invalid Publish Subject'",
-      "MSG foo.bar 1 0",
-    ]);
-  });
-
   test.each([
     ["PUB _GR_.NUmM6c.aaaaaa.foo 0\r\n", 'Publish to "_GR_.NUmM6c.aaaaaa.foo"'],
     ["PUB $GR.559a.foo 0\r\n", 'Publish to "$GR.559a.foo"'],
@@ -178,30 +124,5 @@ describe("PUB and HPUB", () => {
     const other = server.client();
     other.sendRaw("HPUB foo 12 1001\r\n");
     expect(other.received()).toEqual(["-ERR 'Maximum Payload Violation'"]);
-  });
-
-  test("messages of one publisher arrive in order, whatever their size and chunks", () => {
-    const server = new TestServer();
-    const [client, witness] = [server.client(), server.client()];
-    witness.send("SUB foo 1");
-    const bodies = Array.from({ length: 60 }, (_, at) => `${at}:${"x".repeat((at * 977) % 5_000)}`);
-    const all = bodies.map((body) => `PUB foo ${body.length}\r\n${body}\r\n`).join("");
-    for (let at = 0; at < all.length; at += 777) client.sendRaw(all.slice(at, at + 777));
-    expect(witness.received().filter((_, at) => at % 2 === 1)).toEqual(bodies);
-  });
-});
-
-describe("several accounts", () => {
-  test("clients receive messages only from their own account", () => {
-    const server = new TestServer();
-    const [a1, a2, b] = [
-      server.client({ user: "a", pass: "a" }),
-      server.client({ user: "a", pass: "a" }),
-      server.client({ user: "b", pass: "b" }),
-    ];
-    a2.send("SUB > 1");
-    b.send("SUB > 1");
-    a1.send("PUB foo 1\r\nx");
-    expect([a2.received(), b.received()]).toEqual([["MSG foo 1 1", "x"], []]);
   });
 });

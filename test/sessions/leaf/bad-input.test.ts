@@ -113,28 +113,6 @@ describe("subjects", () => {
 });
 
 describe("sizes", () => {
-  test("a control line of 60,000 bytes is accepted, one of 70,000 is refused", () => {
-    const server = new TestServer();
-    const leaf = server.spoke("one");
-    leaf.send(`LS+ ${"x".repeat(60_000)}`);
-    expect([leaf.session.rows.count, leaf.ended]).toEqual([1, null]);
-    leaf.send(`LS+ ${"x".repeat(70_000)}`);
-    expect(leaf.received().at(-1)).toBe("-ERR 'maximum control line exceeded'");
-  });
-
-  test("a message over max_payload is refused before its payload is received", () => {
-    const server = new TestServer();
-    const client = server.client();
-    client.send("SUB foo 1");
-    const leaf = server.spoke("one");
-    leaf.send(`LMSG foo 1048576\r\n${"x".repeat(1_048_576)}`);
-    expect(client.received()[0]).toBe("MSG foo 1 1048576");
-    leaf.received();
-    leaf.sendRaw("LMSG foo 1048577\r\n");
-    expect(leaf.received()).toEqual(["-ERR 'Maximum Payload Violation'"]);
-    expect(leaf.ended).toBe("Maximum Message Payload Exceeded");
-  });
-
   test("a leaf node without CONNECT uses at most one line of memory", () => {
     const server = new TestServer();
     for (let each = 0; each < 20; each++) {

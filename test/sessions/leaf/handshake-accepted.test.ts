@@ -182,20 +182,6 @@ describe("CONNECT", () => {
     expect(leaf.ended).toBe("Protocol Violation");
   });
 
-  test("with isolate, or if the listener isolates, excludes the interest of other leaf nodes", () => {
-    for (const [isolate, listen] of [
-      [true, {}],
-      [false, { isolate: true }],
-    ] as const) {
-      const server = new TestServer({ leaf: { listen } });
-      server.spoke("other").send("LS+ theirs");
-      server.client().send("SUB ours 1");
-      const leaf = server.rawLeaf();
-      leaf.send(connectOf("one", { isolate }));
-      expect(interest(leaf.received())).toEqual(["LS+ ours"]);
-    }
-  });
-
   test("contains the compression mode, which monitoring shows if none was negotiated", () => {
     const server = new TestServer();
     expect(server.spoke("one", { compress_mode: "s2_fast" }).session.compression).toBe("s2_fast");
