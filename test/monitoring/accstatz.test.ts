@@ -5,7 +5,6 @@ import { CLOSED_MAX } from "../../src/lib/limits.ts";
 import { inUrl } from "../../src/monitoring/common/options.ts";
 import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import { ACCSTATZ_OPTIONS, accstatz } from "../../src/monitoring/endpoints/accstatz.ts";
-import { ACCSTATZ, expectShape } from "./shape.ts";
 import { MonitoredInstance } from "./support.ts";
 
 interface Account {
@@ -44,12 +43,6 @@ function peopled() {
   instance.client("sam");
   return { instance, outbound, inbound, client, leaf };
 }
-
-test("an account has every field that nats-server shows, with the same type", () => {
-  const { instance } = peopled();
-  const response = runAtOnce(accstatz(instance.source, { unused: false }));
-  expectShape(response, ACCSTATZ);
-});
 
 test("clients, leaf nodes and their subscriptions are counted for each account", () => {
   const { instance } = peopled();

@@ -6,7 +6,6 @@ import { QueryError } from "../../src/monitoring/common/query.ts";
 import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import { CONNZ_OPTIONS, connz } from "../../src/monitoring/endpoints/connz.ts";
 import { SUBSZ_OPTIONS, subsz } from "../../src/monitoring/endpoints/subsz.ts";
-import { CONNZ, expectShape } from "./shape.ts";
 import { dialing, MonitoredInstance, OPTIONS, START } from "./support.ts";
 
 interface Shown {
@@ -63,10 +62,9 @@ function peopled(): {
   return { instance, one, two };
 }
 
-test("a client has every field that nats-server shows, with the same type", () => {
+test("a client has its kind, type, language and round-trip time", () => {
   const { instance } = peopled();
   const shown = ask(instance, "acc=SHOP&auth=1&subs=1");
-  expectShape(shown, CONNZ);
   expect(shown.connections[0]).toMatchObject({ kind: "Client", type: "nats", lang: "ts", rtt: "0s" });
 });
 

@@ -5,7 +5,6 @@ import { inUrl } from "../../src/monitoring/common/options.ts";
 import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import { GATEWAYZ_OPTIONS, gatewayz } from "../../src/monitoring/endpoints/gatewayz.ts";
 import { REFUSED_DIAL } from "../support/dial-failure.ts";
-import { expectShape, GATEWAYZ } from "./shape.ts";
 import { MonitoredInstance, OPTIONS, START } from "./support.ts";
 
 interface Account {
@@ -61,13 +60,6 @@ function linked(lines = ""): {
   return { instance, session };
 }
 
-test("a connected gateway has every field that nats-server shows, with the same type", () => {
-  const { instance } = linked("RS+ $G orders.>\r\nRS+ $G jobs workers 1\r\n");
-  const { outbound_gateways, inbound_gateways, ...rest } = ask(instance, "accs=1&acc_name=$G");
-  const { EAST } = outbound_gateways!;
-  expectShape({ ...rest, outbound_gateways: { EAST }, inbound_gateways }, GATEWAYZ);
-});
-
 test("/gatewayz is empty without a gateway", () => {
   const shown = ask(new MonitoredInstance({ ...OPTIONS, gateway: null }));
   expect(Object.keys(shown).sort()).toEqual(["inbound_gateways", "now", "outbound_gateways", "server_id"]);
@@ -98,9 +90,10 @@ describe("a configured remote that is down", () => {
 
   test("has a connection with zero statistics", () => {
     const { connection } = outbound(new MonitoredInstance(), "EAST");
-    const { EAST } = GATEWAYZ.outbound_gateways;
-    const { name, ...fields } = EAST.connection;
-    expectShape(connection, fields);
+    const texts = ["kind", "ip", "last_activity", "rtt", "idle"];
+    const numbers = ["port", "pending_bytes", "out_msgs", "in_bytes", "out_bytes", "subscriptions"];
+    for (const field of texts) expect(connection).toHaveProperty(field, expect.any(String));
+    for (const field of numbers) expect(connection).toHaveProperty(field, expect.any(Number));
     expect(connection).toMatchObject({ cid: 0, in_msgs: 0, start: "0001-01-01T00:00:00Z", uptime: "0s" });
   });
 

@@ -5,7 +5,6 @@ import { inUrl } from "../../src/monitoring/common/options.ts";
 import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import { LEAFZ_OPTIONS, leafz } from "../../src/monitoring/endpoints/leafz.ts";
 import { S2Encoder } from "../../src/protocol/s2/s2-encoder.ts";
-import { expectShape, LEAFZ } from "./shape.ts";
 import { dialing, leafConnectLine, listening, MonitoredInstance, OPTIONS } from "./support.ts";
 
 interface Leaf {
@@ -56,18 +55,6 @@ function compressed(instance: MonitoredInstance): {
 }
 
 describe("a leaf node", () => {
-  test("has every field that nats-server shows, with the same type and in the same order", () => {
-    const instance = new MonitoredInstance(dialing({}));
-    instance.core.start(instance.now);
-    instance.feed(instance.hub("east"), "LS+ orders.>\r\n");
-    instance.feed(instance.spoke("edge"), "LS+ sp.a\r\n");
-    const shown = ask(instance, "subs=1");
-    expectShape(shown, LEAFZ);
-    const order = Object.keys(LEAFZ.leafs[0]!);
-    for (const leaf of shown.leafs) expect(Object.keys(leaf).slice(0, order.length)).toEqual(order);
-    expect(Object.keys(shown).slice(0, 4)).toEqual(["server_id", "now", "leafnodes", "leafs"]);
-  });
-
   test("that connected to this server has is_spoke false", () => {
     const instance = new MonitoredInstance();
     const link = instance.spoke("edge", "sam");

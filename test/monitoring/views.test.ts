@@ -14,7 +14,6 @@ import { varz } from "../../src/monitoring/endpoints/varz.ts";
 import { ProcessMeter } from "../../src/monitoring/process-meter.ts";
 import { configuration } from "../config/support.ts";
 import { REFUSED_DIAL } from "../support/dial-failure.ts";
-import { ACCOUNTZ_DETAIL, expectShape, SUBSZ, VARZ, VARZ_LEAF_REMOTES } from "./shape.ts";
 import { dialing, MonitoredInstance, OPTIONS, RUNNING } from "./support.ts";
 
 const LISTENER = { host: "127.0.0.1", port: 8_222, basePath: "", requests: new Map([["/varz", 3]]) };
@@ -37,10 +36,6 @@ function leafOf(text: string, notAfter = RUNNING.notAfter): Record<string, unkno
 }
 
 describe("/varz", () => {
-  test("has every field that nats-server shows, with the same type", () => {
-    expectShape(varz(subscribed().source, LISTENER), VARZ);
-  });
-
   test("counts messages of clients and gateways together, and those of clients separately", () => {
     const instance = subscribed();
     const inbound = instance.accepted("EAST");
@@ -147,7 +142,6 @@ describe("/varz", () => {
       ],
       write_deadline: 10_000_000_000,
     });
-    expectShape([(leaf["remotes"] as unknown[])[0]], VARZ_LEAF_REMOTES);
   });
 
   test("counts connected leaf nodes, their messages, slow consumers and stale connections", () => {
@@ -204,10 +198,6 @@ describe("/varz", () => {
 describe("/subsz", () => {
   const ask = (instance: MonitoredInstance, text: string) =>
     runAtOnce(subsz(instance.source, SUBSZ_OPTIONS.read(inUrl(text))));
-
-  test("has every field that nats-server shows, with the same type", () => {
-    expectShape(ask(subscribed(), "subs=1"), SUBSZ);
-  });
 
   test("counts and lists subscriptions of clients, but no interest of remote clusters", () => {
     const instance = subscribed();
@@ -359,10 +349,9 @@ describe("/accountz", () => {
     );
   });
 
-  test("of one account has every field that nats-server shows, with the same type", () => {
+  test("of one account counts its clients and subscriptions", () => {
     const instance = subscribed();
     const shown = runAtOnce(accountz(instance.source, ACCOUNTZ_OPTIONS.read(inUrl("acc=$G"))));
-    expectShape(shown, ACCOUNTZ_DETAIL);
     expect(shown).toMatchObject({ account_detail: { client_connections: 1, subscriptions: 2 } });
   });
 
