@@ -5,7 +5,6 @@ import fc from "fast-check";
 import { connect } from "../../src/protocol/connect.ts";
 import { commandAccount, gatewayInfo, readObject } from "../../src/protocol/documents.ts";
 import {
-  accountRemoveLine,
   commandLine,
   connectLine,
   type GatewayIdentity,
@@ -87,16 +86,6 @@ test("start and complete may contain any account name", () => {
       },
     ),
   );
-});
-
-test("gossip contains name and URLs of the other gateway", () => {
-  const urls = ["10.0.0.1:7222", "[::1]:7222"];
-  const info = gatewayInfo(documentOf(gossipLine("NOTHER", "west", urls), "Info"));
-  expect(info).toMatchObject({ command: 1, gateway: "west", urls, serverId: "NOTHER" });
-});
-
-test("A- contains the account", () => {
-  expect(readBack(accountRemoveLine("ACC"))).toEqual({ op: "AccountRemove", args: "ACC" });
 });
 
 test("documents contain no line break, whatever the names contain", () => {

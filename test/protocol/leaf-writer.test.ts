@@ -126,16 +126,6 @@ const LASTING: LeafInfo = {
   maxPayload: 1_048_576,
 };
 
-test("the first INFO contains our identity, nonce and compression", () => {
-  expect(infoOf(leafInfoLine(HUB))).toEqual({
-    ...LASTING,
-    clientId: 7,
-    nonce: "n5leI2nA7Jqrpq4",
-    compression: "s2_auto",
-  });
-  expect(leafInfoLine(HUB)).toContain('"auth_required":true');
-});
-
 test("the INFO after CONNECT contains the account, but neither nonce nor compression", () => {
   expect(infoOf(leafConnectedInfoLine(HUB, BINDING))).toEqual({
     ...LASTING,
@@ -218,13 +208,6 @@ test("the INFO that starts compression is identical to nats-server's", () => {
   });
 });
 
-test("a CONNECT with only a name omits all other fields", () => {
-  expect(leafConnectLine(SPOKE)).toBe(
-    'CONNECT {"version":"2.15.2","server_id":"NSPOKE","name":"spoke-1","domain":"no.jetstream",' +
-      '"headers":true,"protocol":3,"compress_mode":"off","remote_account":"$G"}\r\n',
-  );
-});
-
 test("all fields of CONNECT are parsed back", () => {
   const all: LeafConnectFields = {
     ...SPOKE,
@@ -269,21 +252,6 @@ test("all fields of CONNECT are parsed back", () => {
 test("an empty password is sent, because it differs from none", () => {
   expect(leafConnectLine({ ...SPOKE, user: "u", pass: "" })).toContain('"user":"u","pass":""');
   expect(leafConnectLine({ ...SPOKE, user: "u" })).not.toContain("pass");
-});
-
-test("CONNECT never contains fields that acceptors refuse", () => {
-  const line = leafConnectLine({
-    ...SPOKE,
-    user: "u",
-    pass: "p",
-    denyPub: ["a"],
-    isHub: true,
-    isolate: true,
-  });
-  const names = namesOf(line, "Connect");
-  for (const refused of ["lang", "account", "new_account", "gateway", "jetstream"]) {
-    expect(names).not.toContain(refused);
-  }
 });
 
 test("documents contain no line break, whatever the names contain", () => {

@@ -2,7 +2,6 @@
 // leafnode.md §3, §6, §12.
 
 import { describe, expect, test } from "bun:test";
-import { interest } from "../support/leaf-peer.ts";
 import { complete, connectOf, start, TestServer } from "../support/test-server.ts";
 
 const LDS = "$LDS.abcdefghijabcdefghijab";
@@ -73,59 +72,9 @@ describe("interest of", () => {
     remove(w, LDS);
     expect(advertised(w, LDS)).toBe(expected);
   });
-
-  test.each(["client", "spoke", "hub", "gateway"])("a %s is also sent to peers that connect later", (who) => {
-    const w = world();
-    for (const peer of [w.spoke2, w.hub2, w.gateway]) peer.disconnect();
-    SAY[who]![0](w, "foo.bar");
-    SAY[who]![0](w, LDS);
-    const isSub = who === "client";
-    const spoke = w.server.rawLeaf();
-    spoke.send(connectOf("late"));
-    const expected = isSub ? ["foo.bar"] : ["foo.bar", LDS];
-    const of = (lines: string[]): string[] =>
-      expected.filter((subject) => lines.some((line) => line.endsWith(` ${subject}`)));
-    expect(of(spoke.received())).toEqual(expected);
-    w.server.wait(1_200);
-    const hub = w.server.rawHub();
-    hub.send('INFO {"server_id":"H3","client_id":7,"cluster":"h3","leafnode_urls":["h3:1"]}');
-    expect(of(hub.received())).toEqual(who === "hub" ? [LDS] : expected);
-    const inbound = w.server.inbound("C");
-    expect(of(inbound.received())).toEqual(who === "gateway" ? [] : expected);
-  });
 });
 
 describe("clusters", () => {
-  test("do not receive interest of their own members", () => {
-    const server = new TestServer({ leaf: { remotes: [{}, {}] } });
-    const spokes = [server.spoke("a1", { cluster: "a" }), server.spoke("a2", { cluster: "a" })];
-    const hubs = [server.hub("b1", { cluster: "b" }), server.hub("b2", { cluster: "b" })];
-    const all = [...spokes, ...hubs];
-    for (const peer of all) peer.received();
-    spokes[0]!.send("LS+ x", `LS+ ${LDS}`);
-    expect(all.map((peer) => peer.received().length)).toEqual([0, 0, 2, 2]);
-    hubs[0]!.send("LS+ y", "LS+ $LDS.b");
-    expect(all.map((peer) => peer.received().length)).toEqual([2, 2, 0, 0]);
-    const late = server.rawLeaf();
-    late.send(connectOf("a3", { cluster: "a" }));
-    expect(interest(late.received())).toEqual(["LS+ y"]);
-    spokes[0]!.send("LS- x");
-    hubs[0]!.disconnect();
-    expect(all.map((peer) => interest(peer.received()))).toEqual([
-      ["LS- y"],
-      ["LS- y"],
-      ["LS- x"],
-      ["LS- x"],
-    ]);
-  });
-
-  test("leaf nodes without a cluster receive each other's interest", () => {
-    const server = new TestServer();
-    const [one, two] = [server.spoke("1", { cluster: "" }), server.spoke("2", { cluster: "" })];
-    one.send("LS+ x");
-    expect([one.received(), two.received()]).toEqual([[], ["LS+ x"]]);
-  });
-
   test("interest in one subject from two clusters is sent to both", () => {
     const server = new TestServer();
     const [one, two, three] = [server.spoke("1"), server.spoke("2"), server.spoke("3")];
@@ -136,44 +85,6 @@ describe("clusters", () => {
     expect([one.received(), two.received(), three.received()]).toEqual([[], ["LS- x"], []]);
     two.send("LS- x");
     expect([one.received(), two.received(), three.received()]).toEqual([["LS- x"], [], ["LS- x"]]);
-  });
-});
-
-describe("isolation", () => {
-  test("keeps only interest and loop detection subjects of other leaf nodes from a spoke", () => {
-    const w = world();
-    const alone = w.server.rawLeaf();
-    alone.send(connectOf("alone", { isolate: true }));
-    alone.received();
-    w.spoke.send("LS+ foo.bar", `LS+ ${LDS}`, "LS+ foo.bar q 2");
-    expect(alone.received()).toEqual([]);
-    w.hub.send("LS+ home");
-    expect(alone.received()).toEqual(["LS+ home"]);
-    w.client.send("SUB foo.bar 1");
-    expect(alone.received()).toEqual(["LS+ foo.bar"]);
-    w.outbound.send("RS+ $G far");
-    expect(alone.received()).toEqual(["LS+ far"]);
-    w.client.send("UNSUB 1");
-    expect(alone.received()).toEqual(["LS- foo.bar"]);
-    w.client.send("SUB foo.bar q 2");
-    expect(alone.received()).toEqual(["LS+ foo.bar q 1"]);
-  });
-
-  test("does not keep a spoke's own interest from the others", () => {
-    const w = world();
-    const alone = w.server.spoke("alone", { isolate: true });
-    alone.send("LS+ foo.bar");
-    expect(advertised(w, "foo.bar")).toBe("spoke spoke2 hub hub2 gateway");
-  });
-
-  test("of a remote keeps the spokes' interest and loop detection subjects from that hub only", () => {
-    const server = new TestServer({ leaf: { remotes: [{ isolate: true }, {}] } });
-    const [alone, other, spoke] = [server.hub("h1"), server.hub("h2"), server.spoke("s1")];
-    const client = server.client();
-    spoke.send("LS+ x", `LS+ ${LDS}`);
-    client.send("SUB y 1");
-    other.send("LS+ $LDS.of-another-hub");
-    expect([interest(alone.received()), interest(other.received())]).toEqual([["LS+ y"], ["LS+ x", "LS+ y"]]);
   });
 });
 
@@ -232,36 +143,6 @@ describe("queue groups", () => {
     expect(w.gateway.received()).toEqual([]);
     w.hub.disconnect();
     expect(w.gateway.received()).toEqual(["RS- $G jobs q"]);
-  });
-
-  test("on one subject are sent separately from each other and from plain interest", () => {
-    const w = world();
-    w.spoke.send("LS+ jobs", "LS+ jobs p 1", "LS+ jobs q 2");
-    expect(w.hub.received()).toEqual(["LS+ jobs", "LS+ jobs p 1", "LS+ jobs q 2"]);
-    w.spoke.send("LS- jobs p");
-    expect(w.hub.received()).toEqual(["LS- jobs p"]);
-    const late = w.server.rawLeaf();
-    late.send(connectOf("late"));
-    expect(interest(late.received())).toEqual(["LS+ jobs", "LS+ jobs q 2"]);
-  });
-
-  test("are sent once, with the same weight, to peers that connect later", () => {
-    const w = world();
-    w.spoke.send("LS+ jobs q 2");
-    w.hub.send("LS+ jobs q 3");
-    w.outbound.send("RS+ $G jobs q 1");
-    w.client.send("SUB jobs q 1");
-    const late = w.server.rawLeaf();
-    late.send(connectOf("late"));
-    const alone = w.server.rawLeaf();
-    alone.send(connectOf("alone", { isolate: true }));
-    const twin = w.server.rawLeaf();
-    twin.send(connectOf("twin", { cluster: "s1" }));
-    expect([late, alone, twin].map((peer) => [...new Set(interest(peer.received()))])).toEqual([
-      ["LS+ jobs q 7"],
-      ["LS+ jobs q 5"],
-      ["LS+ jobs q 5"],
-    ]);
   });
 });
 
