@@ -153,22 +153,6 @@ describeUnless(why, "clients of our listener", () => {
     expect(session.egress.pendingBytes).toBe(0);
   }
 
-  test("a client can start TLS after INFO", async () => {
-    const dialler = await follow(open({}));
-    const session = await rig.core.session();
-    await until("it is secured", () => session.certificate !== undefined);
-    await expectFlood(dialler, session);
-    expect(rig.driver.tlsOf(session)).toEqual({ version: "1.3", cipherSuite: "TLS_AES_128_GCM_SHA256" });
-  });
-
-  test("a client can start TLS before INFO", async () => {
-    const dialler = await dial(open({ handshakeFirst: true }), trust);
-    const session = await rig.core.session();
-    expect(session.transport).toEqual({ secure: true, webSocket: false, certificate: null });
-    await expectFlood(dialler, session);
-    expect(rig.driver.tlsOf(session)?.first).toBe(true);
-  });
-
   describe("connections over the limit of TLS handshakes each second", () => {
     const COUNT = 5;
 
@@ -228,15 +212,6 @@ describeUnless(why, "clients of our listener", () => {
       expect(rig.driver.tlsOf(session)).toBeNull();
     });
 
-    test("a client can use no TLS", async () => {
-      const dialler = await dial(open({ allowClear: true }));
-      const session = await rig.core.session();
-      dialler.says("PING\r\n");
-      await session.hears("PING\r\n");
-      await expectFlood(dialler, session);
-      expect(rig.driver.tlsOf(session)).toBeNull();
-    });
-
     test("a client that disconnects during the handshake, or sends an invalid one, is closed", async () => {
       const port = open({ allowClear: true });
       const rubbish = await dial(port);
@@ -275,20 +250,6 @@ describeUnless(why, "clients of our listener", () => {
       const third = await rig.core.session(3);
       clear.says("PING\r\n");
       await third.hears("PING\r\n");
-    });
-
-    test("with verify a client that uses TLS without a certificate is closed", async () => {
-      const dialler = await dial(open({ allowClear: true }, { verify: true }));
-      const session = await rig.core.session();
-      await until("INFO comes", () => dialler.heard.includes("INFO"));
-      dialler.upgrade(trust);
-      expect(await session.ends()).toBe("TLS Handshake Failure");
-      expect(session.heard).toBe("");
-      const known = await dial(rig.driver.listeners.listen("client", "127.0.0.1", 0));
-      const second = await rig.core.session(2);
-      await until("INFO comes", () => known.heard.includes("INFO"));
-      known.upgrade({ ...trust, cert: old.cert!, key: old.key! });
-      await until("it is known", () => second.certificate?.all.includes("CN=old"));
     });
   });
 

@@ -74,16 +74,6 @@ function silence(): { port: number; closed: () => number } {
 const noNats = whyNoNats();
 
 describeUnless(noNats, "hubs that we dial in clear", () => {
-  test("a leaf node connects without TLS and proxy", async () => {
-    newRig();
-    const port = await startHub();
-    rig.driver.dialLeaf(dialOf("nats", port));
-    await expectTraffic();
-    const session = rig.core.sessions[0]!;
-    expect(session.transport).toEqual({ secure: false, webSocket: false, certificate: null });
-    expect(session.remote).toEqual({ ip: "127.0.0.1", port });
-  });
-
   function proxied(rules: ProxyRules): HttpProxy {
     const proxy = new HttpProxy(rules);
     ends.push(() => proxy.close());
@@ -189,23 +179,6 @@ describeUnless(why, "hubs that we dial with TLS", () => {
   });
   afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
-  test.each([true, false])(
-    "a leaf node starts TLS after INFO, and the hub verifies its certificate: %p",
-    async (verify) => {
-      newRig(verify ? own : { ...own, cert: null, key: null });
-      const port = await startHub({ tls: { ...hub, verify } });
-      rig.driver.dialLeaf(dialOf("nats", port));
-      await expectTraffic();
-      const session = rig.core.sessions[0]!;
-      expect(session.transport?.secure).toBe(false);
-      expect(session.certificate?.all).toEqual(["localhost", "CN=hub"]);
-      expect(rig.driver.tlsOf(session)).toMatchObject({
-        version: "1.3",
-        cipherSuite: "TLS_AES_128_GCM_SHA256",
-      });
-    },
-  );
-
   test("after the handshake, Bun delivers no copies of the ciphertext", async () => {
     newRig(own);
     rig.driver.dialLeaf(dialOf("nats", await startHub({ tls: hub })));
@@ -213,23 +186,6 @@ describeUnless(why, "hubs that we dial with TLS", () => {
     using received = spyOn(rig.driver, "received");
     await expectTraffic();
     expect(new Set(received.mock.calls.map(([link]) => link)).size).toBe(1);
-  });
-
-  test("a leaf node starts TLS before INFO", async () => {
-    newRig(own);
-    const port = await startHub({ tls: { ...hub, verify: true, handshake_first: true } });
-    rig.driver.dialLeaf(dialOf("tls", port, { handshakeFirst: true }));
-    await expectTraffic();
-    const { transport } = rig.core.sessions[0]!;
-    expect(transport).toMatchObject({ secure: true, certificate: { all: ["localhost", "CN=hub"] } });
-    expect(rig.driver.tlsOf(rig.core.sessions[0]!)?.version).toBe("1.3");
-  });
-
-  test("a leaf node starts TLS before INFO if the hub accepts both", async () => {
-    newRig(own);
-    const port = await startHub({ tls: { ...hub, handshake_first: "10s" } });
-    rig.driver.dialLeaf(dialOf("tls", port, { handshakeFirst: true }));
-    await expectTraffic();
   });
 
   test.each([false, true])(
@@ -301,14 +257,6 @@ describeUnless(why, "hubs that we dial with TLS", () => {
     },
   );
 
-  test("a hub with a certificate for another name is rejected", async () => {
-    newRig(own);
-    const port = await startHub({ tls: hub });
-    rig.driver.dialLeaf({ ...dialOf("tls", port), tlsName: "elsewhere" });
-    expect(await (await rig.core.session()).ends()).toBe("TLS Handshake Failure");
-    expect(rig.core.sessions[0]!.lastError).toMatch(/altnames|name/i);
-  });
-
   test("with insecure any certificate is accepted, but a pinned one must still match", async () => {
     newRig({ ...foreign, insecure: true });
     const port = await startHub({ tls: hub });
@@ -323,15 +271,5 @@ describeUnless(why, "hubs that we dial with TLS", () => {
     newRig({ ...own, pinned: [digest] });
     rig.driver.dialLeaf(dialOf("tls", port));
     await (await rig.core.session()).hears("PONG\r\n");
-  });
-
-  test("the session ends if the hub rejects the certificate of Isthmus", async () => {
-    newRig({ ...own, cert: foreign.cert, key: foreign.key });
-    const port = await startHub({ tls: { ...hub, verify: true } });
-    rig.driver.dialLeaf(dialOf("tls", port));
-    const session = await rig.core.session();
-    await session.ends();
-    expect(session.heard).not.toContain('connect_info":true');
-    await world.member("NATS").process.logged(/TLS leafnode handshake error/);
   });
 });

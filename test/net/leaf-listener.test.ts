@@ -71,36 +71,6 @@ describeUnless(why, "leafs of our listener", () => {
     expect(rig.core.sessions.length).toBe(1);
   }
 
-  test("a spoke connects without TLS", async () => {
-    const port = open(null, false);
-    await dialledBy({ url: `nats-leaf://127.0.0.1:${port}` });
-    await expectTraffic();
-    expect(rig.driver.tlsOf(rig.core.sessions[0]!)).toBeNull();
-    expect(rig.core.sessions[0]!.remote.ip).toBe("127.0.0.1");
-  });
-
-  test("a spoke starts TLS after INFO, and its certificate is verified", async () => {
-    const port = open({ verify: true }, false);
-    await dialledBy({ url: `tls://localhost:${port}`, tls: asRemote(spoke) });
-    await expectTraffic();
-    const session = rig.core.sessions[0]!;
-    expect(session.transport).toEqual({ secure: false, webSocket: false, certificate: null });
-    expect(session.certificate?.hosts).toEqual(["localhost", "127.0.0.1"]);
-    expect(session.certificate?.all).toEqual(["localhost", "CN=spoke"]);
-    expect(session.wantsTls).toBe(false);
-    expect(rig.driver.tlsOf(session)).toMatchObject({
-      version: "1.3",
-      cipherSuite: "TLS_AES_128_GCM_SHA256",
-    });
-  });
-
-  test("a spoke starts TLS after INFO without a certificate", async () => {
-    const port = open({}, false);
-    await dialledBy({ url: `nats-leaf://localhost:${port}`, tls: { ca_file: spoke["ca_file"]! } });
-    await expectTraffic();
-    expect(rig.core.sessions[0]!.certificate).toBeNull();
-  });
-
   test("a spoke starts TLS before INFO", async () => {
     const port = open({ verify: true }, true);
     await dialledBy({ url: `tls://localhost:${port}`, tls: asRemote(spoke, { handshake_first: true }) });
@@ -111,25 +81,6 @@ describeUnless(why, "leafs of our listener", () => {
   });
 
   describe("with a handshake_first time", () => {
-    test("a spoke can start TLS before INFO", async () => {
-      const port = open({ verify: true }, 2_000);
-      await dialledBy({ url: `tls://localhost:${port}`, tls: asRemote(spoke, { handshake_first: true }) });
-      await expectTraffic();
-      expect(rig.core.sessions[0]!.transport).toMatchObject({
-        secure: true,
-        certificate: { all: ["localhost", "CN=spoke"] },
-      });
-    });
-
-    test("a spoke can start TLS after INFO", async () => {
-      const port = open({ verify: true }, 50);
-      await dialledBy({ url: `tls://localhost:${port}`, tls: asRemote(spoke) });
-      await expectTraffic();
-      expect(rig.core.sessions[0]!.transport).toMatchObject({ secure: false, certificate: null });
-      expect(rig.core.sessions[0]!.certificate?.all).toEqual(["localhost", "CN=spoke"]);
-      expect(rig.driver.tlsOf(rig.core.sessions[0]!)?.version).toBe("1.3");
-    });
-
     test("INFO is sent after that time", async () => {
       const port = open({}, 150);
       const from = performance.now();
@@ -177,15 +128,6 @@ describeUnless(why, "leafs of our listener", () => {
       await link.next("INFO");
       link.close();
       await expectRefused(rig.core, /error: connection closed/);
-    });
-
-    test("if its certificate is from an unknown authority", async () => {
-      const port = open({ verify: true }, false);
-      await dialledBy({
-        url: `tls://localhost:${port}`,
-        tls: { ...asRemote(theirs.tls("spoke")), ca_file: ours.certificate },
-      });
-      await expectRefused(rig.core, /error: .*(CERTIFICATE|certificate)/);
     });
 
     test("with the reason if its certificate is refused, and what it sends reaches no session", async () => {

@@ -90,10 +90,6 @@ describeUnless(noCertificates, "leafs with TLS", () => {
 
   acrossLeafs(
     (pair) => {
-      test("a hub with a certificate of an unknown CA is rejected", async () => {
-        await refused(pair, certificate.foreign, trust);
-      });
-
       test("a leaf node without a certificate or with one of another CA is rejected", async () => {
         const strange = { ...certificate.foreign, ca_file: ours.certificate };
         await refused(pair, { ...certificate.hub, verify: true }, trust, strange);

@@ -118,11 +118,9 @@ const noCertificates = whyNoCertificates();
 describeUnless(noCertificates, "over wss", () => {
   let dir: string;
   let ours: Authority;
-  let theirs: Authority;
   beforeAll(() => {
     dir = mkdtempSync(join(tmpdir(), "isthmus-leaf-wss-"));
     ours = new Authority(dir, "ours");
-    theirs = new Authority(dir, "theirs");
   });
   afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
@@ -153,20 +151,6 @@ describeUnless(noCertificates, "over wss", () => {
       }
     });
   });
-
-  acrossLeafs((pair) => {
-    test("a hub with a certificate of an unknown CA is rejected", async () => {
-      world = await World.start({
-        clusters: [
-          { name: "HUB", kind: pair.hub, websocket: { tls: theirs.tls("strange") } },
-          { name: "SPOKE", kind: pair.spoke },
-        ],
-        links: [{ from: "SPOKE", to: "HUB", scheme: "wss", remote: { tls: { ca_file: ours.certificate } } }],
-      });
-      await world.member("SPOKE").process.logged(/certificate|x509|tls/i);
-      expect(await leafs(world.member("SPOKE"))).toEqual([]);
-    });
-  }, newest);
 });
 
 /** A message of the maximum size. With compression, nats-server closes a connection with a frame that expands

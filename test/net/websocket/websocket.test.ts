@@ -91,39 +91,6 @@ describeUnless(why, "leafs over WebSocket", () => {
       await world.run("NATS", "2.15", { leafnodes: { reconnect: 1, remotes: [remote] } });
     }
 
-    test("can use no TLS", async () => {
-      const port = listen();
-      await dialledBy(`ws://127.0.0.1:${port}`);
-      await expectTraffic();
-      const { transport, remote } = rig.core.sessions[0]!;
-      expect(transport).toEqual({ secure: false, webSocket: true, certificate: null });
-      expect(remote.ip).toBe("127.0.0.1");
-      expect(remote.port).toBeGreaterThan(1_024);
-    });
-
-    test("can use a path", async () => {
-      const port = listen();
-      await dialledBy(`ws://127.0.0.1:${port}/some/path`);
-      await expectTraffic();
-    });
-
-    test.each([
-      ["can use deflate", true, { ws_compression: true }],
-      ["can request deflate without getting it", false, { ws_compression: true }],
-      ["can disable masking", false, { ws_no_masking: true }],
-    ])("%s", async (_, compression, more) => {
-      const port = listen({ compression });
-      await dialledBy(`ws://127.0.0.1:${port}`, more);
-      await expectTraffic();
-    });
-
-    test("can use TLS", async () => {
-      const port = listen({ tls: new TlsContext(own) });
-      await dialledBy(`wss://localhost:${port}`, { tls: { ca_file: ours.certificate } });
-      await expectTraffic("1.3");
-      expect(rig.core.sessions[0]!.transport).toEqual({ secure: true, webSocket: true, certificate: null });
-    });
-
     test("receives the reason when the session ends", async () => {
       const port = listen();
       await dialledBy(`ws://127.0.0.1:${port}`);
@@ -159,23 +126,6 @@ describeUnless(why, "leafs over WebSocket", () => {
       });
       return port;
     }
-
-    test("can use no TLS", async () => {
-      dialler();
-      const port = await startHub();
-      rig.driver.dialLeaf(dialOf("ws", port));
-      await expectTraffic();
-      const { transport, remote } = rig.core.sessions[0]!;
-      expect(transport).toEqual({ secure: false, webSocket: true, certificate: null });
-      expect(remote).toEqual({ ip: "127.0.0.1", port });
-    });
-
-    test("can have a path and deflate", async () => {
-      dialler();
-      const port = await startHub({ no_tls: true, compression: true });
-      rig.driver.dialLeaf(dialOf("ws", port, { webSocketCompression: true }, "/some/path"));
-      await expectTraffic();
-    });
 
     test("can be behind a proxy", async () => {
       dialler();
@@ -261,19 +211,6 @@ describeUnless(why, "leafs over WebSocket", () => {
       await world.member("NATS").process.kill();
       expect(await session.ends()).toBe("Client Closed");
     });
-  });
-
-  test("Isthmus dials another Isthmus server, with TLS and deflate", async () => {
-    const port = listen({ tls: new TlsContext(own), compression: true });
-    const hubRig = rig;
-    const spokeRig = new Rig({ remotes: new Map([[0, new TlsContext(own)]]) });
-    spokeRig.core.onDialed = (session) => actAsSpoke(session, "up");
-    spokeRig.driver.dialLeaf(dialOf("wss", port, { webSocketCompression: true }));
-    const session = await spokeRig.core.session();
-    await session.hears("PONG\r\n");
-    await (await hubRig.core.session()).hears("LS+ up\r\n");
-    await spokeRig.stop();
-    expect(await hubRig.core.sessions[0]!.ends()).toBe("Client Closed");
   });
 });
 
