@@ -1,12 +1,12 @@
 // JetStream across two regions, while each nats-server and each tunnel restarts in turn.
 
-import { expect, setDefaultTimeout, test } from "bun:test";
+import { expect, setDefaultTimeout } from "bun:test";
 import { jetstream, jetstreamManager, type Placement, type StreamConfig } from "@nats-io/jetstream";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
-import { whyAbsent } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { describeUnless, whyNoLinux } from "../../lab/skip.ts";
+import { testUnless, whyNoLinux } from "../../lab/skip.ts";
 import { loginOf } from "../../lab/topology/description.ts";
+import { describeWith } from "../../lab/topology/sides.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import { until } from "../../lab/wait.ts";
 import { whyNoTunnels } from "./checks.ts";
@@ -67,29 +67,33 @@ async function expectStored(client: NatsConnection, stream: string, { acknowledg
 }
 
 for (const kind of ["2.10", "2.15"] as const)
-  describeUnless(whyNoTunnels() ?? whyNoLinux() ?? whyAbsent(kind), `nats-server ${kind}`, () => {
-    test("a stream, a bucket and a mirror keep every acknowledged write", async () => {
-      const layout = { kind, servers: 3, tunnels: "beside", isSecure: true, jetstream: true } as const;
-      await using cluster = await SuperCluster.up(layout);
-      const servers = cluster.servers("east").map(({ clientUrl }) => clientUrl);
-      await using client = await connect({ servers, ...loginOf("APP"), maxReconnectAttempts: -1 });
-      const { streams } = await jetstreamManager(client, { checkAPI: false, timeout: 2_000 });
-      for (const config of STREAMS)
-        await until(`${config.name} exists`, () => streams.add(config), WITHIN_MILLIS);
-      const writers = [new Writer(client, () => "orders"), new Writer(client, (key) => `$KV.STOCK.${key}`)];
-      try {
-        for (const host of cluster.hosts()) {
+  describeWith(`nats-server ${kind}`, [kind], () => {
+    testUnless(
+      whyNoTunnels() ?? whyNoLinux(),
+      "a stream, a bucket and a mirror keep every acknowledged write",
+      async () => {
+        const layout = { kind, servers: 3, tunnels: "beside", isSecure: true, jetstream: true } as const;
+        await using cluster = await SuperCluster.up(layout);
+        const servers = cluster.servers("east").map(({ clientUrl }) => clientUrl);
+        await using client = await connect({ servers, ...loginOf("APP"), maxReconnectAttempts: -1 });
+        const { streams } = await jetstreamManager(client, { checkAPI: false, timeout: 2_000 });
+        for (const config of STREAMS)
+          await until(`${config.name} exists`, () => streams.add(config), WITHIN_MILLIS);
+        const writers = [new Writer(client, () => "orders"), new Writer(client, (key) => `$KV.STOCK.${key}`)];
+        try {
+          for (const host of cluster.hosts()) {
+            await Promise.all(writers.map((writer) => writer.progresses()));
+            await host.enable();
+            const isHealthy = async () => (await fetch(`${host.server.monitorUrl}/healthz`)).ok;
+            await until(`${host.server.name} has caught up`, isHealthy, WITHIN_MILLIS);
+          }
           await Promise.all(writers.map((writer) => writer.progresses()));
-          await host.enable();
-          const isHealthy = async () => (await fetch(`${host.server.monitorUrl}/healthz`)).ok;
-          await until(`${host.server.name} has caught up`, isHealthy, WITHIN_MILLIS);
+        } finally {
+          await Promise.all(writers.map((writer) => writer.stop()));
         }
-        await Promise.all(writers.map((writer) => writer.progresses()));
-      } finally {
-        await Promise.all(writers.map((writer) => writer.stop()));
-      }
-      await expectStored(client, "ORDERS", writers[0]!);
-      await expectStored(client, "KV_STOCK", writers[1]!);
-      await expectStored(client, "MIRROR", writers[0]!);
-    });
+        await expectStored(client, "ORDERS", writers[0]!);
+        await expectStored(client, "KV_STOCK", writers[1]!);
+        await expectStored(client, "MIRROR", writers[0]!);
+      },
+    );
   });
