@@ -19,7 +19,7 @@ export type Architecture = keyof typeof ARCHITECTURES;
 type Files = Readonly<Record<string, string>>;
 
 const DOCUMENTS = ["README.md", "guide", "images", "operate", "reference"].map((name) => `docs/${name}`);
-const SHARED = ["certificates.sh", "install.sh", "compose/alerts.yaml", "grafana"];
+const SHARED = ["certificates.sh", "compose/alerts.yaml", "grafana"];
 const UNITS = ["isthmus", "isthmus-tunnel@", "isthmus-tunnel-start@", "isthmus-tunnel-watch@"];
 
 const COMMON: Files = {
@@ -30,8 +30,6 @@ const COMMON: Files = {
   ),
   "usr/share/bash-completion/completions/isthmus": "packaging/completion/isthmus.bash",
   "usr/share/fish/vendor_completions.d/isthmus.fish": "packaging/completion/isthmus.fish",
-  // install.sh tells by this copy whether the configuration was edited.
-  [`${SHARE}/appliance.yaml`]: "appliance.yaml",
   ...Object.fromEntries(SHARED.map((path) => [`${SHARE}/${path}`, `packaging/${path}`])),
   ...Object.fromEntries(
     ["README.md", "CHANGELOG.md", "SECURITY.md", ...DOCUMENTS].map((path) => [`${DOC}/${path}`, path]),

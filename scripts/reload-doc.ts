@@ -39,7 +39,7 @@ which loses messages only in [a few cases](../guide/high-availability.md#switcho
 This disconnects its own clients. If no standby with the new rules is ready
 within 3 seconds, the reload proceeds with a warning, and succeeds. If the switchover reports a loss,
 \`isthmus reload\` exits with 1; the changes are applied all the same. **Reload the standby first**, as
-[\`install.sh\`](changes.md) does, or [by hand](changes.md#without-the-script).
+[changing the configuration](changes.md) shows.
 
 ## Rules
 

@@ -50,10 +50,19 @@ export function blocksOf(page: string): Block[] {
   }));
 }
 
+/** The commands below a heading of a page for sidecars, for another folder than `east` and other hosts. */
+export function commandsFor(path: string, title: string, folder: string, hosts: string): string {
+  const { text } = blocksOf(readPage(path).split(`# ${title}\n`)[1]!)[0]!;
+  return text.replace(/^for host in .*;/, `for host in ${hosts};`).replaceAll(" east/", ` ${folder}/`);
+}
+
 /** Why pages can't be followed on this machine; undefined if they can. */
 export function whyNoPages(): string | undefined {
   return whyMissing("2.15") ?? whyNoNatsCli();
 }
+
+/** A loop of several lines, or one line that is not a comment. */
+const COMMAND = /^for .*; do\n[\s\S]*?^done$|^[^#\n].*/gm;
 
 /** Commands take turns with other processes of a busy machine. */
 const COMMAND_MILLIS = 60_000;
@@ -126,10 +135,10 @@ exec sh -c "$(printf '%s\\n' "$*" | sed -E '${FOLDERS}')"`,
     let said = "";
     for (const block of blocksOf(page)) {
       if (markOf(block, "with") !== undefined) continue;
-      const commands = block.text.replaceAll("\\\n", " ").split("\n");
+      const commands = block.text.replaceAll("\\\n", " ").match(COMMAND) ?? [];
       for (const at of (markOf(block, "at") ?? READER).split(",")) {
         this.#write(block, at);
-        for (const command of commands.filter((line) => /^[^#]/.test(line))) {
+        for (const command of commands) {
           if (block.marks.includes("start")) await this.#start(command, at);
           if (block.marks.includes("run")) said += await this.#run(command, at, block);
           await this.#startServices();

@@ -1,7 +1,7 @@
 // Follows the pages for operators with real servers, as ../lab/page.ts describes.
 
 import { afterEach, beforeEach, expect, setDefaultTimeout, test } from "bun:test";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { HEALTHY } from "../lab/monitoring/commands.ts";
 import { blocksOf, readPage, Stage, whyNoPages } from "../lab/page.ts";
@@ -39,9 +39,12 @@ const STATUS = `isthmus status >said; code=$?; cat said; test $code = 0 && grep 
 /** Each sidecar names the active servers of both regions, so it has the other region's report. */
 const NO_PROBLEMS = `${block(`sh run at=${SIDECARS}`, STATUS)}\nIt prints \`east/\` and \`west/\`.\n`;
 
-const INSTALL = block(
+/** Copies the edited files of east to its sidecars. */
+const COPY = block(
   "sh run",
-  "/usr/share/isthmus/install.sh apply east gw-1.east.example.com gw-2.east.example.com",
+  ["gw-1", "gw-2"]
+    .map((host) => `scp -r east/sidecar/* root@${host}.east.example.com:/etc/isthmus/`)
+    .join("\n"),
 );
 
 /** A server on a Stage sees a changed configuration only when a command runs at its machine. */
@@ -144,7 +147,7 @@ describeUnless(why, "every command does what the page says:", () => {
     const open = "find . -type f -perm /007 -not -path './.here/*'";
     await stage.follow(block(`sh run at=${SIDECARS}`, `test -z "$(${open})"`));
     for (const text of [check!, exchanged(check!), accounts!, exchanged(accounts!)]) await stage.follow(text);
-    for (const text of [INSTALL, exchanged(INSTALL), RELOAD]) await stage.follow(text);
+    for (const text of [COPY, exchanged(COPY), RELOAD]) await stage.follow(text);
     const connected = `curl -s http://127.0.0.1:8221/gatewayz | grep -c '"state": "connected"'`;
     await stage.follow(block(`sh run at=${SIDECARS}`, `test $(${connected}) = 3`));
     await stage.follow(NO_PROBLEMS);
@@ -208,7 +211,7 @@ describeUnless(why, "every command does what the page says:", () => {
     expect(said).not.toContain("warning");
     await stage.follow(check!);
     await run("sh east/sidecar/users.sh NEW", "sh west/sidecar/users.sh NEW");
-    await stage.follow(INSTALL + exchanged(INSTALL));
+    await stage.follow(COPY + exchanged(COPY) + RELOAD);
     await stage.follow(check!.replaceAll("SHOP.creds", "NEW.creds"));
     const asClient = "nats -s nats-1.east.example.com:4222 --creds east/sidecar/creds/SHOP.creds pub a b";
     await run(`${asClient} 2>&1 | grep -i 'authorization violation'`);
@@ -233,33 +236,10 @@ describeUnless(why, "every command does what the page says:", () => {
     await stage.follow(check + exchanged(check));
   });
 
-  test("install.sh adds the new lines to each nats-server's own file, and only once", async () => {
-    const [once, steps] = partsOf(readPage("docs/guide/sidecar.md"));
-    await stage.follow(once! + steps!.split("## 3.")[0]);
-    const file = join(stage.folderOf("nats-2.east"), "nats.conf");
-    const own = (text: string) => text.replace("$HOSTNAME", "two\nserver_tags: [b]");
-    writeFileSync(file, own(readFileSync(file, "utf8")));
-    const install = block("sh run", "/usr/share/isthmus/install.sh apply east nats-2.east.example.com");
-    await stage.follow(install + install);
-    const changed = readFileSync(join(stage.folderOf(""), "east/nats.conf.new"), "utf8");
-    expect(readFileSync(file, "utf8")).toBe(own(changed));
-  });
-
   test("troubleshooting, and the commands for a running server", async () => {
     await stage.follow(block("yaml file=appliance.yaml", SERVER));
     await stage.follow(block("sh start", "isthmus -c appliance.yaml"));
     for (const page of ["troubleshooting", "alerts", "admin"])
       await stage.follow(readPage(`docs/operate/${page}.md`));
   });
-});
-
-test("two regions with an operator take at most 20 commands, and no line that is written by hand", () => {
-  const [once, steps, check] = partsOf(readPage("docs/guide/sidecar.md"));
-  const blocks = blocksOf([once, steps, steps, check].join(""));
-  expect(blocks.filter(({ marks }) => marks[0] === "yaml")).toEqual([]);
-  const commands = blocks
-    .filter(({ marks }) => marks[0] === "sh")
-    .flatMap(({ text }) => text.replaceAll("\\\n", " ").trim().split("\n"));
-  expect(commands.filter((command) => /[;&|>]/.test(command))).toEqual([]);
-  expect(commands.length).toBeLessThanOrEqual(20);
 });

@@ -131,7 +131,7 @@ describeUnless(whyNot, "the release", () => {
         .map(read)
         .join("\n");
       const named = texts.match(/\/usr\/(?:bin|share|share\/doc)\/isthmus[\w/.-]*\w/g)!;
-      expect(named).toContain("/usr/share/isthmus/install.sh");
+      expect(named).toContain("/usr/share/isthmus/certificates.sh");
       expect(named.filter((path) => !existsSync(join(root, path)))).toEqual([]);
     },
   );

@@ -1,8 +1,8 @@
-// The changes of docs/operate/changes.md, made with install.sh on Debian machines with a real systemd, under
-// traffic: `bun run test systemd`. The tests of a group build on each other.
+// The changes of docs/operate/changes.md, made on Debian machines with a real systemd, under traffic:
+// `bun run test systemd`. The tests of a group build on each other.
 
 import { beforeAll, expect, setDefaultTimeout, test } from "bun:test";
-import { blocksOf, readPage } from "../lab/page.ts";
+import { blocksOf, commandsFor, readPage } from "../lab/page.ts";
 import { describeUnless } from "../lab/skip.ts";
 import {
   answers,
@@ -10,8 +10,6 @@ import {
   boot,
   edit,
   expectDenied,
-  filesOf,
-  pidOf,
   read,
   run,
   serve,
@@ -26,28 +24,34 @@ import { rejectionOf, until } from "../lab/wait.ts";
 setDefaultTimeout(900_000);
 useFleet();
 
-const SECRETS_PAGE = readPage("docs/operate/certificates-and-passwords.md");
+const GUIDE = "docs/guide/sidecar.md";
 
-/** The first line of the commands in a section of the page, which prepares the folder `certificates`. */
-function firstCommandOf(title: string): string {
-  return blocksOf(SECRETS_PAGE.split(`## ${title}\n`)[1]!)[0]!.text.split("\n")[0]!;
+/** Copies the edited files of a region to these sidecars and reloads them, in this order. */
+function apply(region: string, hosts: string): Promise<string> {
+  const loop = commandsFor("docs/operate/changes.md", "Change the configuration", `${region}-files`, hosts);
+  return run(loop.replace("|| break", "|| exit"));
+}
+
+async function startSidecar(region: string, host: string): Promise<void> {
+  await run(`scp isthmus_*.deb root@${host}:/srv/`);
+  await at(host, "dpkg --install isthmus_*.deb");
+  await run(commandsFor(GUIDE, "4. Start the sidecars", `${region}-files`, host));
+}
+
+async function setUp(region: string, server: string, sidecar: string, regions: string): Promise<void> {
+  await run(`scp -r root@${server}:/etc/nats ${region}-files
+    isthmus import --sidecar ${region}-files/nats.conf -o ${region}-files/sidecar \
+      --region ${region} --servers ${server} ${regions}`);
+  await run(commandsFor(GUIDE, "3. Add the leaf node listener", `${region}-files`, server));
+  await startSidecar(region, sidecar);
 }
 
 describeUnless(whyNoFleet, "sidecars:", () => {
   const CONF = "accounts {\n  APP { users: [{ user: app, password: app }] }\n}\n";
   const [EAST, WEST] = ["east-files/sidecar/appliance.yaml", "west-files/sidecar/appliance.yaml"];
-  const INSTALL_EAST = "install.sh apply east-files gw-1 gw-2 nats";
-  const INSTALL_WEST = "install.sh apply west-files west";
   const CERTIFICATES = `certificates.sh --region east certificates gw-1 gw-2 nats
     certificates.sh --region west certificates west`;
   let losesNothing: Awaited<ReturnType<typeof startFlow>>;
-
-  const setUp = (region: string, server: string, sidecar: string, regions: string) =>
-    run(`scp -r root@${server}:/etc/nats ${region}-files
-      isthmus import --sidecar ${region}-files/nats.conf -o ${region}-files/sidecar \
-        --region ${region} --servers ${server} ${regions}
-      install.sh apply ${region}-files ${[...new Set([server, sidecar])].join(" ")}
-      ssh root@${server} systemctl restart nats-server`);
 
   /** The standby of east, then its active server. */
   async function byRole(): Promise<string[]> {
@@ -63,6 +67,11 @@ describeUnless(whyNoFleet, "sidecars:", () => {
     );
   }
 
+  async function applyEverywhere(): Promise<void> {
+    await apply("east", (await byRole()).join(" "));
+    await apply("west", "west");
+  }
+
   beforeAll(async () => {
     for (const host of ["gw-1", "gw-2"]) await boot(host);
     for (const host of ["nats", "west", "north"]) await boot(host, CONF);
@@ -75,136 +84,93 @@ describeUnless(whyNoFleet, "sidecars:", () => {
 
   test("a new host becomes the standby", async () => {
     for (const file of [EAST, WEST]) edit(file, "nats://gw-1:7222", "$&, nats://gw-2:7222");
-    await losesNothing(() => run(`${INSTALL_WEST}\n${INSTALL_EAST}`));
+    await losesNothing(async () => {
+      await apply("west", "west");
+      // The active server is not ready for a stop before its new peer runs, so nothing waits for that.
+      await run("scp east-files/sidecar/appliance.yaml root@gw-1:/etc/isthmus/");
+      await at("gw-1", "isthmus reload");
+      await startSidecar("east", "gw-2");
+    });
     expect(await byRole()).toEqual(["gw-2", "gw-1"]);
   });
 
-  test("a new rule is shown first, and reaches the standby before the active server", async () => {
+  test("a new rule loses nothing, and also applies after the standby has taken over", async () => {
     await answers("nats", "west.secret");
     edit(EAST, '- name: "*"', '$&\n      deny: ["west.secret"]');
-    const before = await filesOf("gw-1");
-    const shown = await run(INSTALL_EAST.replace(" ", " --dry-run "));
-    expect(shown).toMatch(/gw-1: changed appliance\.yaml\ngw-1: \w+ +gateway\.gateways\[\*\]\.deny/);
-    expect(shown).toMatch(/^gw-1: They would stop .*\n.*\ngw-1: +to west +APP +west\.secret /m);
-    expect(await filesOf("gw-1")).toBe(before);
-    const said = await losesNothing(() => run(INSTALL_EAST));
-    expect(said.match(/^gw-\d(?=.*deny)/gm)).toEqual(["gw-1", "gw-2", "gw-2", "gw-1"]);
+    await losesNothing(() => apply("east", "gw-2 gw-1"));
     await expectDenied("nats", "west.secret");
-    await answers("nats", "west.open");
-  });
-
-  test("a rebuilt host equals the other one, and applies the rule when it takes over", async () => {
-    const [standby, active] = (await byRole()) as [string, string];
-    const before = await filesOf(standby);
-    await at(standby, "apt-get purge --yes isthmus && rm -r /etc/isthmus");
-    await at(active, "echo by hand >/etc/isthmus/stray");
-    expect(await losesNothing(() => run(INSTALL_EAST))).toContain(`${active}: removed stray`);
-    expect(await filesOf(standby)).toBe(before);
     await byRole();
-    await at(active, "isthmus yield");
+    await at("gw-1", "isthmus yield");
     await answers("nats", "west.open");
     await expectDenied("nats", "west.secret");
   });
 
-  test("an invalid file, a needed restart, and a wrong password change nothing", async () => {
-    const [standby] = await byRole();
-    const state = () => Promise.all(["gw-1", "gw-2"].flatMap((host) => [filesOf(host), pidOf(host)]));
-    const [before, good] = [await state(), read(EAST)];
-    for (const [from, to, reason] of [
-      [/^http:/m, "htp:", "refuses the files of east-files/sidecar, so nothing was changed"],
-      [/^http:/m, "fast_path: false\n$&", "write --restart"],
-      [/^http:.*/m, "http: 203.0.113.1:8221", `${standby} refuses the change, so it has its previous files`],
-      [/ password: /, "$&wrong-secret", `${standby} is not ready`],
-    ] as const) {
-      edit(EAST, from, to);
-      const said = await losesNothing(() => run(`READY_SECONDS=1 ${INSTALL_EAST}`).catch(String));
-      write(EAST, good);
-      expect(said).toContain(reason);
-      expect(said).not.toContain("wrong-secret");
-      expect(await state()).toEqual(before);
-      await byRole();
-    }
-  });
-
-  test("--restart restarts both, with a switchover; Prometheus can then reach them", async () => {
+  test("an invalid file stops at the standby", async () => {
     const [standby, active] = await byRole();
-    edit(EAST, /^http:.*/m, "fast_path: false\nhttp: 0.0.0.0:8221");
-    await losesNothing(() => run(INSTALL_EAST.replace(" ", " --restart ")));
-    expect(await byRole()).toEqual([active!, standby!]);
-    expect(await at("nats", "curl -s gw-1:8221/metrics")).toContain("isthmus_ready");
+    const good = read(EAST);
+    edit(EAST, /^http:/m, "htp:");
+    expect(await losesNothing(() => rejectionOf(apply("east", `${standby} ${active}`)))).toMatch("htp");
+    expect(await at(active!, "cat /etc/isthmus/appliance.yaml")).toBe(good);
+    write(EAST, good);
+    await apply("east", standby!);
   });
 
-  test("a file that a nats-server refuses does not stay, and no sidecar changes", async () => {
-    const state = () =>
-      Promise.all([at("nats", "cat /etc/nats/nats.conf"), filesOf("gw-1"), filesOf("gw-2")]);
-    const before = await state();
-    edit("east-files/nats.conf.new", /^accounts \{/m, "$& mistake");
-    edit(EAST, "west.secret", "west.mistake");
-    const refused = run(`READY_SECONDS=3 ${INSTALL_EAST}`);
-    expect(await rejectionOf(refused)).toMatch("did not reload, so it has its previous files again");
-    expect(await state()).toEqual(before);
-    edit("east-files/nats.conf.new", " mistake", "");
-    edit(EAST, "west.mistake", "west.secret");
-  });
-
-  test("one command for each region adds an account, and one removes it", async () => {
+  test("a new account crosses", async () => {
     const [conf, yaml] = blocksOf(readPage("docs/operate/changes.md").split("## A new account")[1]!);
     const account = conf!.text.replace("password: SECRET", "password: orders");
     const login = [...yaml!.text.matchAll(/^ *(?:- )?((?:user|password|account): \S+)/gm)];
     const copy = `    - ${login.map(([, key]) => key).join("\n      ")}\n$1`;
-    const before = [EAST, "east-files/nats.conf.new"].map((path) => [path, read(path)] as const);
     for (const region of ["east", "west"])
       edit(`${region}-files/nats.conf.new`, /^accounts \{\n/m, `$&${account}`);
     for (const file of [EAST, WEST])
       edit(file, / {4}- user: isthmus-APP\n.*\n.*\n((?: {6}.*\n)+)/, `$&${copy}`);
-    await losesNothing(() => run(`${INSTALL_EAST}\n${INSTALL_WEST}`));
+    await losesNothing(async () => {
+      await run(`scp east-files/nats.conf.new root@nats:/etc/nats/nats.conf
+        scp west-files/nats.conf.new root@west:/etc/nats/nats.conf`);
+      for (const host of ["nats", "west"]) await at(host, "systemctl kill --signal=HUP nats-server");
+      await applyEverywhere();
+    });
     await serve("west", "orders", "orders");
     await answers("nats", "orders", "orders");
-    expect(await run(INSTALL_EAST)).toContain("nats: no file of the nats-server differs\n");
-    for (const [path, text] of before) write(path, text);
-    await losesNothing(() => run(INSTALL_EAST));
-    expect(await at("nats", "cat /etc/nats/nats.conf")).not.toContain("ORDERS");
-    await byRole();
   });
 
   test("a new region is reached", async () => {
     const entry = "    - { name: north, urls: [nats://north:7222] }\n";
     for (const file of [EAST, WEST]) edit(file, / {2}gateways:\n/, `$&${entry}`);
     await losesNothing(async () => {
-      await run(`certificates.sh --region north certificates north\n${INSTALL_EAST}\n${INSTALL_WEST}`);
+      await run("certificates.sh --region north certificates north");
+      await applyEverywhere();
       await setUp("north", "north", "north", "east=gw-1,gw-2 west=west north=north");
     });
     await answers("north", "west.open");
   });
 
-  test("a new gateway password needs rotate, which can be interrupted, and loses nothing", async () => {
-    const old = read("certificates/password").trim();
-    await run(firstCommandOf("Change the gateway password"));
-    const password = read("certificates/password").trim();
-    expect(await rejectionOf(run(INSTALL_EAST))).toMatch("run install.sh rotate first");
-    const said = await losesNothing(() => run("install.sh rotate 2\ninstall.sh rotate"));
-    expect([said.includes(password), said.includes(old)]).toEqual([false, false]);
-    for (const host of ["gw-1", "gw-2", "west", "north"])
-      expect(await at(host, "cat /etc/isthmus/tls/*password")).toBe(`${password}\n${password}\n`);
-    expect(await run(INSTALL_EAST)).toContain("gw-2: no file differs");
-  });
-
-  test("a new CA reaches the nats-servers too, and each server can restart after each round", async () => {
-    const old = read("certificates/ca.crt");
-    await run(`${firstCommandOf("Replace the CA")}\n${CERTIFICATES.replace(" nats", "")}`);
-    expect(await rejectionOf(run("install.sh rotate"))).toMatch("certificates/nats has no valid certificate");
-    await run(`${CERTIFICATES}\ncertificates.sh --region north certificates north`);
-    expect(read("certificates/ca.crt")).not.toBe(old);
-    for (const command of [INSTALL_EAST, "install.sh apply east-files nats"])
-      expect(await rejectionOf(run(command))).toMatch("run install.sh rotate first");
-    for (const round of ["1", "2", ""]) {
-      await run(`install.sh rotate ${round}`);
-      for (const host of ["nats", "west", "north"]) await at(host, "systemctl restart nats-server");
-      for (const host of ["gw-1", "gw-2", "west", "north"]) await at(host, "systemctl restart isthmus");
+  test("a new CA takes three rounds, and each server can restart after each of them", async () => {
+    const renew = commandsFor("docs/operate/certificates-and-passwords.md", "Replace the CA", "", "");
+    await run(`cp -R certificates old\n${renew}\n${CERTIFICATES}`);
+    await run("certificates.sh --region north certificates north");
+    expect(read("certificates/ca.crt")).not.toBe(read("old/ca.crt"));
+    const [servers, sidecars] = [
+      ["nats", "west", "north"],
+      ["gw-1", "gw-2", "west", "north"],
+    ];
+    const places = [
+      ...servers.map((host) => [host, "/etc/nats/leaf-tls"]),
+      ...sidecars.map((host) => [host, "/etc/isthmus/tls"]),
+    ];
+    for (const [files, folders] of [
+      ["ca.crt region.crt", ["old", "certificates"]],
+      ["tls.key tls.crt", ["certificates"]],
+      ["ca.crt region.crt", ["certificates"]],
+    ] as const) {
+      for (const [host, place] of places) {
+        const sources = folders.map((folder) => `${folder}/${host}/$file`).join(" ");
+        await run(`for file in ${files}; do cat ${sources} | ssh root@${host} "cat >${place}/$file"; done`);
+      }
+      for (const host of servers) await at(host, "systemctl restart nats-server");
+      for (const host of sidecars) await at(host, "systemctl restart isthmus");
       for (const host of ["nats", "north"]) await answers(host, "west.open");
       await byRole();
     }
-    expect(await at("nats", "cat /etc/nats/leaf-tls/region.crt")).toBe(read("certificates/east.ca.crt"));
-    expect(await at("gw-1", "cat /etc/isthmus/tls/ca.crt")).toBe(read("certificates/ca.crt"));
   });
 });

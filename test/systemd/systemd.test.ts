@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
 import { $ } from "bun";
 import { PRODUCT_VERSION } from "../../src/lib/version.ts";
-import { whyNoPages } from "../lab/page.ts";
+import { commandsFor, whyNoPages } from "../lab/page.ts";
 import { describeUnless, testUnless, whyNo } from "../lab/skip.ts";
 import { type Machine, Machines, whyNoMachines } from "../lab/systemd/machines.ts";
 import { REPO_ROOT } from "../lab/tools/nats-server.ts";
@@ -63,7 +63,7 @@ describeUnless(why, "one machine:", () => {
   let machine: Machine;
   const run = (command: string) => machine.run(command);
   const journal = (priority: string) => `journalctl -u isthmus -o cat -p ${priority}..${priority}`;
-  const restore = () => run(`cp /usr/share/isthmus/appliance.yaml ${FILE}`);
+  const restore = () => run(`cp /srv/shipped.yaml ${FILE}`);
   const crosses = () => eventually(machine, "nats -s 127.0.0.1:4222 request check ''", /hello from west/);
 
   beforeAll(async () => {
@@ -72,7 +72,7 @@ describeUnless(why, "one machine:", () => {
   }, SETUP_MILLIS);
 
   test("the .deb starts nothing; its service starts as shipped, although the cluster is down", async () => {
-    await run(`apt-get install --yes ./${DEB}`);
+    await run(`apt-get install --yes ./${DEB} && cp ${FILE} /srv/shipped.yaml`);
     expect(await property(machine, "ActiveState")).toBe("inactive");
     expect(await run("dpkg --verify isthmus; stat -c '%a %U %G' /etc/isthmus")).toBe("750 root isthmus\n");
     await run("systemctl enable --now isthmus && isthmus healthcheck");
@@ -129,7 +129,7 @@ describeUnless(why, "one machine:", () => {
 
   test("the watchdog spares a server whose reload takes longer than its time limit", async () => {
     const pid = await property(machine, "MainPID");
-    const late = `(sleep 25; cat /usr/share/isthmus/appliance.yaml >${FILE}) &`;
+    const late = `(sleep 25; cat /srv/shipped.yaml >${FILE}) &`;
     await run(`rm ${FILE}; mkfifo ${FILE}; ${late} systemctl reload isthmus && rm ${FILE}`);
     await restore();
     expect(await property(machine, "MainPID")).toBe(pid);
@@ -183,12 +183,13 @@ describeUnless(why, "one machine:", () => {
   );
 });
 
-describeUnless(why, "install.sh, with a pair:", () => {
+describeUnless(why, "a pair, deployed as the guide says:", () => {
   let first: Machine;
   let second: Machine;
-  /** Runs a script of the package that `first` has. */
-  const script = (line: string, variables = "") =>
-    machines.run("sh", "-c", `${variables} ${first.root}/usr/share/isthmus/${line}`);
+  /** Installs the next version, and runs the commands of the guide. */
+  const upgrade = (machine: Machine, seconds = 60) =>
+    machine.run(`dpkg --force-confold --install isthmus_99_*.deb &&
+      ${commandsFor("docs/guide/service.md", "Upgrade", "", "").replace("--timeout 60", `--timeout ${seconds}`)}`);
   const version = (machine: Machine) => machine.run("dpkg-query --show isthmus | cut -f 2 | tr -d '\\n'");
 
   /** The standby, then the active server. */
@@ -204,46 +205,44 @@ describeUnless(why, "install.sh, with a pair:", () => {
     second = await machines.boot("gw-2");
   }, SETUP_MILLIS);
 
-  test("it configures a host that runs the package as shipped, and one without the package", async () => {
-    await machines.run("scp", DEB, "root@gw-1:/srv/");
-    await first.run(`dpkg --install ${DEB} && systemctl start isthmus && useradd nats && mkdir /etc/nats`);
+  test("one host already runs the package as shipped, and the other does not", async () => {
+    for (const machine of [first, second]) {
+      await $`cp ${DEB} ${NEWER_DEB} ${machine.root}/srv/`.cwd(machines.dir);
+      await machine.run(`dpkg --install ${DEB}`);
+    }
+    await first.run("systemctl start isthmus && useradd nats && mkdir /etc/nats");
     await Bun.write(
       join(first.root, "etc/nats/nats.conf"),
       "server_name: nats\naccounts { APP { users: [{ user: app, password: app }] } }\n",
     );
-    await script("certificates.sh --region east certificates gw-1 gw-2");
+    const certificates = `${first.root}/usr/share/isthmus/certificates.sh`;
+    await machines.run(certificates, "--region", "east", "certificates", "gw-1", "gw-2");
     await machines.run("scp", "-r", "root@gw-1:/etc/nats", "east");
     const words =
       "import --sidecar east/nats.conf -o east/sidecar --region east --servers gw-1 east=gw-1,gw-2";
     await machines.run("./isthmus", ...words.split(" "));
-    await script("install.sh apply east gw-1 gw-2");
-    await first.run("systemd-run --working-directory /etc/nats nats-server -c nats.conf");
+    const unit = "[Service]\nUser=nats\nExecStart=/usr/local/bin/nats-server -c /etc/nats/nats.conf\n";
+    await Bun.write(join(first.root, "etc/systemd/system/nats-server.service"), unit);
+    await first.run("systemctl daemon-reload");
+    for (const [title, hosts] of [
+      ["3. Add the leaf node listener", "gw-1"],
+      ["4. Start the sidecars", "gw-1 gw-2"],
+    ] as const)
+      await machines.run("sh", "-ec", commandsFor("docs/guide/sidecar.md", title, "east", hosts));
     await byRole();
   });
 
-  test("a bad upgrade stops at the standby, and the active server is not restarted beside it", async () => {
-    const [standby, active] = await byRole();
-    const pid = await property(active, "MainPID");
+  test("a bad upgrade fails at the standby", async () => {
+    const [standby] = await byRole();
     await standby.run(`sed -i s/:7422/:7423/ ${FILE}`);
-    const upgrade = (...order: Machine[]) =>
-      script(
-        `install.sh upgrade ${order.map(({ host }) => host).join(" ")}`,
-        "PACKAGES=newer READY_SECONDS=5",
-      );
-    expect(await rejectionOf(upgrade(standby, active))).toMatch(
-      `${standby.host} is not ready, so the upgrade stops`,
-    );
-    expect(await rejectionOf(upgrade(active, standby))).toMatch(`so ${active.host} stays as it is`);
-    expect([await version(active), await property(active, "MainPID")]).toEqual([PRODUCT_VERSION, pid]);
-
-    await standby.run(`sed -i s/:7423/:7422/ ${FILE}`);
-    await script(`install.sh upgrade ${standby.host}`);
-    expect(await version(standby)).toBe(PRODUCT_VERSION);
+    expect(await rejectionOf(upgrade(standby, 5))).toMatch(/exit 1.* is valid /s);
+    await shows(standby, "StatusText", /not ready/);
+    await standby.run(`sed -i s/:7423/:7422/ ${FILE} && systemctl restart isthmus`);
   });
 
-  test("a good upgrade restarts both, with a switchover", async () => {
+  test("a good upgrade restarts both, and the standby takes over", async () => {
     const [standby, active] = await byRole();
-    await script(`install.sh upgrade ${standby.host} ${active.host}`, "PACKAGES=newer");
+    for (const machine of [standby, active]) await upgrade(machine);
     expect([await version(standby), await version(active)]).toEqual(["99", "99"]);
     expect(await byRole()).toEqual([active, standby]);
     await eventually(standby, "journalctl -u isthmus", /is active, no longer .*: it stops/);

@@ -19,12 +19,12 @@ import {
 
 const LEAF_PORT = 7422;
 
-/** Where packaging/install.sh puts the certificate of a nats-server, and that of a sidecar. */
+/** Where the guide puts the certificate of a nats-server, and that of a sidecar. */
 const CLUSTER_TLS = { cert_file: "/etc/nats/leaf-tls/tls.crt", key_file: "/etc/nats/leaf-tls/tls.key" };
 const OWN_TLS = { cert_file: "tls/tls.crt", key_file: "tls/tls.key", ca_file: "tls/ca.crt" };
 
-/** The gateway login of the sidecars. `install.sh rotate` uses `other_password_file` to change the password
- *  without closing connections. */
+/** The gateway login of the sidecars. `other_password_file` lets the operator change the password without
+ *  closing connections. */
 const OWN_LOGIN = {
   user: "gateway",
   password_file: "tls/password",
@@ -194,8 +194,8 @@ function stepsOf(root: ConfKey, request: SidecarRequest, yaml: string, changed: 
     yaml.includes(REGION_AUTHORITY.atSidecar) &&
       `The sidecars and nats-servers need certificates of \`certificates.sh --region ${request.region}\`.`,
     changed.length > 0 &&
-      `Make the changes of the .new files on each of ${serversOf(root, request).join(", ")}, as ` +
-        "`install.sh apply` does, and restart them one after the other.",
+      `Make the changes of the .new files on each of ${serversOf(root, request).join(", ")}, ` +
+        "and restart them one after the other.",
     deniesLists &&
       `The new default permissions deny ${CONNECTION_LISTS}, so \`nats account report connections\` fails for ` +
         "clients. Give a user that needs it permissions of its own; see SECURITY.md.",
@@ -205,7 +205,7 @@ function stepsOf(root: ConfKey, request: SidecarRequest, yaml: string, changed: 
     variables.size > 0 &&
       `On each sidecar, set ${[...variables].join(", ")} in /etc/default/isthmus.` +
         (variables.has("$GATEWAY_NAME") ? ` Their names are ${request.region}/1 and so on.` : ""),
-    `Install and start Isthmus on ${sidecars.join(", ")}, as \`install.sh apply\` does.`,
+    `Install and start Isthmus on ${sidecars.join(", ")}; see docs/guide/sidecar.md.`,
     root.get("gateway").exists &&
       "The remotes are disabled, because beside gateways every message would arrive twice. Continue with " +
         "docs/guide/migration.md#replace-gateways-by-a-sidecar.",

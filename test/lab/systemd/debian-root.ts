@@ -9,7 +9,7 @@ import { findTool } from "../tools/promtool.ts";
 const SUITE = "bookworm";
 
 /** The root has its own systemd-nspawn, so that this machine needs none. The units of NATS need the `kill` of
- *  procps, and install.sh and certificates.sh the last two. */
+ *  procps, certificates.sh needs openssl, and the tests use curl. */
 const PACKAGES = "systemd,dbus,systemd-container,iproute2,rpm,procps,openssl,curl";
 
 /** Returns the folder. The first call takes a minute, and throws the error of apt or mmdebstrap. */

@@ -1,5 +1,5 @@
-// The machines of a test that operates regions with install.sh, and the commands that it runs on them. Paths
-// without a host are in the working folder of the operator.
+// The machines of a test that operates regions, and the commands that it runs on them. Paths without a host
+// are in the working folder of the operator.
 
 import { afterAll, beforeAll, expect } from "bun:test";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
@@ -70,11 +70,6 @@ export const answers = (host: string, subject: string, user = "app") =>
   prints(host, `${nats(user)} request ${subject} ''`, /served/);
 export const expectDenied = async (host: string, subject: string) =>
   expect(await at(host, `${nats("app")} request ${subject} ''`).catch(String)).not.toContain("served");
-
-/** The name and the digest of each file that the service reads. */
-export const filesOf = (host: string) =>
-  at(host, "cd /etc/isthmus && find . -name '.?*' -prune -o -type f -exec sha256sum {} + | sort");
-export const pidOf = (host: string) => at(host, "systemctl show isthmus --value --property MainPID");
 
 /** Starts numbered messages. Returns a function that makes a change, and checks that each arrived once. */
 export async function startFlow(from: string, to: string) {
