@@ -1,7 +1,7 @@
 // The folders of src in layers, highest first. src/README.md says what each one holds.
 
 /** A higher layer may import a lower one; folders of one layer never import each other. */
-export const LAYERS: string[][] = [
+const LAYERS: string[][] = [
   ["main.ts"],
   ["cli"],
   ["systemd"],

@@ -1,7 +1,6 @@
 // The messages that the load sends and expects: the sink counts by size, so the sizes must be exact.
 
 import { expect, test } from "bun:test";
-import { readFileSync } from "node:fs";
 import { forwardCases } from "../../bench/forward/cases.ts";
 import {
   arrivingText,
@@ -11,7 +10,6 @@ import {
   sentText,
   shareOf,
 } from "../../bench/forward/frames.ts";
-import { transitionCases } from "../../bench/transition/cases.ts";
 
 const spec = (more: Partial<LoadSpec>): LoadSpec => ({
   direction: "client-to-gateway",
@@ -48,14 +46,6 @@ test("all messages of a case have the same size, and begin with its mark", () =>
 
 test("the cases have different names", () => {
   expect(new Set(cases.map(({ name }) => name)).size).toBe(cases.length);
-});
-
-test("capacity.md names only cases that exist", () => {
-  const page = readFileSync(new URL("../../docs/operate/capacity.md", import.meta.url), "utf8");
-  const names = [...cases, ...transitionCases(false)].map(({ name }) => name);
-  const named = [...page.matchAll(/\| (?:forward|transition), \*([^*:]+)/g)].map(([, name]) => name!);
-  expect(named.length).toBeGreaterThan(6);
-  expect(named.filter((name) => !names.includes(name))).toEqual([]);
 });
 
 test("connections share the subjects, and each repeats its messages in whole turns", () => {

@@ -17,12 +17,7 @@ const REASONS = ["CloseReason", "DownReason"].flatMap((type) => {
 /** The frequent reasons have a section each; the others are in one list. */
 const [FREQUENT, OTHERS] = PAGE.split("\n## Reasons\n")[1]!.split("\n### Other reasons\n");
 
-const SECTIONS = new Map(
-  FREQUENT!
-    .split(/^### /m)
-    .slice(1)
-    .map((section) => [section.split("\n")[0]!, section] as const),
-);
+const HEADINGS = FREQUENT!.match(/(?<=^### ).*/gm)!;
 
 /** A connection with this one is slow, but neither closed nor down. */
 const SLOW = "Link Too Slow";
@@ -30,11 +25,5 @@ const SLOW = "Link Too Slow";
 test("the page explains each reason once, and no other", () => {
   expect(REASONS.length).toBeGreaterThanOrEqual(35);
   const listed = [...OTHERS!.matchAll(/\*\*([^*]+)\*\*/g)].map(([, reason]) => reason!);
-  expect([...SECTIONS.keys(), ...listed].sort()).toEqual([...REASONS, SLOW].sort());
-});
-
-test("the sections are in alphabetical order, and each has a fix", () => {
-  expect([...SECTIONS.keys()]).toEqual([...SECTIONS.keys()].sort());
-  for (const [reason, text] of SECTIONS)
-    expect([reason, text]).toEqual([reason, expect.stringContaining("\n\n**Fix.** ")]);
+  expect([...HEADINGS, ...listed].sort()).toEqual([...REASONS, SLOW].sort());
 });

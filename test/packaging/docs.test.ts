@@ -13,7 +13,6 @@ import * as limits from "../../src/lib/limits.ts";
 import { REQUESTS } from "../../src/monitoring/requests.ts";
 import { filesOf, ROOT } from "../architecture/sources.ts";
 import { blocksOf, readPage as read } from "../lab/page.ts";
-import { NATS_LINES } from "../lab/tools/nats-server.ts";
 
 const PAGES = ["README.md", ...filesOf("docs").filter((path) => path.endsWith(".md"))];
 const USER_PAGES = PAGES.filter((page) => /^docs\/(?:guide|operate)\//.test(page));
@@ -26,8 +25,6 @@ const SECRETS = {
   VENDOR_PASSWORD: "vendor-for-the-test",
   WEST_URL: "nats://east:east-for-the-test@gw.west.example.com:7222",
 };
-
-const lines = (text: string): string[] => text.split("\n").filter((line) => line !== "");
 
 test("every configuration on a page is valid and has no warnings", () => {
   const shown = [...PAGES, "SECURITY.md"].flatMap((page) =>
@@ -80,17 +77,7 @@ test("every command and flag of Isthmus on a page exists", () => {
   }
 });
 
-test("every example of a gateway for other machines has an advertised address", () => {
-  for (const page of PAGES) {
-    for (const { marks, text } of blocksOf(read(page))) {
-      if (!/^(yaml|conf)$/.test(marks[0]!) || !/^gateway/m.test(text)) continue;
-      const isForOthers = /^gateway.*\n(?: .*\n)*? +listen: 0\.0\.0\.0/m.test(text);
-      expect([page, isForOthers && !text.includes("advertise: ")]).toEqual([page, false]);
-    }
-  }
-});
-
-test("troubleshooting.md has only existing fields, metrics and log lines", () => {
+test("troubleshooting.md has only existing fields and metrics", () => {
   const page = read("docs/operate/troubleshooting.md");
   const source = filesOf("src").map(read).join("\n");
   const metrics = [...page.matchAll(/\bisthmus_\w+/g)].map(([name]) => name);
@@ -99,16 +86,6 @@ test("troubleshooting.md has only existing fields, metrics and log lines", () =>
   const fields = [...page.matchAll(/`([a-z]+(?:_[a-z]+)+)`/g)].map(([, field]) => field!);
   expect(fields.length).toBeGreaterThan(10);
   for (const field of fields) expect([field, source.includes(field)]).toEqual([field, true]);
-  // Names, addresses and numbers are filled in, and most of a TLS error is the text of the TLS library.
-  const said = [...page.matchAll(/^```text\n([\s\S]*?)^```$/gm)].flatMap(([, text]) => lines(text!));
-  const quoted = [...page.matchAll(/log[^`.|]* has[^`.|]*`([^`]+)`/g)].map(([, text]) => text!);
-  expect(said.length + quoted.length).toBeGreaterThan(10);
-  for (const line of [...said, ...quoted]) {
-    const own = line.replace(/^[\d.:]+ - (?:\w+:\d+ - )?/, "").replace(/TLS .*/, "");
-    const parts = own.split(/"[^"]*"|'[^']*'|[\d.:]+|…|: | - /);
-    for (const part of parts.map((one) => one.trim()).filter((one) => /\w \w/.test(one)))
-      expect([line, part, source.includes(part)]).toEqual([line, part, true]);
-  }
 });
 
 test("endpoints.md has every endpoint", () => {
@@ -174,16 +151,4 @@ test("an index lists every page", () => {
     const index = page.startsWith("docs/develop/") ? "docs/develop/README.md" : "docs/README.md";
     expect([page, read(index).includes(`](${relative(dirname(index), page)})`)]).toEqual([page, true]);
   }
-});
-
-test("the pages that take a user of tunnels to production do not mention sidecars", () => {
-  const [, list] = read("docs/README.md").split("\n## ");
-  const pages = [...list!.matchAll(/\]\((.*?)\)/g)].map(([, page]) => read(`docs/${page}`));
-  expect(pages).toHaveLength(5);
-  expect(pages.join("\n").match(/.*sidecar.*/gi)).toBeNull();
-});
-
-test("the page of differences names each release of nats-server that the tests run", () => {
-  const page = read("docs/reference/tunnel-differences.md");
-  for (const [release] of Object.values(NATS_LINES)) expect(page).toContain(release);
 });

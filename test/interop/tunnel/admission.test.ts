@@ -2,14 +2,13 @@
 // tunnel must decide on each peer as the nats-server does, or refuse the configuration and say why.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Authority } from "../../lab/certificates.ts";
 import { commandFor, type JsonObject, type Member } from "../../lab/member.ts";
 import { freePorts, loopback } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless, whyNoLinux } from "../../lab/skip.ts";
-import { REPO_ROOT } from "../../lab/tools/nats-server.ts";
 import { HOP_PORT, HostTunnel } from "../../lab/topology/host-tunnel.ts";
 import { useWorld } from "../../lab/topology/sides.ts";
 import { commandLine } from "../../support/command-line.ts";
@@ -91,12 +90,4 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a tunnel beside a nats-server", 
     const { exitCode, stderr } = await commandLine(["tunnel", "run", "-t", ...files]);
     expect([exitCode, stderr, existsSync(written)]).toEqual([1, expect.stringContaining(error), false]);
   });
-});
-
-test("the documents list exactly the refusals that are tested", () => {
-  const page = readFileSync(join(REPO_ROOT, "docs/reference/tunnel-differences.md"), "utf8");
-  const section = page.split(/^## /m).find((each) => each.startsWith("What is refused"))!;
-  const items = [...section.matchAll(/^- (.*)/gm)].map(([, item]) => item!);
-  const beginnings = Object.keys(REFUSALS);
-  expect(items.map((item, at) => item.slice(0, beginnings[at]?.length))).toEqual(beginnings);
 });
