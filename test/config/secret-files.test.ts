@@ -26,7 +26,8 @@ test.each([
 });
 
 test("the files are known, so that their changes are noticed", () => {
-  const text = "authorization: {token_file: /run/password, other_token_file: /run/spaces}";
+  const text =
+    "gateway: {name: A, authorization: {user: u, password_file: /run/password, other_password_file: /run/spaces}}";
   expect(read(text, source).secretFiles).toEqual(["/run/password", "/run/spaces"]);
 });
 
@@ -47,6 +48,14 @@ test("a name that begins with other_ is no second secret", () => {
   expect(diagnostics("accounts: {other_team: {}}")).toEqual([]);
 });
 
+test.each([
+  ["authorization:\n  token: a\n  other_token: b", "3:3 authorization.other_token"],
+  ["authorization:\n  user: u\n  password: a\n  other_password: b", "4:3 authorization.other_password"],
+])("clients have no second secret: %j", (text, place) => {
+  const closest = place.split("other_")[1];
+  expect(diagnostics(text)).toEqual([`isthmus.yaml:${place}: unknown key; did you mean ${closest}?`]);
+});
+
 test("a second password alone has no effect, and is an error", () => {
   expect(diagnostics("gateway: {name: A, authorization: {user: u, other_password: a}}")).toContain(
     "isthmus.yaml:1:45 gateway.authorization.other_password: other_password needs password beside it",
@@ -55,8 +64,8 @@ test("a second password alone has no effect, and is an error", () => {
 
 test("a login is accepted with both passwords, of which the first is sent to others", async () => {
   const hash = await Bun.password.hash("hashed", { algorithm: "bcrypt", cost: 4 });
-  const written = `authorization: {user: u, password: "plain", other_password: "${hash}"}`;
-  const wanted = configuration(written).accounts.users[0]!.password!;
+  const written = `gateway: {name: A, authorization: {user: u, password: "plain", other_password: "${hash}"}}`;
+  const wanted = configuration(written).gateway!.password!;
   const accepts = async (given: string): Promise<boolean> => {
     const answer = passwordMatches(given, wanted);
     return typeof answer === "boolean" ? answer : answer();

@@ -1,7 +1,6 @@
 // The `accounts` and `authorization` blocks: accounts, their limits, and the ways to log in.
 
 import type { AccountBounds } from "../../accounts/login.ts";
-import { withOther } from "../../accounts/passwords.ts";
 import type { AccountsOptions, UserOptions } from "../../server/auth/options.ts";
 import type { Parsed } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
@@ -20,7 +19,6 @@ import {
 import { listenAddress } from "./listener.ts";
 import type { OperatorConfiguration } from "./operator.ts";
 import type { SettingsWith } from "./other-blocks.ts";
-import { OTHER_PASSWORD } from "./other-secrets.ts";
 import { PERMISSIONS, permissionsOf } from "./permissions.ts";
 import { HANDSHAKE_TIME } from "./tls.ts";
 import { EXPORTS, IMPORTS, MAPPINGS } from "./traffic.ts";
@@ -145,15 +143,9 @@ export const AUTHORIZATION = block(
     password: key(secret(PASSWORD), "Password of user, in plain text or as a bcrypt hash ($2a$...).", {
       aliases: ["pass"],
     }),
-    ...OTHER_PASSWORD,
     token: key(
       secret("a token in quotes"),
       "Token that clients log in with, instead of a user name. They join account $G.",
-    ),
-    other_token: key(
-      secret("a token in quotes"),
-      "Another token with which logins are accepted, to rotate the token without an outage.",
-      { needs: "token" },
     ),
     users: key(USERS, "Users of account $G."),
     default_permissions: key(
@@ -244,7 +236,7 @@ export function checkAccount(
  * then come from the configuration file.
  */
 export function buildAccounts(settings: Settings, operator: OperatorConfiguration | null) {
-  const { tls, authorization: { token, other_token } = {} } = settings;
+  const { tls, authorization: { token } = {} } = settings;
   const webSocket = listenAddress(settings.websocket ?? {}) === null ? undefined : settings.websocket;
   const systemAccount =
     operator === null ? settings.system_account : (operator.trust.systemAccount ?? SYSTEM_ACCOUNT);
@@ -262,7 +254,7 @@ export function buildAccounts(settings: Settings, operator: OperatorConfiguratio
     systemAccount,
     users: buildUsers(settings),
     bounds: buildBounds(settings),
-    token: token === undefined ? null : withOther(token, other_token),
+    token: token ?? null,
     noAuthUser: settings.no_auth_user ?? null,
     admitsGuests: operator === null && admitsGuests(settings),
     webSocketNoAuthUser: webSocket?.no_auth_user ?? null,

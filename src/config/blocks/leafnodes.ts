@@ -34,7 +34,6 @@ import { checkLink, LEAF_LINK, linkOf } from "./link.ts";
 import { resumableOf } from "./link-resumable.ts";
 import { authTimeout, checkListener, listenAddress, listenerKeys, pingKeys } from "./listener.ts";
 import type { Optional } from "./other-blocks.ts";
-import { OTHER_PASSWORD, passwordsOf } from "./other-secrets.ts";
 import {
   buildTcpTls,
   checkListenerTls,
@@ -90,7 +89,6 @@ const USER = block(
       "Password of the leaf node, in plain text or as a bcrypt hash ($2a$...).",
       { aliases: ["pass"] },
     ),
-    ...OTHER_PASSWORD,
     account: key(name("an account name", "ORDERS"), "Account that the leaf node joins (default: $G)."),
   },
   UNSUPPORTED_LEAF_AUTHORIZATION,
@@ -104,7 +102,6 @@ const AUTHORIZATION = block(
       { aliases: ["username"] },
     ),
     password: key(secret("a password in quotes"), "Password of the single user.", { aliases: ["pass"] }),
-    ...OTHER_PASSWORD,
     nkey: key(
       publicUserKey(),
       "Public key (U...) that leaf nodes log in with. Cannot be combined with user or users.",
@@ -365,10 +362,10 @@ function buildAuthorization(written: LeafSettings["authorization"]): LeafAuthori
   const { user, nkey = null, account = null } = written;
   const users: LeafUser[] = (written.users ?? []).map((entry) => ({
     user: entry.user ?? "",
-    password: passwordsOf(entry) ?? "",
+    password: entry.password ?? "",
     // The account of the `authorization` block does not apply to its users, as in nats-server.
     account: entry.account ?? GLOBAL_ACCOUNT,
   }));
-  if (user !== undefined) users.push({ user, password: passwordsOf(written) ?? "", account });
+  if (user !== undefined) users.push({ user, password: written.password ?? "", account });
   return users.length === 0 && nkey === null && account === null ? null : { users, nkey, account };
 }

@@ -1,4 +1,4 @@
-// `other_password` and `other_token`: a second secret with which logins are accepted while the first is being
+// `other_password`: a second password with which a gateway or route may log in while the first is being
 // changed at both ends.
 
 import { withOther } from "../../accounts/passwords.ts";

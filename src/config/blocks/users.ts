@@ -7,7 +7,6 @@ import type { Locations, Path } from "../schema/diagnostic.ts";
 import { PROXY_REQUIRED, secret, text } from "../schema/kinds.ts";
 import { block, key, list, scalar, type ValueOf } from "../schema/schema.ts";
 import type { Optional, OtherBlocks, SettingsWith } from "./other-blocks.ts";
-import { OTHER_PASSWORD, passwordsOf } from "./other-secrets.ts";
 import { PERMISSIONS, type PermissionsSettings } from "./permissions.ts";
 
 /** A client connection type, case-insensitive. */
@@ -42,7 +41,6 @@ const USER = block(
     password: key(secret(PASSWORD), "Password, in plain text or as a bcrypt hash ($2a$...).", {
       aliases: ["pass"],
     }),
-    ...OTHER_PASSWORD,
     nkey: key(publicUserKey(), "Public key (U...) of a user that logs in with an nkey."),
     allowed_connection_types: key(
       list(connectionType(), "a list of connection types", "[STANDARD]"),
@@ -78,7 +76,7 @@ type UsersBlock = Optional<{ users: ValueOf<typeof USERS>; default_permissions: 
 /** The settings with the two blocks that have users. */
 export type UserSettings = SettingsWith<{
   accounts: string[] | Record<string, UsersBlock>;
-  authorization: UsersBlock & OtherBlocks["authorization"] & Optional<{ other_password: string }>;
+  authorization: UsersBlock & OtherBlocks["authorization"];
 }>;
 
 /** A user as written; name or password may be missing. `path` is its location in the configuration. */
@@ -138,8 +136,7 @@ export function writtenUsers(settings: UserSettings): WrittenUser[] {
   const { authorization, accounts } = settings;
   const users: WrittenUser[] = [];
   if (authorization !== undefined) {
-    const { user } = authorization;
-    const password = passwordsOf(authorization);
+    const { user, password } = authorization;
     // nats-server ignores a password without a user if there is also a list of users.
     const isGiven = user !== undefined || (password !== undefined && authorization.users === undefined);
     // In nats-server this single user has no permissions, not even the default ones.
@@ -181,10 +178,10 @@ export function isNoAuthUser({ no_auth_user, websocket }: UserSettings, user: Wr
 }
 
 function usersOf(block: UsersBlock, account: string, path: Path): WrittenUser[] {
-  return (block.users ?? []).map(({ user, nkey, permissions, ...rest }, at) => ({
+  return (block.users ?? []).map(({ user, password, nkey, permissions, ...rest }, at) => ({
     account,
     user,
-    password: passwordsOf(rest),
+    password,
     nkey,
     connectionTypes: rest.allowed_connection_types ?? [],
     permissions: permissions ?? block.default_permissions,
