@@ -1,8 +1,7 @@
 // The admin socket: its file, and the operations that it offers.
 
-import { accessSync, chmodSync, constants, existsSync, lstatSync, rmSync } from "node:fs";
+import { accessSync, constants, existsSync, lstatSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
-import type { AdminConfiguration } from "../config/blocks/process.ts";
 import type { Log } from "../lib/log.ts";
 import { requestUrl } from "../lib/request-url.ts";
 import type { AdminActions } from "../monitoring/admin-routes.ts";
@@ -16,8 +15,8 @@ import { askerOf } from "./asker.ts";
 import { stateOf } from "./state.ts";
 import { Taps } from "./taps.ts";
 
-/** The umask while the socket is created: only our user may open it until it gets its configured mode. */
-const FIRST_UMASK = 0o177;
+/** The umask while the socket is created: only our user may open it. */
+const SOCKET_UMASK = 0o177;
 
 /** Delay before a requested stop, so that the response is sent first. */
 const ANSWER_MILLIS = 20;
@@ -43,19 +42,18 @@ export class AdminSocket {
   readonly #path: string;
 
   constructor(
-    private readonly configuration: AdminConfiguration,
+    socket: string,
     private readonly server: AdminServer,
   ) {
-    this.#path = socketPathOf(configuration);
+    this.#path = socketPathOf(socket);
   }
 
   /** Listens on the admin socket, whose file must not exist yet. Throws an Error that says why it cannot. */
   start(log: Log): void {
     const socket = this.#path;
-    const umask = process.umask(FIRST_UMASK);
+    const umask = process.umask(SOCKET_UMASK);
     try {
       this.server.start(socket, (request) => this.#logCommand(request, log));
-      chmodSync(socket, this.configuration.mode);
     } catch (error) {
       const { message, code } = error as NodeJS.ErrnoException;
       const remedy = code === "ENOENT" ? "; create its folder, or write admin: auto" : "";
@@ -87,7 +85,7 @@ export class AdminSocket {
  * Returns the socket's path. For `auto`, it is the first default path whose folder this user may write to;
  * throws if there is none.
  */
-export function socketPathOf({ socket }: AdminConfiguration): string {
+export function socketPathOf(socket: string): string {
   if (socket !== "auto") return socket;
   const found = autoSocketPath();
   if (found !== undefined) return found;

@@ -4,7 +4,6 @@ import { IsthmusServer } from "../appliance/appliance.ts";
 import type { Load } from "../appliance/control.ts";
 import { handleSignals, handleUncaughtErrors } from "../appliance/process-events.ts";
 import { SETTINGS } from "../config/blocks/config.ts";
-import { ADMIN_SOCKET } from "../config/blocks/process.ts";
 import { loadConfiguration } from "../config/load.ts";
 import { loadInWorker } from "../config/load-in-worker.ts";
 import type { LoadRequest } from "../config/load-worker.ts";
@@ -78,7 +77,7 @@ export const SERVER_FLAGS: readonly ServerFlag[] = [
     takes: "file",
     says: "Path of the admin socket",
     sets: ["adminSocket"],
-    key: ADMIN_SOCKET,
+    key: keys.admin,
   },
   {
     names: ["-sl", "--signal"],

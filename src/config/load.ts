@@ -118,7 +118,7 @@ export function readAndMark(
     // The load reports the mistakes in a text, together with those in nats.conf.
     if (texts.size === 0) error = thrown as ConfigurationError;
   }
-  const adminSocket = valid?.admin?.socket ?? null;
+  const adminSocket = valid?.admin ?? null;
   const lossyText = typeof read === "string" ? "" : new TextDecoder().decode(read);
   if (valid === null ? mentionsRules(lossyText) : hasRules(valid.gateway!))
     return { texts, error: removeMarker(marker) ?? error, mayBypass: false, adminSocket };

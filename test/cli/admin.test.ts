@@ -43,15 +43,14 @@ describe("the socket", () => {
     expect(existsSync(admin.socket)).toBe(false);
   });
 
-  test("has the mode that is configured, and needs no monitoring port", async () => {
-    const socket = join(dir, "group.sock");
+  test("needs no monitoring port", async () => {
+    const socket = join(dir, "small.sock");
     const file = join(dir, "small.yaml");
-    writeFileSync(file, JSON.stringify({ listen: "127.0.0.1:-1", admin: { socket, mode: "0660" } }));
+    writeFileSync(file, JSON.stringify({ listen: "127.0.0.1:-1", admin: socket }));
     const main = new URL("../../src/main.ts", import.meta.url).pathname;
     const command = [process.execPath, main, "-c", file];
     const small = await ServerProcess.start({ name: "small", command, cwd: dir, ready: /Server is ready/ });
     try {
-      expect(statSync(socket).mode & 0o777).toBe(0o660);
       expect((await fetch("http://isthmus/varz", { unix: socket })).status).toBe(200);
     } finally {
       await small.stop();

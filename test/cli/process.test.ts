@@ -97,7 +97,7 @@ describe("the process", () => {
     "exits with 1 and names path and cause if the admin socket cannot be opened",
     async () => {
       const socket = "/no-such-folder/admin.sock";
-      const text = `listen: 127.0.0.1:-1\nadmin: { socket: ${socket} }\n`;
+      const text = `listen: 127.0.0.1:-1\nadmin: ${socket}\n`;
       const { code, err } = await withFile(text, (file) => run(["-c", file]));
       expect(err).toContain(`cannot listen on ${socket}: no such file or directory`);
       expect(code).toBe(1);

@@ -72,9 +72,9 @@ testUnless(why, "a server that cannot open its last listener reports no start", 
   expect(systemd.log.match(/^READY=1$/gm)).toHaveLength(1);
 });
 
-test("--admin replaces the path of the admin socket, also after a reload, and keeps its mode", async () => {
-  await startServer([], { admin: { socket: "other.sock", mode: "0660" } }, "--admin", "admin.sock");
-  expect(statSync(join(dir, "admin.sock")).mode & 0o777).toBe(0o660);
+test("--admin replaces the path of the admin socket, also after a reload", async () => {
+  await startServer([], { admin: "other.sock" }, "--admin", "admin.sock");
+  expect(statSync(join(dir, "admin.sock")).mode & 0o777).toBe(0o600);
   const { stdout } = Bun.spawnSync([...ISTHMUS_COMMAND, "reload", "--admin", "admin.sock"], { cwd: dir });
   expect(`${stdout}`).toBe("nothing changed\n");
 });

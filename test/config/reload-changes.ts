@@ -219,7 +219,6 @@ const BEGINNINGS: readonly (readonly [string, Block])[] = [
   ["websocket.host", unlisted("websocket")],
   ["websocket.port", unlisted("websocket")],
   ["http_port", clear("http")],
-  ["admin.mode", { ...BARE, admin: { socket: "one.sock" } }],
   ["allow_non_tls", BEGINNING],
   ["gateway.link.lanes", within("gateway", LANES)],
   [
@@ -350,8 +349,7 @@ const ENDS: readonly (readonly [string, Value])[] = [
   ["count_traffic", false],
   ["ports_file_dir", "."],
   ["state_dir", "."],
-  ["admin.socket", "two.sock"],
-  ["admin.mode", "0660"],
+  ["admin", "two.sock"],
   ["connection_rate", 77],
   ["allowed_connection_types", ["WEBSOCKET"]],
   ["max_leafnodes", 7],

@@ -4,14 +4,14 @@ import { BACKLOG_BYTES_MAX } from "../../lib/limits.ts";
 import type { Parsed } from "../schema/address.ts";
 import type { Locations } from "../schema/diagnostic.ts";
 import { count, duration, flag, HOUR_MILLIS, size, text } from "../schema/kinds.ts";
-import { block, choice, key, OTHER_KIND, scalar, type ValuesOf } from "../schema/schema.ts";
+import { key, scalar, type ValuesOf } from "../schema/schema.ts";
 import type { EnvironmentVariables } from "../schema/written.ts";
 
 /** Maximum length of a socket path that all systems support. Unit: bytes. */
 const PATH_BYTES_MAX = 100;
 
 function socketPath() {
-  const note = { wants: "the path of a socket", example: "/run/isthmus/admin.sock" };
+  const note = { wants: "auto, or the path of a socket", example: "/run/isthmus/admin.sock" };
   return scalar(["string"], note, (value): Parsed<string> => {
     if (value === "") return { problem: "cannot be empty" };
     const isLong = Buffer.byteLength(value) > PATH_BYTES_MAX;
@@ -19,40 +19,15 @@ function socketPath() {
   });
 }
 
-/** A file mode. Its digits are parsed as octal, because YAML reads 0600 as the decimal number 600. */
-function fileMode() {
-  const note = { wants: "octal digits such as 0600 or 0660", example: '"0660"' };
-  return scalar(["string", "number"], note, (value): Parsed<number> => {
-    const digits = String(value);
-    if (!/^0?[0-7]{3}$/.test(digits)) return { problem: OTHER_KIND };
-    return { value: Number.parseInt(digits, 8) };
-  });
-}
-
-export const ADMIN_SOCKET = key(
-  socketPath(),
-  "Path of the socket. auto: /run/isthmus/admin.sock if its folder is writable, else ~/.isthmus.sock.",
-  { restart: true, required: "the socket has no path; write socket: /run/isthmus/admin.sock" },
-);
-
-const ADMIN = choice(
-  [
-    socketPath(),
-    block({
-      socket: ADMIN_SOCKET,
-      mode: key(fileMode(), "File permissions of the socket.", { default: "0600", restart: true }),
-    }),
-  ],
-  { wants: "auto, the path of a socket, or socket and mode", example: "/run/isthmus/admin.sock" },
-);
-
 /** Minimum lame duck duration that nats-server accepts, so that clients have time to reconnect elsewhere. */
 const LAME_DUCK_MILLIS_MIN = 30_000;
 
 export const PROCESS = {
-  admin: key(ADMIN, "Unix socket for commands such as reload, stop and tap (default: none).", {
-    restart: true,
-  }),
+  admin: key(
+    socketPath(),
+    "Unix socket for commands (default: none). auto: /run/isthmus/admin.sock if possible, else ~/.isthmus.sock.",
+    { restart: true },
+  ),
   fast_path: key(
     flag(),
     "Forwards ordinary messages in WebAssembly. Turn it off only to rule out a fault in it.",
@@ -115,8 +90,8 @@ export function buildProcess(settings: Settings, environment: EnvironmentVariabl
     backlogBytesMax: settings.max_backlog,
     matchCostMax: settings.max_match_cost,
     pidFile: settings.pid_file ?? null,
-    /** Null: no admin socket. */
-    admin: buildAdmin(settings),
+    /** The path of the admin socket, or "auto". Null: no admin socket. */
+    admin: settings.admin ?? null,
     /** Null: no ports file. */
     portsFileDir: settings.ports_file_dir ?? null,
     /** Null: no state file. Of several folders in systemd's STATE_DIRECTORY, the first is used. */
@@ -127,14 +102,3 @@ export function buildProcess(settings: Settings, environment: EnvironmentVariabl
     },
   };
 }
-
-const ADMIN_MODE = 0o600;
-
-function buildAdmin({ admin }: Settings) {
-  if (admin === undefined) return null;
-  return typeof admin === "string"
-    ? { socket: admin, mode: ADMIN_MODE }
-    : { socket: admin.socket ?? "", mode: admin.mode };
-}
-
-export type AdminConfiguration = NonNullable<ReturnType<typeof buildAdmin>>;

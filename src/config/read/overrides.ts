@@ -26,6 +26,7 @@ export function override(settings: Settings, overrides: Overrides, locations: Lo
   const replaced: Partial<Settings> = {
     ...clientListener(settings, overrides),
     ...present("server_name", overrides.serverName),
+    ...present("admin", overrides.adminSocket),
     ...present("pid_file", overrides.pidFile),
     ...present("ports_file_dir", overrides.portsFileDir),
     ...present("log_file", overrides.logFile),
@@ -42,11 +43,6 @@ export function override(settings: Settings, overrides: Overrides, locations: Lo
   if (overrides.httpsPort !== undefined) {
     replaced.https = { host: settings.https?.host ?? null, port: overrides.httpsPort };
     replaced.https_port = undefined;
-  }
-  if (overrides.adminSocket !== undefined) {
-    const { admin } = settings;
-    const socket = overrides.adminSocket;
-    replaced.admin = typeof admin === "object" ? { ...admin, socket } : socket;
   }
   const location = { file: "command line", line: 0, column: 0 };
   for (const key of Object.keys(replaced)) {
