@@ -180,6 +180,12 @@ describe("the verdict", () => {
 });
 
 describe("the trade-offs", () => {
+  test("are those of the reference page", () => {
+    const page = readFileSync(join(REPO_ROOT, "docs/reference/tunnel-differences.md"), "utf8");
+    const section = page.split(/^## /m).find((text) => text.startsWith("Deliberate trade-offs"))!;
+    expect<unknown>(section.match(/(?<=^- \*\*).*?(?=\.\*\*)/gm)).toEqual(TRADE_OFFS.map(({ name }) => name));
+  });
+
   test("let only the flooding account wait, only until its backlog is gone, and lose nothing", () => {
     const delays = ["mean delay", "p99 delay"];
     expect(worse(usual, held(10, 30), { floodIn: "SHOP" })).toEqual(delays.map((it) => `${it}: Own backlog`));

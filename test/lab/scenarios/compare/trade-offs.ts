@@ -1,5 +1,5 @@
-// The cases in which an application is deliberately worse off with tunnels. The same names and sentences are
-// in docs/reference/tunnel-differences.md, and a test keeps the two lists equal.
+// The cases in which an application is deliberately worse off with tunnels. They are described under the same
+// names in docs/reference/tunnel-differences.md, and a test keeps the two lists equal.
 
 import { sum } from "../../traffic/delivery.ts";
 import {
@@ -23,7 +23,6 @@ import {
 
 interface TradeOff {
   readonly name: string;
-  readonly sentence: string;
   /** The periods in which the trade-off can cause this difference for the messages that are sent. */
   periods(difference: Comparison, plan: ComparisonPlan, observed: Observations): Period[];
 }
@@ -44,8 +43,6 @@ const WHOLE_RUN: Period = { from: Number.NEGATIVE_INFINITY, to: Number.POSITIVE_
 export const TRADE_OFFS: readonly TradeOff[] = [
   {
     name: "Own backlog",
-    sentence:
-      "An account that publishes more than the link carries waits behind its own backlog, where gateways would slow down the publisher or drop messages. Beyond `max_backlog`, it loses its newest messages.",
     periods(difference, plan, observed) {
       const { application, measure } = difference;
       const flood = plan.applications[floodIndexOf(plan)];
@@ -56,8 +53,6 @@ export const TRADE_OFFS: readonly TradeOff[] = [
   },
   {
     name: "Pausing at a small limit",
-    sentence:
-      "If `max_backlog` is so small that the link can send it within `write_deadline`, the tunnel slows down its nats-server instead of dropping messages. All accounts then wait, even where a gateway would have closed the connection and lost its backlog.",
     periods(difference, plan, observed) {
       const index = floodIndexOf(plan);
       const deadlineBytes = plan.linkBytesPerSecond * WRITE_DEADLINE_SECONDS;
@@ -71,8 +66,6 @@ export const TRADE_OFFS: readonly TradeOff[] = [
   },
   {
     name: "Waiting out an outage",
-    sentence:
-      "During a network outage, with the default ping settings, core messages and requests wait for the link instead of being lost or answered with *no responders*. Afterwards, consumers share the link with that backlog. A paused host looks like an outage, so its messages cross the link only after the pause, where a gateway would already have filled its socket.",
     periods(difference, plan, observed) {
       const { application } = difference;
       if (plan.hasShortPings || !isWaiting(difference)) return [];
@@ -89,8 +82,6 @@ export const TRADE_OFFS: readonly TradeOff[] = [
   },
   {
     name: "Order before failover",
-    sentence:
-      "A server that is frozen for longer than `write_deadline` can be left later than with gateways, at the latest when the pings of the local server time out. Messages wait until then, and are lost if the server has not resumed.",
     periods(difference, plan, observed) {
       const isLoss = difference.measure === "lost" && !isReader(difference.application);
       if (plan.hasShortPings || !(isWaiting(difference) || isLoss)) return [];
@@ -105,8 +96,6 @@ export const TRADE_OFFS: readonly TradeOff[] = [
   },
   {
     name: "No late messages",
-    sentence:
-      "If the pings time out while a remote server is paused, the tunnels discard the messages that were on their way to it. A gateway may still deliver them when the server resumes, behind newer ones. A consumer skips those whose `max_deliver` attempts were all among them.",
     periods({ measure, application }, plan, observed) {
       const { acks, to } = application;
       const attempts = acks === undefined || acks.maxDeliver < 0 ? Number.POSITIVE_INFINITY : acks.maxDeliver;
@@ -121,8 +110,6 @@ export const TRADE_OFFS: readonly TradeOff[] = [
   },
   {
     name: "Live traffic first",
-    sentence:
-      "Consumers and mirrors that catch up, also after a fault, yield to live traffic and share the rest of the link.",
     periods(difference, plan, { faults }) {
       const { application, tunnels } = difference;
       const hasFallenBehind = isReader(application) && faults.length > 0 && bulkBytesOf(plan) > 0;
