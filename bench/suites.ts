@@ -2,7 +2,6 @@
 
 import { run as bulk } from "./bulk/bulk.ts";
 import { run as capacity } from "./capacity/capacity.ts";
-import { run as polling } from "./capacity/polling.ts";
 import { run as forward } from "./forward/forward.ts";
 import { busyCores, machineNotes } from "./lib/machine.ts";
 import { endProgress } from "./lib/progress.ts";
@@ -32,7 +31,6 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   network: [network, "loss, a large buffer and outages of a packet network; needs root"],
   capacity: [capacity, "a million subscriptions, 10,000 leaf nodes, 1,000 accounts, 50 regions"],
   rest: [rest, "CPU time of idle pairs of sidecars with 3 and with 1,000 accounts"],
-  polling: [polling, "CPU time that a sidecar needs to poll the imports of 1,000 accounts"],
   reload: [reload, "how long messages wait for `plan` and `reload` with 200 accounts"],
 };
 

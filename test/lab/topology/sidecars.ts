@@ -133,15 +133,6 @@ export function tlsBlocksOf({ config }: Member): { gateway: JsonObject; leaf: Js
   return { gateway: gateway.tls, leaf: leafnodes?.remotes[0]?.tls };
 }
 
-/** Removes a sidecar's remote with `inspect`, and says whether its cluster has no imports. */
-export function withoutInspect(hasNoImports: boolean): Change {
-  return (config) => {
-    const changed = withRemotes((all) => all.filter(({ inspect }) => !inspect))(config);
-    const leafnodes = { ...(changed["leafnodes"] as JsonObject), cluster_has_no_imports: hasNoImports };
-    return { ...changed, leafnodes };
-  };
-}
-
 /** Gives an account of a nats-server these users beside its usual one. */
 export function withUsers(account: string, ...more: readonly JsonObject[]): Change {
   const { user, pass: password } = loginOf(account);
