@@ -28,9 +28,7 @@ export function checkReplacement(inUse: TlsFiles, next: TlsFiles, date: Millis):
 /** Throws an Error if `next` lacks the advertised host name that the certificate in use has. A nats-server
  *  would not notice such a file before a reload, so it must not take effect without one. */
 export function checkKeepsName(inUse: TlsFiles, next: TlsFiles, advertised: string | null): void {
-  if (advertised === null || isAddress(advertised)) return;
-  const covers = ({ cert }: TlsFiles) => cert === null || isFor(new X509Certificate(cert), [advertised]);
-  if (covers(inUse) && !covers(next))
+  if (!lacksName(inUse, advertised) && lacksName(next, advertised))
     throw new Error(
       `the certificate is not valid for ${advertised}, which is advertised; reload to use it anyway`,
     );
@@ -67,14 +65,11 @@ export function dateProblem({ cert }: TlsFiles, date: Millis): string | null {
   return from > date ? `is not valid before ${dateText(from)}` : null;
 }
 
-/**
- * Returns warnings about the names and the CA of a certificate. An advertised IP address is not checked,
- * because peers may verify the certificate against another name of the region.
- */
+/** Returns warnings about the names and the CA of a certificate. */
 export function certificateWarnings(use: TlsUse): string[] {
   const { context, advertised, tls } = use;
   const problems: string[] = [];
-  if (advertised !== null && !isAddress(advertised) && !context.covers(advertised)) {
+  if (lacksName(context.files, advertised)) {
     problems.push(`is not valid for ${advertised}, which is advertised: peers will refuse it`);
   }
   // Skip the tls blocks of listeners for clients and leaf nodes, which have a `verify` key. Their certificate
@@ -91,6 +86,13 @@ export function aboutCertificate({ who, tls }: Pick<TlsUse, "who" | "tls">, prob
 
 export function dateText(at: Millis): string {
   return new Date(at).toISOString();
+}
+
+/** Whether the certificate is not valid for the advertised host name. An advertised IP address is not
+ *  checked, because peers may verify the certificate against another name of the region. */
+function lacksName({ cert }: TlsFiles, advertised: string | null): boolean {
+  if (cert === null || advertised === null || isAddress(advertised)) return false;
+  return !isFor(new X509Certificate(cert), [advertised]);
 }
 
 function isForeign(files: TlsFiles): boolean {

@@ -107,12 +107,6 @@ export class TlsContext {
     return this.#notAfter;
   }
 
-  /** Whether our own certificate is valid for this host name; true without one. Peers ignore the subject. */
-  covers(host: string): boolean {
-    const { cert } = this.#options;
-    return cert === null || isFor(new X509Certificate(cert), [host]);
-  }
-
   /** Options for Bun.connect, with the same certificate as `server`. Bun can verify only one name, and
    *  accepts no wildcard certificate for a name of two labels. So if there are two names, or the name has two
    *  labels, Bun is told to leave the connection open, and refusalOfServer() decides. */
