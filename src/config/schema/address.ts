@@ -146,7 +146,7 @@ function parseServerUrl(text: string, kind: UrlKind): Parsed<WrittenGatewayUrl> 
   if (written === undefined) return { problem: `a URL needs a scheme; write ${example}` };
   const scheme = written.toLowerCase() === "tls" ? "tls" : "nats";
   // Parse as nats://, because the URL class drops the default port of a scheme that it knows.
-  const url = readUrl(`nats${trimmed.slice(written.length)}`);
+  const url = URL.parse(`nats${trimmed.slice(written.length)}`);
   if (url === null) return { problem: NOT_A_URL };
   if (url.hostname === "") return { problem: `the URL has no host; write ${example}` };
   if (!["", "/"].includes(url.pathname) || url.search !== "" || url.hash !== "") {
@@ -174,7 +174,7 @@ function withCredentials(
     const user = decodeURIComponent(url.username);
     return { value: { scheme, host, port, user, password: decodeURIComponent(url.password) } };
   } catch {
-    return { problem: "user or password is not percent-encoded correctly (a plain % is %25)" };
+    return { problem: NOT_DECODABLE };
   }
 }
 
@@ -199,7 +199,7 @@ export function parseLeafUrl(text: string): Parsed<LeafUrl> {
   if (written === undefined) return { problem: `a URL needs a scheme; write nats://host:${LEAF_PORT}` };
   const scheme = leafSchemeOf(written);
   // Parse as nats://, because the URL class drops port 80 from ws:// URLs, and our default is 7422.
-  const url = readUrl(`nats${trimmed.slice(written.length)}`);
+  const url = URL.parse(`nats${trimmed.slice(written.length)}`);
   if (url === null) return { problem: NOT_A_URL };
   if (url.hostname === "") return { problem: `the URL has no host; write ${written}://host:${LEAF_PORT}` };
   const port = url.port === "" ? LEAF_PORT : Number(url.port);
@@ -214,14 +214,6 @@ export function parseLeafUrl(text: string): Parsed<LeafUrl> {
   if (problem !== null) return { problem };
   const value = readLeafUrl(trimmed);
   return value === null ? { problem: NOT_A_URL } : { value };
-}
-
-function readUrl(text: string): URL | null {
-  try {
-    return new URL(text);
-  } catch {
-    return null;
-  }
 }
 
 /** Returns what is wrong with the URL's user and password, or null. */
@@ -240,7 +232,7 @@ function credentialsProblem({ username, password }: URL): string | null {
  * nats-server.
  */
 export function parseProxyUrl(text: string): Parsed<string> {
-  const url = text.includes("://") ? readUrl(text.trim()) : null;
+  const url = text.includes("://") ? URL.parse(text.trim()) : null;
   if (url === null) return { problem: "not a URL; write http://host:3128" };
   if (url.protocol !== "http:" && url.protocol !== "https:") {
     return { problem: "the URL of a proxy starts with http:// or https://" };
@@ -265,7 +257,7 @@ export function isSecure(proxyUrl: string): boolean {
  * port.
  */
 export function parseOrigin(text: string): Parsed<string> {
-  const url = readUrl(text.trim());
+  const url = URL.parse(text.trim());
   if (url === null || (url.protocol !== "http:" && url.protocol !== "https:")) {
     return { problem: "an origin is a URL with http:// or https://; write https://app.example.org" };
   }
