@@ -86,9 +86,7 @@ describeUnless(whyNoFleet, "sidecars:", () => {
     for (const file of [EAST, WEST]) edit(file, "nats://gw-1:7222", "$&, nats://gw-2:7222");
     await losesNothing(async () => {
       await apply("west", "west");
-      // The active server is not ready for a stop before its new peer runs, so nothing waits for that.
-      await run("scp east-files/sidecar/appliance.yaml root@gw-1:/etc/isthmus/");
-      await at("gw-1", "isthmus reload");
+      await apply("east", "gw-1");
       await startSidecar("east", "gw-2");
     });
     expect(await byRole()).toEqual(["gw-2", "gw-1"]);
