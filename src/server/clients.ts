@@ -4,7 +4,7 @@ import type { LoginAnswer } from "../accounts/login.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { Connect } from "../protocol/connect.ts";
 import type { ClientHost } from "../sessions/client/host.ts";
-import type { ClientOptions } from "../sessions/client/options.ts";
+import type { ClientOptions, SharedClientOptions } from "../sessions/client/options.ts";
 import { ClientSession } from "../sessions/client/session.ts";
 import type { Subscription, SubscriptionTable } from "../sessions/client/subscriptions.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
@@ -12,11 +12,10 @@ import { InterestKind } from "../sessions/common/kind.ts";
 import type { Pair } from "../sidecar/failover/failover.ts";
 import type { ConfiguredUsers } from "./auth/configured-users.ts";
 import type { OpenSocket, PeerContext } from "./common/context.ts";
-import type { CoreOptions } from "./options.ts";
 import type { Routes } from "./routes/routes.ts";
 
 interface ClientsContext extends PeerContext, Pick<ClientHost, "subscriptions"> {
-  readonly options: Pick<CoreOptions, "client">;
+  readonly options: { readonly client: SharedClientOptions };
   readonly users: Pick<ConfiguredUsers, "authRequired" | "asksSignatures">;
   readonly routes: Pick<Routes, "gossip">;
   readonly pair: Pick<Pair, "admit"> | null;

@@ -3,7 +3,7 @@
 
 import type { Millis } from "../lib/clock.ts";
 import type { ImportOptions } from "../routing/imports/options.ts";
-import type { ClientOptions } from "../sessions/client/options.ts";
+import type { SharedClientOptions } from "../sessions/client/options.ts";
 import type { GatewayOptions } from "../sessions/gateway-common/options.ts";
 import type { LeafOptions } from "../sessions/leaf/options.ts";
 import type { RouteOptions } from "../sessions/route/options.ts";
@@ -19,8 +19,7 @@ export interface CoreOptions {
   readonly accounts: AccountsOptions;
   /** Imports and subject mappings of accounts; absent: there are none. */
   readonly traffic?: readonly ImportOptions[];
-  readonly client: Omit<ClientOptions, "authRequired" | "asksSignatures" | "webSocket" | "connectUrls"> &
-    WriteDeadline & { readonly maxConnections: number };
+  readonly client: SharedClientOptions & WriteDeadline;
   /** null: no gateway is configured. */
   readonly gateway: (GatewayOptions & WriteDeadline) | null;
   /** If a tunnel is configured, `gateway`, `leaf` and `route` are null. */

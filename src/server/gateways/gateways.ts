@@ -37,8 +37,7 @@ import { PLAIN_LINK, type ResumableOptions } from "../../wan/resumable/options.t
 import type { OpenSocket, PeerContext } from "../common/context.ts";
 import { closeOlderInbounds } from "../common/returning-peers.ts";
 import type { Routes } from "../routes/routes.ts";
-import { ownConnection } from "../statistics/region-connection.ts";
-import { WireUsage } from "../statistics/wire-usage.ts";
+import { type SendingConnection, WireUsage } from "../statistics/wire-usage.ts";
 import { ReachedRegions } from "./reached-regions.ts";
 import { RegionStateLog, regionStates } from "./region-states.ts";
 import { reviewGateways } from "./review-gateways.ts";
@@ -151,7 +150,7 @@ export class Gateways implements GatewayHost {
   /** Counts what was sent so far, and begins a new day when it is time. Call `flushCounters` before. */
   countUsage(): void {
     this.usage.countAll(
-      [...this.outbounds, ...this.inbounds].map(ownConnection),
+      [...this.outbounds, ...this.inbounds].map(sendingConnectionOf),
       dateOf(this.core.world.clock),
     );
   }
@@ -369,7 +368,7 @@ export class Gateways implements GatewayHost {
       fields,
     );
     this.core.pair?.unlinked(session);
-    this.usage.count(ownConnection(session));
+    this.usage.count(sendingConnectionOf(session));
     this.core.ended(session, reason, now);
     if (session.ready) this.core.regionsChanged();
     // Free the accounts' state now, because cache entries keep the session in memory for a while.
@@ -382,6 +381,11 @@ export class Gateways implements GatewayHost {
     for (const session of this.inbounds) session.switchAccount(account, "leaf-joined");
     for (const session of this.outbounds) session.askForInterest(account);
   }
+}
+
+function sendingConnectionOf(session: GatewayInbound | GatewayOutbound): SendingConnection {
+  const senders = session instanceof GatewayOutbound ? session.accounts.kept : new Map();
+  return { gateway: session.gateway, session, senders };
 }
 
 function budgetUserOf(session: GatewayInbound | GatewayOutbound): BudgetUser {

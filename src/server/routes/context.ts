@@ -4,12 +4,12 @@ import type { Millis } from "../../lib/clock.ts";
 import type { Forwarder } from "../../routing/forward.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
 import type { PeerContext } from "../common/context.ts";
-import type { PastTraffic } from "../statistics/totals.ts";
+import type { AccountVolumes } from "../statistics/account-volumes.ts";
 
 export interface RoutesContext extends PeerContext {
   readonly options: { readonly client: { readonly serverId: string } };
   readonly forwarder: Forwarder;
-  readonly past: Pick<PastTraffic, "volumes">;
+  readonly past: { readonly volumes: AccountVolumes };
   readonly operator: { needed(account: string): void } | null;
   readonly clients: { renew(now: Millis): void };
   readonly leafs: { announceUrls(): void } | null;

@@ -3,7 +3,6 @@
 
 import { dayText, type Millis } from "../../lib/clock.ts";
 import type { Session } from "../../sessions/common/session.ts";
-import type { RegionConnection } from "./region-connection.ts";
 
 /** Remembered days and months, including the current ones. */
 const DAYS_MAX = 31;
@@ -73,6 +72,16 @@ export class Period {
   }
 }
 
+/** A gateway connection of a router or a tunnel. */
+export interface SendingConnection {
+  /** The gateway name of the other end. */
+  readonly gateway: string;
+  /** The socket to the other region. */
+  readonly session: Session;
+  /** The accounts that may have sent messages, by id; empty for an inbound connection. */
+  readonly senders: ReadonlyMap<number, { readonly account: number; readonly wireBytes: number }>;
+}
+
 /** The bytes of a connection that have already been counted. */
 interface Counted {
   plainBytes: number;
@@ -135,7 +144,7 @@ export class WireUsage {
   }
 
   /** Counts what the open connections have sent, and then begins a new day if it is time. */
-  countAll(open: Iterable<RegionConnection>, date: Millis): void {
+  countAll(open: Iterable<SendingConnection>, date: Millis): void {
     for (const connection of open) this.count(connection);
     if (this.isOver(date)) this.#begin(date);
   }
@@ -143,7 +152,7 @@ export class WireUsage {
   /** Counts what the connection sent since the last call. The wire bytes are split between the accounts in
    *  proportion to their plain bytes. Bytes that still wait in the output buffer are counted by a later
    *  call. */
-  count({ session, gateway, senders }: RegionConnection): void {
+  count({ session, gateway, senders }: SendingConnection): void {
     const { egress } = session;
     const counted = this.#countedOf(session);
     const plainBytes = egress.sentBytes - counted.plainBytes;

@@ -42,6 +42,13 @@ export interface ClientOptions {
   readonly pendingMax: number;
 }
 
+/** The options that the configuration gives to all clients. The others depend on the listener, the users and
+ *  the cluster. */
+export interface SharedClientOptions
+  extends Omit<ClientOptions, "authRequired" | "asksSignatures" | "webSocket" | "connectUrls"> {
+  readonly maxConnections: number;
+}
+
 /** Returns the smaller of the server's and the account's limits for one client; `limits` is null if the
  *  account has none. */
 export function limitsOf(
