@@ -10,8 +10,8 @@ import type { Egress } from "../sending/egress.ts";
 import { OutputBudget } from "../sending/output-budget.ts";
 import type { CloseReason } from "../sessions/common/close.ts";
 import type { Session } from "../sessions/common/session.ts";
+import type { LeafDialTarget, RouteDialTarget } from "../sessions/dialing/targets.ts";
 import type { DialRequest } from "../sessions/gateway-common/dial-request.ts";
-import type { RouteRemote } from "../sessions/route/remotes.ts";
 import { DeferredLinks } from "./deferred-links.ts";
 import { Descriptors } from "./descriptors.ts";
 import { DueSessions } from "./due-sessions.ts";
@@ -26,7 +26,7 @@ import { movesOf } from "./moves.ts";
 import { ConnectionRates } from "./rate-limit.ts";
 import { ResumableLinks } from "./resumable-links.ts";
 import { dialRoute } from "./route-dialer.ts";
-import type { LeafDialTarget, RouterCore, ServerCore } from "./server-core.ts";
+import type { RouterCore, ServerCore } from "./server-core.ts";
 import { ServerLinks } from "./server-links.ts";
 import { Ticker, type TickerHost } from "./ticker.ts";
 import { TlsContext, type TlsDetails } from "./tls/context.ts";
@@ -97,7 +97,7 @@ export class Driver implements TickerHost {
   }
 
   /** Opens the route that the core requested, and reports to `core.routes`. */
-  dialRoute(remote: RouteRemote): void {
+  dialRoute(remote: RouteDialTarget): void {
     dialRoute(this, remote);
   }
 

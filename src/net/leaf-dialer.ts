@@ -2,12 +2,11 @@
 // for it. Source: leafnode.md §11, §16.
 
 import type { Socket } from "bun";
-import type { LeafProxy } from "../sessions/leaf/options.ts";
+import type { LeafDialTarget, LeafProxy } from "../sessions/dialing/targets.ts";
 import { DialAttempt } from "./dial-attempt.ts";
 import type { Driver } from "./driver.ts";
 import type { Link } from "./link/link.ts";
 import { connectRequest, ProxyReply, proxyAddress } from "./proxy.ts";
-import type { LeafDialTarget } from "./server-core.ts";
 import { addressOf } from "./socket-handlers.ts";
 import { startTls } from "./start-tls.ts";
 import type { ServerNames, TlsContext } from "./tls/context.ts";

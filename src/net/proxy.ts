@@ -1,7 +1,7 @@
 // Requests a connection through an HTTP proxy and reads its response. Source: leafnode.md §16.
 
 import { authority } from "../lib/system-error.ts";
-import type { LeafProxy } from "../sessions/leaf/options.ts";
+import type { LeafProxy } from "../sessions/dialing/targets.ts";
 
 /** Address of a proxy, read from its URL. */
 export interface ProxyAddress {

@@ -1,13 +1,13 @@
 // Opens a route to another server of this cluster.
 
 import { DIAL_MILLIS } from "../lib/limits.ts";
-import type { RouteRemote } from "../sessions/route/remotes.ts";
+import type { RouteDialTarget } from "../sessions/dialing/targets.ts";
 import { DialAttempt } from "./dial-attempt.ts";
 import type { Driver } from "./driver.ts";
 import { addressOf } from "./socket-handlers.ts";
 
 /** Reports the result to `core.routes`, once. */
-export function dialRoute(driver: Driver, remote: RouteRemote): void {
+export function dialRoute(driver: Driver, remote: RouteDialTarget): void {
   const { clock, router } = driver;
   const { url } = remote;
   const attempt = new DialAttempt(driver, remote, (failure) =>

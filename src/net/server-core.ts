@@ -7,18 +7,8 @@ import type { DirtyList } from "../sending/egress.ts";
 import type { DialFailure } from "../sessions/common/close.ts";
 import type { Address, Session } from "../sessions/common/session.ts";
 import type { CertificateNames, SessionTransport } from "../sessions/common/transport.ts";
-import type { Outage } from "../sessions/dialing/outage.ts";
+import type { LeafDialTarget, RouteDialTarget } from "../sessions/dialing/targets.ts";
 import type { DialRequest } from "../sessions/gateway-common/dial-request.ts";
-import type { LeafRemoteOptions, LeafUrl } from "../sessions/leaf/options.ts";
-import type { RouteRemote } from "../sessions/route/remotes.ts";
-
-/** A hub to connect to. */
-export interface LeafDialTarget {
-  readonly remote: { readonly options: LeafRemoteOptions; readonly outage: Outage };
-  readonly url: LeafUrl;
-  /** The host name for verifying the certificate. */
-  readonly tlsName: string;
-}
 
 /** What the listeners and dialers of clients, leaf nodes and routes call. A tunnel has none of them. */
 export interface RouterCore extends ServerCore {
@@ -34,8 +24,8 @@ export interface RouterCore extends ServerCore {
 
 interface RouteCore {
   /** A route is open; `remote` is null if the other server opened it. */
-  opened(remote: RouteRemote | null, address: Address, now: Millis): Session;
-  dialFailed(remote: RouteRemote, failure: DialFailure, now: Millis): void;
+  opened(remote: RouteDialTarget | null, address: Address, now: Millis): Session;
+  dialFailed(remote: RouteDialTarget, failure: DialFailure, now: Millis): void;
 }
 
 interface GatewayCore {

@@ -1,13 +1,12 @@
 // Opens a WebSocket to a hub with Bun's WebSocket client. Source: leafnode.md §15, §16.
 
 import { authority } from "../lib/system-error.ts";
-import type { LeafProxy } from "../sessions/leaf/options.ts";
+import type { LeafDialTarget, LeafProxy } from "../sessions/dialing/targets.ts";
 import { DialAttempt, type Unreached } from "./dial-attempt.ts";
 import type { Driver } from "./driver.ts";
 import type { LeafDialTls } from "./leaf-dialer.ts";
 import { Link } from "./link/link.ts";
 import { basicAuthorization, proxyAddress } from "./proxy.ts";
-import type { LeafDialTarget } from "./server-core.ts";
 import { CLOSED_IN_HANDSHAKE } from "./tls/context.ts";
 import { DialedWebSocket } from "./websocket/transport.ts";
 

@@ -7,7 +7,7 @@ import { Log } from "../../src/lib/log.ts";
 import { NoErrors } from "../../src/lib/unexpected.ts";
 import { Driver } from "../../src/net/driver.ts";
 import { SYSTEM_SOCKETS } from "../../src/net/link/sockets.ts";
-import type { LeafDialTarget, RouterCore } from "../../src/net/server-core.ts";
+import type { RouterCore } from "../../src/net/server-core.ts";
 import type { TlsContext } from "../../src/net/tls/context.ts";
 import type { LeafTls, ListenerTls, TlsSettings } from "../../src/net/tls/settings.ts";
 import { DirtyList, Egress } from "../../src/sending/egress.ts";
@@ -16,6 +16,7 @@ import { Kind } from "../../src/sessions/common/kind.ts";
 import { type Address, type Connection, Session } from "../../src/sessions/common/session.ts";
 import type { CertificateNames, SessionTransport } from "../../src/sessions/common/transport.ts";
 import { CLEAR } from "../../src/sessions/common/transport.ts";
+import type { LeafDialTarget } from "../../src/sessions/dialing/targets.ts";
 import type { RouteRemote } from "../../src/sessions/route/remotes.ts";
 import { until } from "../lab/wait.ts";
 

@@ -1,10 +1,10 @@
 // The shortest handshakes with which a nats-server accepts a fake session as a hub or a spoke. Source:
 // leafnode.md §2.
 
-import type { LeafDialTarget } from "../../src/net/server-core.ts";
 import type { TlsOptions } from "../../src/net/tls/options.ts";
 import { Outage } from "../../src/sessions/dialing/outage.ts";
-import type { LeafProxy, LeafRemoteOptions, LeafUrl } from "../../src/sessions/leaf/options.ts";
+import type { LeafDialTarget, LeafProxy, LeafUrl } from "../../src/sessions/dialing/targets.ts";
+import type { LeafRemoteOptions } from "../../src/sessions/leaf/options.ts";
 import type { FakeSession } from "./fake-core.ts";
 
 const HUB = {

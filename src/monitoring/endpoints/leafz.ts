@@ -8,9 +8,9 @@ import type { Leaf, LeafPeer, LeafRemoteInfo, Leafz } from "../../monitoring-api
 import type { Core } from "../../server/core.ts";
 import { LinkTotals, leafKey } from "../../server/statistics/totals.ts";
 import { Kind } from "../../sessions/common/kind.ts";
+import type { LeafUrl } from "../../sessions/dialing/targets.ts";
 import { urlKey } from "../../sessions/gateway-common/options.ts";
 import { LeafAccepted } from "../../sessions/leaf/accepted.ts";
-import type { LeafUrl } from "../../sessions/leaf/options.ts";
 import type { LeafRemote } from "../../sessions/leaf/remotes.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import { LeafSolicited } from "../../sessions/leaf/solicited.ts";

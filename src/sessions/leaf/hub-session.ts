@@ -17,11 +17,12 @@ import {
 import { aliveAt } from "../common/keepalive.ts";
 import { COLUMNS } from "../common/receivers.ts";
 import type { Connection } from "../common/session.ts";
+import type { LeafUrl } from "../dialing/targets.ts";
 import type { HubSeat } from "./fence.ts";
 import type { LeafContext } from "./host.ts";
 import { ImportRule } from "./import-rule.ts";
 import { KeptInterest } from "./kept-interest.ts";
-import type { LeafIdentity, LeafRemoteOptions, LeafUrl } from "./options.ts";
+import type { LeafIdentity, LeafRemoteOptions } from "./options.ts";
 import { type LeafInterestLine, removeStored, storedLine, storeInterest } from "./remote-interest.ts";
 import type { LeafDialRequest, LeafRemote } from "./remotes.ts";
 import { LeafSession } from "./session.ts";

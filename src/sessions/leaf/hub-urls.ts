@@ -3,8 +3,9 @@
 
 import { REMOTE_URL_MAX } from "../../lib/limits.ts";
 import { type Random, shuffled } from "../../lib/random.ts";
+import type { LeafUrl } from "../dialing/targets.ts";
 import { leafUrlKey, parseLeafUrl, schemeOf } from "./leaf-url.ts";
-import type { LeafRemoteOptions, LeafUrl } from "./options.ts";
+import type { LeafRemoteOptions } from "./options.ts";
 
 export class HubUrls {
   /** The URLs that the hub announced last. */

@@ -1,7 +1,8 @@
 // URLs of hubs, as configured and as hubs announce them.
 
 import { decoded } from "../dialing/server-url.ts";
-import type { LeafRemoteOptions, LeafUrl } from "./options.ts";
+import type { LeafUrl } from "../dialing/targets.ts";
+import type { LeafRemoteOptions } from "./options.ts";
 
 /** Returns a key that is the same for every spelling of a host and port. */
 export function leafUrlKey({ host, port }: LeafUrl): string {

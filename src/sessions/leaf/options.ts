@@ -3,15 +3,8 @@
 import type { Millis } from "../../lib/clock.ts";
 import type { LinkOptions } from "../../sending/options.ts";
 import type { ResumableOptions } from "../../wan/resumable/options.ts";
-import type { ServerUrl } from "../dialing/server-url.ts";
+import type { LeafDialOptions, LeafUrl } from "../dialing/targets.ts";
 import type { CompressionOptions } from "../inter-server/compression.ts";
-
-/** The URL of a hub. A user without a password is a token (leafnode.md §2.2). */
-export interface LeafUrl extends ServerUrl {
-  readonly scheme: "nats" | "tls" | "ws" | "wss";
-  /** The path of a ws or wss URL, without `/leafnode`: "" or "/base". */
-  readonly path: string;
-}
 
 /** This server's identity, as INFO and CONNECT show it. */
 export interface LeafIdentity {
@@ -90,17 +83,7 @@ export interface LeafCredentials {
   readonly payloadMax: number;
 }
 
-export interface LeafProxy {
-  readonly url: string;
-  readonly user: string | null;
-  readonly password: string | null;
-  readonly timeoutMillis: Millis;
-}
-
-export interface LeafRemoteOptions {
-  /** The position of the remote's entry in the configuration. An entry with a folder of credentials yields
-   *  several remotes, which all have the same index. */
-  readonly index: number;
+export interface LeafRemoteOptions extends LeafDialOptions {
   readonly urls: readonly LeafUrl[];
   /** The local account of the connection; "" with `inspect`. */
   readonly account: string;
@@ -123,15 +106,10 @@ export interface LeafRemoteOptions {
   readonly disabled: boolean;
   readonly noRandomize: boolean;
   readonly ignoreDiscovered: boolean;
-  readonly firstInfoTimeoutMillis: Millis;
-  readonly dialTimeoutMillis: Millis;
   readonly reconnectMillis: Millis;
   readonly compression: CompressionOptions;
   /** Requires TLS whatever the hub's INFO says; set by a tls block or a tls:// or wss:// URL. */
   readonly tlsRequired: boolean;
-  readonly handshakeFirst: boolean;
-  readonly webSocketCompression: boolean;
-  readonly proxy: LeafProxy | null;
 }
 
 export interface LeafOptions {

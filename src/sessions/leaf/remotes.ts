@@ -8,12 +8,13 @@ import type { Session } from "../common/session.ts";
 import { pauseFactor } from "../dialing/outage.ts";
 import type { RemotesContext } from "../dialing/remotes.ts";
 import { type ReachedServer, ResumableRemote, ResumableRemotes } from "../dialing/resumable-remotes.ts";
+import type { LeafUrl } from "../dialing/targets.ts";
 import { tlsNameOf } from "../dialing/tls-name.ts";
 import { Fence, type FenceOrder } from "./fence.ts";
 import { HubUrls } from "./hub-urls.ts";
 import { leafUrlKey, withCredentials } from "./leaf-url.ts";
 import { LoginQueue } from "./login-queue.ts";
-import type { LeafRemoteOptions, LeafUrl } from "./options.ts";
+import type { LeafRemoteOptions } from "./options.ts";
 import type { LeafSolicited } from "./solicited.ts";
 
 /** A connection to open. */

@@ -3,7 +3,8 @@
 import { describe, expect, test } from "bun:test";
 import { createUser } from "@nats-io/nkeys";
 import { ONE_LANE } from "../../../src/sending/options.ts";
-import type { LeafRemoteOptions, LeafUrl } from "../../../src/sessions/leaf/options.ts";
+import type { LeafUrl } from "../../../src/sessions/dialing/targets.ts";
+import type { LeafRemoteOptions } from "../../../src/sessions/leaf/options.ts";
 import { documentOf, interest } from "../../support/leaf-peer.ts";
 import {
   leafInfoOf,
