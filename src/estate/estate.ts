@@ -172,9 +172,9 @@ export class Estate {
     ];
     const hasTunnels =
       this.membership.hasTunnelsIn(region) ||
-      outbound.some(({ dialed }) => dialed!.peerTunnel !== null) ||
+      outbound.some(({ dialed }) => dialed.peerTunnel !== null) ||
       inbound.some(({ isDirect }) => !isDirect);
-    const ids = [...outbound, ...inbound].map(({ wan }) => wan!.serverId);
+    const ids = [...outbound, ...inbound].map(({ wan }) => wan.serverId);
     return hasTunnels ? [...new Set(ids)].sort().join() : "";
   }
 

@@ -18,7 +18,7 @@ import { realUrlsIn } from "../tunnel/lines/addresses.ts";
 import { TUNNEL_FIELD } from "../tunnel/lines/greeting.ts";
 import { lineOf } from "../tunnel/lines/known-fields.ts";
 import { REQUEST_FIELD } from "../tunnel/requests.ts";
-import type { DialedSession } from "../tunnel/sockets/dialed-session.ts";
+import type { GreetedSession } from "../tunnel/sockets/dialed-session.ts";
 import type { Tunnel } from "../tunnel/tunnel.ts";
 import { ENCODED_BYTES_MAX, type PeerResult } from "./encoding.ts";
 
@@ -47,7 +47,7 @@ export class EstatePeer {
   /** When a tunnel last answered on our own socket. */
   respondedAt: Millis = Number.NEGATIVE_INFINITY;
   #dial: Dial | null = null;
-  #session: DialedSession | null = null;
+  #session: GreetedSession | null = null;
   #usedAt: Millis = 0;
   #nextId = 1;
   readonly #open = new Map<number, { request: (tunnelId: string) => object; end(reply: Reply): void }>();
@@ -131,7 +131,7 @@ export class EstatePeer {
   /** A known tunnel gets the CONNECT at once, so that it does not dial its nats-server for the greeting. */
   #begin(): Dial {
     const firstLine = this.tunnelId === "" ? null : this.#connectLine;
-    const greeted = (session: DialedSession): void => this.#greeted(session, firstLine !== null);
+    const greeted = (session: GreetedSession): void => this.#greeted(session, firstLine !== null);
     const failed = (failure: DialFailure): void => this.#failed(failure);
     return new Dial(this.destination, this.url, { greeted, failed }, firstLine);
   }
@@ -156,7 +156,7 @@ export class EstatePeer {
     });
   }
 
-  #greeted(session: DialedSession, hasLoggedIn: boolean): void {
+  #greeted(session: GreetedSession, hasLoggedIn: boolean): void {
     const { peerTunnel, greeting, serverName, serverId, version } = session;
     const connectLine = hasLoggedIn ? "" : this.#connectLine;
     this.#dial = this.#kept = null;
@@ -168,12 +168,12 @@ export class EstatePeer {
     this.aliveAt = this.#now;
     if (peerTunnel === null || connectLine === null) {
       session.close("Client Closed");
-      const address = printableName(text(greeting!, "gateway_url"));
+      const address = printableName(text(greeting, "gateway_url"));
       const plain = {
         name: this.name,
         version: printableName(version),
         address,
-        routed: realUrlsIn(greeting!),
+        routed: realUrlsIn(greeting),
       };
       return this.#endAll(
         peerTunnel === null ? { plain } : { failure: UNASKED.password, isSilent: false },
@@ -193,7 +193,7 @@ export class EstatePeer {
     this.#session!.egress.text(`INFO ${JSON.stringify({ [REQUEST_FIELD]: request })}\r\n`);
   }
 
-  #heard(session: DialedSession, op: Op): void {
+  #heard(session: GreetedSession, op: Op): void {
     if (op !== Op.Message) return;
     const { buf, subjectFrom, subjectTo, payloadFrom, size } = session.core.frame;
     const open = this.#open.get(Number(latin1TextOf(buf, subjectFrom, subjectTo)));
@@ -202,7 +202,7 @@ export class EstatePeer {
     open.end({ response: Uint8Array.from(buf.subarray(payloadFrom, payloadFrom + size)) });
   }
 
-  #closed(session: DialedSession): void {
+  #closed(session: GreetedSession): void {
     if (session !== this.#session) return;
     this.#session = null;
     // A socket that has worked may be closed because its tunnel was restarted or reloaded.

@@ -284,7 +284,7 @@ export class Roster {
 
   #roundTripMillis({ name }: Destination): Millis {
     const connections = this.tunnel.connectionsOf(name, "outbound");
-    return Math.max(0, ...connections.map(({ dialed }) => dialed!.keepalive.rttMillis));
+    return Math.max(0, ...connections.map(({ dialed }) => dialed.keepalive.rttMillis));
   }
 }
 

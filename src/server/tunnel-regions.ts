@@ -3,7 +3,7 @@
 
 import { type Clock, dateOf, type Millis } from "../lib/clock.ts";
 import type { NameTable } from "../lib/intern.ts";
-import type { TunnelConnection } from "../tunnel/connection.ts";
+import type { AdmittedConnection } from "../tunnel/connection.ts";
 import { outageAt } from "../tunnel/dialing/outages.ts";
 import type { Tunnel } from "../tunnel/tunnel.ts";
 import type { RegionState } from "./gateways/region-states.ts";
@@ -23,7 +23,7 @@ export class TunnelRegions extends RegionView {
   readonly storesInterest = false;
   readonly usage: WireUsage;
   readonly fullLinks = new FullLinks();
-  readonly #countedBytes = new WeakMap<TunnelConnection, number>();
+  readonly #countedBytes = new WeakMap<AdmittedConnection, number>();
 
   constructor(
     protected readonly core: Parts,
@@ -71,21 +71,20 @@ export class TunnelRegions extends RegionView {
   }
 
   stillCounted(listed: readonly RegionConnection[]): RegionConnection[] {
-    return listed.filter(({ tunneled }) => this.tunnel.connections.has(tunneled!));
+    return listed.filter(({ tunneled }) => tunneled !== null && this.tunnel.connections.has(tunneled));
   }
 
   /** Also begins a new day when it is time. */
   updateCounts(): void {
-    const { connections } = this;
-    this.usage.countAll(connections, dateOf(this.core.world.clock));
-    for (const { tunneled } of connections) this.#countDirect(tunneled!);
+    this.usage.countAll(this.connections, dateOf(this.core.world.clock));
+    for (const connection of this.tunnel.connections) if (connection.ready) this.#countDirect(connection);
   }
 
-  #countDirect(connection: TunnelConnection): void {
+  #countDirect(connection: AdmittedConnection): void {
     const { isDirect, region, dialed } = connection;
     if (!isDirect || !this.tunnel.regions.has(region)) return;
-    const more = dialed!.egress.position - (this.#countedBytes.get(connection) ?? 0);
-    this.#countedBytes.set(connection, dialed!.egress.position);
+    const more = dialed.egress.position - (this.#countedBytes.get(connection) ?? 0);
+    this.#countedBytes.set(connection, dialed.egress.position);
     this.directBytes.set(region, (this.directBytes.get(region) ?? 0) + more);
   }
 
@@ -94,7 +93,7 @@ export class TunnelRegions extends RegionView {
     if (this.usage.isOver(dateOf(this.core.world.clock))) this.updateCounts();
   }
 
-  #ended(tunneled: TunnelConnection, now: Millis): void {
+  #ended(tunneled: AdmittedConnection, now: Millis): void {
     const connection = tunneledConnection(tunneled);
     const reason = connection.session.closing!;
     this.usage.count(connection);

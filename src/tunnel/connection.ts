@@ -4,6 +4,8 @@
 //   outbound:  our nats-server ──▶ tunnel_port │ accepted ─ relay ─ dialed │ ══▶ the region
 //   inbound:   our nats-server ◀── tunnel.urls │ dialed ─ relay ─ accepted │ ◀══ listen
 
+import { assert } from "../lib/assert.ts";
+import type { FlowQueue } from "../sending/flow-queue.ts";
 import { UnfinishedMessage } from "../border/budgets/unfinished-message.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { isTestedNats } from "../lib/version.ts";
@@ -13,7 +15,6 @@ import { resumableField } from "../protocol/resumable-field.ts";
 import { DRAIN_MILLIS } from "../sending/constants.ts";
 import type { CloseReason, DialFailure } from "../sessions/common/close.ts";
 import type { Address, Connection } from "../sessions/common/session.ts";
-import type { ServerUrl } from "../sessions/dialing/server-url.ts";
 import { offersResumable, optionsOf, urlKey } from "../sessions/gateway-common/options.ts";
 import type { RegionBudgets } from "../sessions/gateway-common/region-budgets.ts";
 import { DOUBT_MILLIS } from "../wan/resumable/timeouts.ts";
@@ -30,10 +31,9 @@ import { canReplace, greetingField } from "./lines/greeting.ts";
 import { lineOf } from "./lines/known-fields.ts";
 import { ConnectionHealth } from "./relay/interest-cache.ts";
 import { Relay, type RelayContext } from "./relay/relay.ts";
-import { type AcceptedContext, AcceptedSession } from "./sockets/accepted-session.ts";
+import { type AcceptedContext, type AcceptedOwner, AcceptedSession, type LoggedInSession, type LoginListener } from "./sockets/accepted-session.ts";
 import type { TunnelRefusal } from "./sockets/admission.ts";
-import type { DialedSession } from "./sockets/dialed-session.ts";
-import type { AcceptedOwner, DialedOwner } from "./sockets/owners.ts";
+import type { DialedOwner, GreetedSession } from "./sockets/dialed-session.ts";
 import type { TunnelSession } from "./sockets/session.ts";
 
 /** Delay before the other side is dialed. It gives a tunnel that resumes a link time to send its CONNECT, and
@@ -42,7 +42,7 @@ export const DIAL_DELAY_MILLIS: Millis = 20;
 
 /** What a connection uses of its tunnel, besides what its accepted socket and its relay use. */
 interface ConnectionContext extends AcceptedContext, RelayContext {
-  readonly connections: ReadonlySet<TunnelConnection>;
+  readonly connections: ReadonlySet<AdmittedConnection>;
   readonly cluster: Destination;
   readonly home: Destination;
   readonly budgets: Pick<RegionBudgets, "of">;
@@ -50,16 +50,39 @@ interface ConnectionContext extends AcceptedContext, RelayContext {
   readonly load: OwnLoad;
   hasDialed(from: Address, toPort: number): boolean;
   reviewPort(destination: Destination): void;
-  admitted(connection: TunnelConnection): void;
-  identified(connection: TunnelConnection): void;
+  admitted(connection: AdmittedConnection): void;
+  identified(connection: AdmittedConnection): void;
   forget(session: TunnelSession): void;
   ended(connection: TunnelConnection, now: Millis): void;
+}
+
+/** A connection whose dialer has logged in. It keeps these fields until it ends. */
+export type AdmittedConnection = AdmittedInbound | AdmittedOutbound;
+
+interface Admitted extends TunnelConnection {
+  readonly accepted: LoggedInSession;
+  dialed: GreetedSession;
+  wan: TunnelSession;
+  relay: Relay;
+}
+
+interface AdmittedInbound extends Admitted {
+  readonly direction: "inbound";
+}
+
+export interface AdmittedOutbound extends Admitted {
+  readonly direction: "outbound";
+  /** The queue of the dialed socket. */
+  readonly queue: FlowQueue;
+  failover: TunnelFailover;
 }
 
 export class TunnelConnection implements AcceptedOwner, DialedOwner {
   readonly accepted: AcceptedSession;
   /** null until the other side has sent its INFO on a socket of this connection. */
-  dialed: DialedSession | null = null;
+  dialed: GreetedSession | null = null;
+  /** The socket that crosses the WAN; null until the dialer has logged in. */
+  wan: TunnelSession | null = null;
   /** null until the dialer has logged in. */
   relay: Relay | null = null;
   /** Set for an outbound connection, once the dialer has logged in. */
@@ -75,8 +98,6 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
   ready = false;
   /** The socket that has closed first; null while both are open. */
   closedBy: TunnelSession | null = null;
-  /** The INFO that the peer got from a shared dial, and the URL of that dial; see greeter.ts. */
-  #sharedGreeting: { readonly url: ServerUrl; readonly info: Fields } | null = null;
   #dialsAt: Millis;
   #cancelDial: (() => void) | null = null;
   #closedAt: Millis = NEVER;
@@ -93,14 +114,13 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     this.#dialsAt = socket.now + DIAL_DELAY_MILLIS;
   }
 
-  /** The socket that crosses the WAN. */
-  get wan(): TunnelSession | null {
-    return this.direction === "outbound" ? this.dialed : this.accepted;
+  isAdmitted(): this is AdmittedConnection {
+    return this.relay !== null;
   }
 
   /** Whether a nats-server without a tunnel has dialed it from another region. Call it after the login. */
   get isDirect(): boolean {
-    return this.direction === "inbound" && this.accepted.login!.purpose === null;
+    return this.direction === "inbound" && this.accepted.login?.purpose === null;
   }
 
   get deadline(): Millis {
@@ -109,25 +129,21 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
   }
 
   /** The open outbound connections of the same nats-server, with this one, the oldest first. */
-  get siblings(): TunnelConnection[] {
-    return [...this.tunnel.connections].filter(
-      ({ ready, direction, closedBy, accepted }) =>
-        ready &&
-        direction === "outbound" &&
-        closedBy === null &&
-        accepted.serverId === this.accepted.serverId,
-    );
+  get siblings(): AdmittedOutbound[] {
+    const { serverId } = this.accepted;
+    return [...this.tunnel.connections]
+      .filter((each) => each.direction === "outbound")
+      .filter(({ ready, closedBy, accepted }) => ready && closedBy === null && accepted.serverId === serverId);
   }
 
-  /** Call it with each heartbeat to the far server. One connection asks for all of its nats-server, unless
-   *  the queue of another one may hold that server up. */
-  askOwnServer(now: Millis): void {
-    const first = this.siblings.find(({ dialed }) => dialed!.confirmed && dialed!.disconnectedAt === NEVER);
-    if (first === this || this.dialed!.egress.queue!.bytes > 0) this.relay!.toDialer.ask(() => {}, now);
+  /** Whether this is the oldest of its siblings that passes messages. */
+  get isOldestWorking(): boolean {
+    const oldest = this.siblings.find(({ dialed }) => dialed.confirmed && dialed.disconnectedAt === NEVER);
+    return oldest?.accepted === this.accepted;
   }
 
   tick(now: Millis): void {
-    if (this.ready && this.direction === "outbound") this.#watchDelay(now);
+    if (this.isAdmitted() && this.ready && this.direction === "outbound") this.#watchDelay(now);
     this.farEnd?.explainDelay(now);
     if (now < this.deadline) return;
     if (this.#closedAt !== NEVER) return this.abort("Slow Consumer (Write Deadline)");
@@ -139,8 +155,9 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
   /** A nats-server sends queue messages to the region with the shortest round trip, and on a plain gateway
    *  its PINGs wait behind the backlog. Here they overtake the backlog, so the tunnel steers those messages
    *  away from a congested region itself. */
-  #watchDelay(now: Millis): void {
-    const [queue, { interest, toAcceptor }] = [this.dialed!.egress.queue!, this.relay!];
+  #watchDelay(this: AdmittedOutbound, now: Millis): void {
+    const { queue } = this;
+    const { interest, toAcceptor } = this.relay;
     this.queueWatch.tick(queue, toAcceptor.roundTrips, now);
     if (!queue.isHeld)
       interest.setHealth(
@@ -158,14 +175,12 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
       return accepted.close("Wrong Gateway", "it is this tunnel itself");
     this.#dialsAt = NEVER;
     const events: GreetingEvents = {
-      greeted: (session, at) => {
-        this.#attach(session);
-        this.#greet(session, at);
+      greeted: (dialed, at) => {
+        this.#attach(dialed);
+        this.#greet(dialed, (loggedIn, later) => this.#admit(loggedIn, dialed, later), at);
       },
-      shared: (session, at) => {
-        this.#sharedGreeting = { url: session.dial.url, info: session.greeting! };
-        this.#greet(session, at);
-      },
+      shared: (shared, at) =>
+        this.#greet(shared, (loggedIn, later) => this.#dialAfterLogin(loggedIn, shared, later), at),
       failed: (failure) => this.#unreached(failure),
     };
     this.#cancelDial = this.#isOnHop
@@ -177,32 +192,33 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     return this.direction === "outbound" && this.tunnel.options.hop !== null;
   }
 
-  #attach(dialed: DialedSession): void {
+  #attach(dialed: GreetedSession): void {
     this.dialed = dialed;
     dialed.connection = this;
     dialed.egress.soleSource = this.accepted.source;
   }
 
   /** Passes the first INFO of this session to the peer. */
-  #greet({ greeting, serverId }: DialedSession, now: Millis): void {
+  #greet({ greeting, serverId }: GreetedSession, onLogin: LoginListener, now: Millis): void {
     const { accepted } = this;
-    const addresses = addressesTowards(accepted.side, greeting!, this.tunnel.options);
+    const addresses = addressesTowards(accepted.side, greeting, this.tunnel.options);
     const own = accepted.side === "wan" ? this.#ownFields(serverId) : {};
-    accepted.egress.text(lineOf("INFO", greeting!, { ...addresses, ...own }));
-    accepted.handshake.on("Greeted", now);
+    accepted.egress.text(lineOf("INFO", greeting, { ...addresses, ...own }));
+    accepted.greeted(onLogin, now);
   }
 
   /** Dials for a peer that has logged in after a shared INFO, and then resumes the accepted socket. The URL
    *  may lead to another server by now, which is acceptable on the same terms as in a failover. */
-  dialOpposite(now: Millis): void {
-    const { url, info } = this.#sharedGreeting!;
-    const greeted = (session: DialedSession, at: Millis): void => {
-      this.#attach(session);
-      if (canReplace(session.greeting!, info)) this.accepted.resume(at);
-      else this.accepted.close("Destination Down", "the server has changed during the handshake");
+  #dialAfterLogin(accepted: LoggedInSession, shared: GreetedSession, now: Millis): void {
+    const greeted = (dialed: GreetedSession, at: Millis): void => {
+      this.#attach(dialed);
+      if (canReplace(dialed.greeting, shared.greeting))
+        accepted.dialFinished(() => this.#admit(accepted, dialed, at), at);
+      else accepted.close("Destination Down", "the server has changed during the handshake");
     };
     const failed = (failure: DialFailure): void => this.#unreached(failure);
-    this.#cancelDial = this.destination.greeter.dial([url], { greeted, failed }, now);
+    accepted.awaitDial();
+    this.#cancelDial = this.destination.greeter.dial([shared.dial.url], { greeted, failed }, now);
   }
 
   #ownFields(serverId: string): object {
@@ -239,31 +255,43 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
   }
 
   /** Sets up the relay, once the dialer's login is accepted. */
-  admitted(): void {
-    const { tunnel, accepted, direction } = this;
-    if (direction === "inbound") this.region = accepted.login!.asked.gateway;
-    tunnel.admitted(this);
+  #admit(accepted: LoggedInSession, dialed: GreetedSession, now: Millis): void {
+    const { tunnel, direction } = this;
+    if (direction === "inbound") this.region = accepted.login.asked.gateway;
     const budget = tunnel.budgets.of(this.region);
-    this.wan!.region = this.region;
-    this.relay = new Relay(this, accepted, this.dialed!, budget);
-    if (direction === "inbound") accepted.arriving = new UnfinishedMessage(budget);
-    else this.failover = new TunnelFailover(this, this.dialed!, this.relay);
+    const wan = direction === "outbound" ? dialed : accepted;
+    wan.region = this.region;
+    const relay = new Relay(this, accepted, dialed, budget);
+    // Object.assign() returns this object with a type that includes the new fields.
+    const common: Admitted = Object.assign(this, { accepted, dialed, wan, relay });
+    let admitted: AdmittedConnection;
+    if (direction === "inbound") {
+      accepted.arriving = new UnfinishedMessage(budget);
+      admitted = Object.assign(common, { direction });
+    } else {
+      const { queue } = dialed.egress;
+      assert(queue !== null, "a socket to another region has a queue");
+      const failover = new TunnelFailover(common, dialed, relay, queue);
+      admitted = Object.assign(common, { direction, queue, failover });
+    }
+    tunnel.admitted(admitted);
+    accepted.admitted(admitted, now);
   }
 
   /** Passes the dialer's login on. Its further lines wait until the dialed socket takes them. */
-  passLogin(now: Millis): void {
-    const [accepted, dialed] = [this.accepted, this.dialed!];
-    dialed.logIn(accepted.login!, now);
+  passLogin(this: AdmittedConnection, now: Millis): void {
+    const { accepted, dialed } = this;
+    dialed.logIn(this, now);
     if (!dialed.isOpen) accepted.waitFor(() => {});
   }
 
   /** The dialer has sent its first INFO. */
-  identified(info: Fields, now: Millis): void {
+  identified(this: AdmittedConnection, info: Fields, now: Millis): void {
     this.ready = true;
     this.#dialerInfo = info;
-    if (this.direction === "outbound") this.configureQueue();
+    this.configureQueue();
     this.tunnel.identified(this);
-    this.relay!.passInfo(info, this.dialed!, now);
+    this.relay.passInfo(info, this.dialed, now);
   }
 
   /** Gives the current options to the queue of an outbound connection. The fair queue relies on details of
@@ -272,14 +300,14 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     const { links, writeDeadlineMillis } = this.tunnel.options;
     const link = optionsOf(links, this.region);
     const isFair = link.isFair ?? isTestedNats(this.accepted.version);
-    this.dialed!.egress.queue!.configure({ ...link, isFair, sourceDeadlineMillis: writeDeadlineMillis });
+    this.dialed?.egress.queue?.configure({ ...link, isFair, sourceDeadlineMillis: writeDeadlineMillis });
   }
 
   /** The dialed socket takes lines. After a move, its new peer is sent what the first one got. */
-  opened(now: Millis): void {
+  opened(this: Admitted, now: Millis): void {
     if (this.#dialerInfo === null) return this.accepted.resume(now);
-    const [relay, dialed] = [this.relay!, this.dialed!];
-    relay.passInfo(dialed.greeting!, this.accepted, now);
+    const { relay, dialed } = this;
+    relay.passInfo(dialed.greeting, this.accepted, now);
     relay.passInfo(this.#withCurrentUrls(this.#dialerInfo), dialed, now);
     relay.toAcceptor.restart(now);
     relay.toAcceptor.ask(() => relay.interest.begunAll(), now);
@@ -293,14 +321,13 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
   }
 
   /** The accepting side has accepted the login. */
-  confirmed(now: Millis): void {
-    const { accepted, direction, region } = this;
-    const dialed = this.dialed!;
-    this.destination.provenLogin = accepted.login!.asked;
+  confirmed(this: Admitted, now: Millis): void {
+    const { accepted, dialed, direction, region } = this;
+    this.destination.provenLogin = accepted.login.asked;
     this.destination.refusal = this.destination.suspect = null;
     if (this.failover?.state === "Joining") return this.failover.on("Confirmed", now);
-    if (accepted.resumable !== null && accepted.login!.purpose === "connect") {
-      this.farEnd = new FarEnd(this, accepted, dialed, this.relay!.toAcceptor);
+    if (accepted.resumable !== null && accepted.login.purpose === "connect") {
+      this.farEnd = new FarEnd(this, accepted, dialed, this.relay.toAcceptor);
       if (this.tunnel.departures.leaving.has(dialed.serverId)) this.farEnd.tell("leaving");
     }
     const way = `${direction === "outbound" ? "Outbound" : "Inbound"} gateway connection`;
@@ -314,37 +341,41 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
   // ---- the end ----
 
   /** Called when one socket closes. The other socket sends its pending output, and closes too. */
-  closing(first: TunnelSession): void {
+  closing(first: TunnelSession, reason: CloseReason): void {
     if (this.#closedAt !== NEVER) return;
     const now = this.tunnel.host.now();
-    const { dialed, relay } = this;
-    const { opposite, closing, lastError, peerError } = first;
+    const { dialed } = this;
     if (this.ready && first.side === "cluster" && this.tunnel.visits !== null)
       this.tunnel.cluster.probeSoon();
-    const isBlocked = closing === "Slow Consumer (Write Deadline)" && peerError === null;
+    const isBlocked = reason === "Slow Consumer (Write Deadline)" && first.peerError === null;
     // A server that has given a reason would give it again, so that connection does not move.
     const isServerGone = first === dialed && (first.ended || isBlocked);
     if (isServerGone && this.farEnd !== null) return this.farEnd.serverClosed(now);
     this.#closedAt = now;
     this.closedBy = first;
     this.#stopDialing();
-    if (relay === null) return this.#closeBeforeLogin(first);
-    if (this.failover !== null) {
-      const { destination } = this;
+    if (this.isAdmitted()) this.#closeAfterLogin(first, reason, now);
+    else this.#closeBeforeLogin(first, reason);
+  }
+
+  #closeAfterLogin(this: AdmittedConnection, first: TunnelSession, reason: CloseReason, now: Millis): void {
+    const { dialed, relay, destination } = this;
+    const { opposite, lastError, peerError } = first;
+    if (this.direction === "outbound") {
       destination.lastArrivalAt = relay.toAcceptor.roundTrips.answeredAt ?? destination.lastArrivalAt;
-      destination.suspect = dialed!.disconnectedAt === NEVER ? null : suspectOf(this);
+      destination.suspect = dialed.disconnectedAt === NEVER ? null : suspectOf(this);
       // The nats-server dials again at once, and should not wait for the same silent peer.
-      if (now - relay.toAcceptor.owedSince >= DOUBT_MILLIS) destination.avoid(dialed!.dial.url, now);
+      if (now - relay.toAcceptor.owedSince >= DOUBT_MILLIS) destination.avoid(dialed.dial.url, now);
     }
     // Before the resumable link has begun, only an -ERR from the peer means that the login was refused.
-    const isRefused = dialed!.isOpen ? lastError !== "" : peerError !== null;
-    if (first === dialed && !dialed.confirmed && isRefused) this.destination.refused(dialed, now);
-    const isOurs = closing === "Not Resumed" || closing === "Over Budget";
+    const isRefused = dialed.isOpen ? lastError !== "" : peerError !== null;
+    if (first === dialed && !dialed.confirmed && isRefused) destination.refused(dialed, reason, now);
+    const isOurs = reason === "Not Resumed" || reason === "Over Budget";
     // Without an -ERR the near tunnel continues elsewhere, which would hide a fault of our server.
-    const isFault = first === dialed && this.farEnd !== null && !closing!.startsWith("Slow Consumer");
-    const fault = isFault ? `tunnel: ${closing}` : null;
-    if (first === this.accepted && closing === "Stale Connection") this.#discardBacklog();
-    opposite?.close(closing!, isOurs ? `tunnel: ${lastError || closing}` : (peerError ?? fault));
+    const isFault = first === dialed && this.farEnd !== null && !reason.startsWith("Slow Consumer");
+    const fault = isFault ? `tunnel: ${reason}` : null;
+    if (first === this.accepted && reason === "Stale Connection") this.#discardBacklog();
+    opposite?.close(reason, isOurs ? `tunnel: ${lastError || reason}` : (peerError ?? fault));
     this.tunnel.reviewPort(this.destination);
   }
 
@@ -352,29 +383,29 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
    *  messages that wait for it would later arrive behind newer ones. A reset discards them, including those
    *  in the socket. But a remote tunnel that still responds needs the -ERR, to discard its own backlog.
    *  While messages are held, no -ERR can be sent. */
-  #discardBacklog(): void {
-    const [dialed, failover] = [this.dialed!, this.failover];
+  #discardBacklog(this: Admitted): void {
+    const { dialed, failover } = this;
     if (failover?.isServerAtFault && dialed.disconnectedAt === NEVER) dialed.egress.dropQueued();
     else dialed.reset("Stale Connection");
   }
 
   /** The dialer may be anyone, so its -ERR is not passed on, and the end of its connection says nothing about
    *  the destination. */
-  #closeBeforeLogin({ closing, peerError }: TunnelSession): void {
+  #closeBeforeLogin({ peerError }: TunnelSession, reason: CloseReason): void {
     const { accepted, dialed } = this;
     // A nats-server that has waited in vain for the INFO says that the connection is stale.
-    if (accepted.peerError !== null && closing !== "Stale Connection") this.#logRejection(accepted.peerError);
-    accepted.close(closing!, peerError);
-    dialed?.reset(closing!);
+    if (accepted.peerError !== null && reason !== "Stale Connection") this.#logRejection(accepted.peerError, reason);
+    accepted.close(reason, peerError);
+    dialed?.reset(reason);
   }
 
   /** Logs the -ERR with which a nats-server has answered our INFO. It does that if it expected a different
    *  region on this port. */
-  #logRejection(text: string): void {
+  #logRejection(text: string, reason: CloseReason): void {
     const { accepted, direction, destination, region } = this;
     const key = direction === "inbound" ? "gateway.listen" : `gateway.gateways[${region}].tunnel_port`;
     const why = `${key} leads to "${destination.name}", but the peer answers: ${text}`;
-    accepted.log.error(`${accepted.name} - ${why}`, { ...accepted.fields, reason: accepted.closing! });
+    accepted.log.error(`${accepted.name} - ${why}`, { ...accepted.fields, reason });
   }
 
   #stopDialing(): void {

@@ -11,7 +11,7 @@ import { REDIAL_MILLIS } from "../lib/limits.ts";
 import type { Connect } from "../protocol/connect.ts";
 import { type Fields, membersOf, text } from "../protocol/documents.ts";
 import type { TunnelContext } from "./common/context.ts";
-import type { TunnelConnection } from "./connection.ts";
+import type { AdmittedConnection } from "./connection.ts";
 import type { Destination } from "./dialing/destination.ts";
 import { Dial } from "./dialing/dial.ts";
 import { TUNNEL_FIELD } from "./lines/greeting.ts";
@@ -23,13 +23,13 @@ const REDIAL_FIELD = "isthmus_redial";
 
 interface RedialContext extends TunnelContext {
   readonly cluster: Destination;
-  connectionsOf(region: string, direction: TunnelConnection["direction"]): TunnelConnection[];
+  connectionsOf(region: string, direction: AdmittedConnection["direction"]): AdmittedConnection[];
 }
 
 /** Call it when the dialer of a new connection has sent its INFO. */
-export function endEarlierConnections(tunnel: RedialContext, connection: TunnelConnection): void {
+export function endEarlierConnections(tunnel: RedialContext, connection: AdmittedConnection): void {
   const { accepted, region, direction } = connection;
-  const { asked } = accepted.login!;
+  const { asked } = accepted.login;
   const server = { server: asked.name, name: accepted.serverName };
   for (const other of tunnel.connectionsOf(region, direction))
     if (other.accepted.id < accepted.id && isOf(server, other)) endIfProven(other, asked);
@@ -64,17 +64,17 @@ export function redialAnnounced(tunnel: RedialContext, connect: Fields, login: C
 
 /** A restart changes a server's id, but not its name. Two running servers may have one name by mistake, so
  *  the name counts only for a connection that is closing. */
-function isOf({ server, name }: { server: string; name: string }, { accepted }: TunnelConnection): boolean {
+function isOf({ server, name }: { server: string; name: string }, { accepted }: AdmittedConnection): boolean {
   return (
-    accepted.login!.asked.name === server ||
+    accepted.login.asked.name === server ||
     (name !== "" && accepted.serverName === name && accepted.closing !== null)
   );
 }
 
 /** The id of a server is no secret. So a tunnel that leaves the check of logins to the nats-servers demands
  *  the password of the earlier connection. */
-function endIfProven(earlier: TunnelConnection, { pass }: Connect): void {
+function endIfProven(earlier: AdmittedConnection, { pass }: Connect): void {
   const isChecked = earlier.tunnel.options.user !== null;
-  if (isChecked || isSameSecret(earlier.accepted.login!.asked.pass, pass))
+  if (isChecked || isSameSecret(earlier.accepted.login.asked.pass, pass))
     earlier.abort("Duplicate Remote Gateway");
 }

@@ -6,7 +6,7 @@ import type { Fields } from "../protocol/documents.ts";
 import type { TunnelContext } from "./common/context.ts";
 import type { Destination } from "./dialing/destination.ts";
 import type { Home } from "./dialing/home.ts";
-import type { AcceptedSession } from "./sockets/accepted-session.ts";
+import type { AcceptedSession, LoggedInSession } from "./sockets/accepted-session.ts";
 
 export const REQUEST_FIELD = "isthmus_request";
 
@@ -32,28 +32,28 @@ export class EstateRequests {
   /** Must send what was written to the sockets. */
   flush = (): void => {};
   /** The open sockets, each with the number of its unanswered requests. */
-  readonly #sockets = new Map<AcceptedSession, number>();
+  readonly #sockets = new Map<AcceptedSession, { readonly region: string; unanswered: number }>();
 
   constructor(private readonly tunnel: RequestsContext) {}
 
   /** Call it once the login of a socket with the purpose "ask" is accepted. */
-  opened(session: AcceptedSession): void {
+  opened(session: LoggedInSession): void {
     if (!this.#isProven(session)) {
       const why = "a request needs the login that this cluster has last accepted, or gateway.authorization";
       return session.refuse("Authentication Failure", why, "Authorization Violation");
     }
-    this.#sockets.set(session, 0);
+    this.#sockets.set(session, { region: session.login.asked.gateway, unanswered: 0 });
     if (this.#sockets.size > SOCKETS_MAX) this.#sockets.keys().next().value!.close("Client Closed");
   }
 
   /** A tunnel on a host of its own may leave the check of logins to its nats-servers, which see no
    *  request. */
-  #isProven({ login }: AcceptedSession): boolean {
+  #isProven({ login }: LoggedInSession): boolean {
     const { options, home, cluster } = this.tunnel;
     const isChecked =
-      options.hop !== null || options.user !== null || options.logins.has(login!.asked.gateway);
+      options.hop !== null || options.user !== null || options.logins.has(login.asked.gateway);
     if (isChecked || home.server?.asksForLogin === false) return true;
-    return cluster.provenLogin !== null && isSameSecret(cluster.provenLogin.pass, login!.asked.pass);
+    return cluster.provenLogin !== null && isSameSecret(cluster.provenLogin.pass, login.asked.pass);
   }
 
   closed(session: AcceptedSession): void {
@@ -67,18 +67,19 @@ export class EstateRequests {
 
   /** Handles an INFO on such a socket. */
   heard(session: AcceptedSession, info: Fields): void {
-    const open = this.#sockets.get(session)!;
-    if (open >= OPEN_REQUESTS_MAX) return session.close("Slow Consumer (Pending Bytes)", null, true);
+    const socket = this.#sockets.get(session);
+    if (socket === undefined) return session.closeForFault("verb-unknown");
+    if (socket.unanswered >= OPEN_REQUESTS_MAX) return session.close("Slow Consumer (Pending Bytes)", null, true);
     const request = info.get(REQUEST_FIELD);
     const { id } = Object(request);
     if (!Number.isSafeInteger(id) || this.responder === null) return session.closeForFault("verb-unknown");
-    this.#sockets.set(session, open + 1);
-    void this.responder(request, session.login!.asked.gateway).then((response) => {
+    socket.unanswered++;
+    void this.responder(request, socket.region).then((response) => {
       const unread = this.#sockets.keys().reduce((sum, { egress }) => sum + egress.pendingBytes, 0);
       if (unread > UNREAD_BYTES_MAX && session.egress.pendingBytes > 0)
         session.close("Slow Consumer (Pending Bytes)", null, true);
       if (session.closing !== null) return;
-      this.#sockets.set(session, this.#sockets.get(session)! - 1);
+      socket.unanswered--;
       session.egress.text(`RMSG $SYS ${id} ${response.length}\r\n`);
       session.egress.bytes(response);
       session.egress.text("\r\n");

@@ -20,7 +20,7 @@ import type { TunnelHost } from "./common/host.ts";
 import { hopAddress } from "./common/loopback.ts";
 import type { TunnelOptions } from "./common/options.ts";
 import { Sightings } from "./common/sightings.ts";
-import { DIAL_DELAY_MILLIS, TunnelConnection } from "./connection.ts";
+import { type AdmittedConnection, DIAL_DELAY_MILLIS, TunnelConnection } from "./connection.ts";
 import { OwnLoad } from "./delays/own-load.ts";
 import { Destination } from "./dialing/destination.ts";
 import type { Dial } from "./dialing/dial.ts";
@@ -40,6 +40,9 @@ const CONNECTION_BYTES = 64 * 1024;
 /** More pending sockets than this make an extra tick too expensive. */
 const FLOOD_SOCKETS = 1_000;
 
+type Direction = TunnelConnection["direction"];
+type ConnectionIn<D extends Direction> = Extract<AdmittedConnection, { direction: D }>;
+
 export class Tunnel {
   readonly cluster: Destination;
   readonly home: Home;
@@ -49,7 +52,7 @@ export class Tunnel {
   /** null for a tunnel on a host of its own. */
   readonly visits: Visits | null;
   /** The gateway connections, from their login until both of their sockets have ended. */
-  readonly connections = new Set<TunnelConnection>();
+  readonly connections = new Set<AdmittedConnection>();
   /** The other accepted sockets: those that have not logged in, and those of tunnels that need no
    *  nats-server. They are kept apart because anyone can open thousands, and `connections` is searched
    *  often. */
@@ -65,7 +68,7 @@ export class Tunnel {
   readonly requests: EstateRequests = new EstateRequests(this);
   readonly rateShares = new RateShares();
   /** Called for each connection that was ready and has ended, while it still has its counts. */
-  onEnded: (connection: TunnelConnection, now: Millis) => void = () => {};
+  onEnded: (connection: AdmittedConnection, now: Millis) => void = () => {};
   /** Sockets that we have dialed, and that belong to no connection yet. */
   readonly #dialed = new Set<DialedSession>();
   /** The regions whose listener on the loopback hop could not be opened. */
@@ -201,7 +204,7 @@ export class Tunnel {
   }
 
   #outputsTo(region: string): Egress[] {
-    return this.connectionsOf(region, "outbound").map(({ dialed }) => dialed!.egress);
+    return this.connectionsOf(region, "outbound").map(({ dialed }) => dialed.egress);
   }
 
   /** What each connection to the region would like to send. */
@@ -220,9 +223,10 @@ export class Tunnel {
   }
 
   /** The connections that are ready, including those that are closing and still send their last messages. */
-  connectionsOf(region: string, direction: TunnelConnection["direction"]): TunnelConnection[] {
-    const all = [...this.connections];
-    return all.filter((each) => each.ready && each.region === region && each.direction === direction);
+  connectionsOf<D extends Direction>(region: string, direction: D): ConnectionIn<D>[] {
+    return [...this.connections].filter(
+      (each): each is ConnectionIn<D> => each.ready && each.region === region && each.direction === direction,
+    );
   }
 
   /** Yields the memory that each connection charges to its region's budget, such as input from the region,
@@ -230,12 +234,12 @@ export class Tunnel {
    *  because `max_backlog` limits them. */
   *#budgetUsers(): Iterable<BudgetUser> {
     for (const { relay, region, wan, accepted, dialed } of this.connections) {
-      if (relay === null || wan!.ended) continue;
-      const input = Math.max(0, wan!.reader.heldBytes - (accepted.arriving?.reservedBytes ?? 0));
+      if (wan.ended) continue;
+      const input = Math.max(0, wan.reader.heldBytes - (accepted.arriving?.reservedBytes ?? 0));
       const unconfirmed = accepted.resumable?.sent?.unconfirmedBytes ?? 0;
-      const output = accepted.egress.pendingBytes + unconfirmed + dialed!.egress.bytesBeforeLines;
-      const heldBytes = CONNECTION_BYTES + input + output + wan!.linkBytes();
-      yield { session: wan!, gateway: region, budget: relay.budget, heldBytes };
+      const output = accepted.egress.pendingBytes + unconfirmed + dialed.egress.bytesBeforeLines;
+      const heldBytes = CONNECTION_BYTES + input + output + wan.linkBytes();
+      yield { session: wan, gateway: region, budget: relay.budget, heldBytes };
     }
   }
 
@@ -336,14 +340,14 @@ export class Tunnel {
     return own?.dial.firstLine === null && own.dial.destination !== this.home;
   }
 
-  admitted(connection: TunnelConnection): void {
+  admitted(connection: AdmittedConnection): void {
     this.pending.delete(connection);
     this.connections.add(connection);
   }
 
   /** Ends the earlier connections of the same nats-server, and enforces the limit on a region's
    *  connections. */
-  identified(connection: TunnelConnection): void {
+  identified(connection: AdmittedConnection): void {
     const { accepted, region, direction } = connection;
     endEarlierConnections(this, connection);
     this.reviewPort(connection.destination);
@@ -363,21 +367,20 @@ export class Tunnel {
   }
 
   ended(connection: TunnelConnection, now: Millis): void {
-    const { accepted, dialed, ready, region, relay, destination } = connection;
     this.pending.delete(connection);
+    if (connection.dialed !== null) connection.destination.release(connection.dialed.dial);
+    if (!connection.isAdmitted()) return;
+    const { accepted, dialed, ready, region, relay } = connection;
     this.connections.delete(connection);
-    if (dialed !== null) destination.release(dialed.dial);
     if (ready) {
-      const { closing, lastError } = dialed!.lastError === "" ? accepted : dialed!;
-      const why = lastError === "" ? `${closing}` : `${closing}: ${lastError}`;
-      const fields = { ...accepted.fields, peer: region, reason: closing! };
-      this.host.world.log.info(
-        `${accepted.name} - Gateway connection closed: ${why} - Remote: "${region}"`,
-        fields,
-      );
+      const { closing, lastError } = dialed.lastError === "" ? accepted : dialed;
+      const reason = `${closing}`;
+      const why = lastError === "" ? reason : `${reason}: ${lastError}`;
+      const text = `${accepted.name} - Gateway connection closed: ${why} - Remote: "${region}"`;
+      this.host.world.log.info(text, { ...accepted.fields, peer: region, reason });
       this.regions.get(region)?.history.pushOver({ at: now, what: "closed", why });
       this.onEnded(connection, now);
     }
-    relay?.clear();
+    relay.clear();
   }
 }

@@ -182,8 +182,8 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     what: "the timeout of a silent peer counts as a refusal by the tunnel's destination",
     file: "src/tunnel/connection.ts",
-    from: "if (relay === null) return this.#closeBeforeLogin(first);",
-    to: "if (relay === null && first !== dialed) return this.#closeBeforeLogin(first);",
+    from: "else this.#closeBeforeLogin(first, reason);",
+    to: "else { if (first === dialed) this.destination.refused(dialed, reason, now); this.#closeBeforeLogin(first, reason); }",
     tests: ["test/tunnel/bad-input.test.ts", "say nothing about the destination"],
   },
   {
@@ -210,7 +210,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     what: "returned messages are not sent again",
     file: "src/tunnel/failover/sent-messages.ts",
-    from: "egress.queue!.keepReturned(copyOfMessage(frame));",
+    from: "this.queue.keepReturned(copyOfMessage(frame));",
     to: "",
     tests: [FAILOVER, "in seed [1-7]$"],
   },

@@ -62,7 +62,7 @@ function whyUnknown({ tunnel, accounts }: TunnelCore, account: string): string |
   // Since 2.9, a nats-server names each of its accounts when a gateway connects.
   const ready = [...tunnel.connections].filter((connection) => connection.ready);
   const id = accounts.idOf(account);
-  if (ready.length === 0 || (id !== 0 && ready.some(({ relay }) => relay!.accounts.all.has(id)))) return null;
+  if (ready.length === 0 || (id !== 0 && ready.some(({ relay }) => relay.accounts.all.has(id)))) return null;
   return "is unknown: no nats-server has named it to this tunnel";
 }
 
@@ -71,8 +71,8 @@ function explainRegion(core: TunnelCore, region: Destination, asked: Asked, cost
   const { account, subject, reply, size } = asked;
   const sockets = socketsTo(region);
   const id = core.accounts.idOf(account);
-  const connections = [...core.tunnel.connections].filter(({ dialed }) => sockets.includes(dialed!));
-  const states = id === 0 ? [] : connections.flatMap(({ relay }) => relay!.accounts.all.get(id) ?? []);
+  const connections = [...core.tunnel.connections].filter(({ dialed }) => sockets.includes(dialed));
+  const states = id === 0 ? [] : connections.flatMap(({ relay }) => relay.accounts.all.get(id) ?? []);
   const mode = [...new Set(states.map((state) => shownMode(state.mode)))].join(", ");
   const rule = denyingRule(core, name, "out", asked);
   const outage = outageAt(region);

@@ -17,7 +17,7 @@ import type { AnyCore } from "../../server/any-core.ts";
 import type { Direction, RegionConnection } from "../../server/statistics/region-connection.ts";
 import { urlKey } from "../../sessions/gateway-common/options.ts";
 import { serverNameOf, sumOf } from "../../status/tunnel-status.ts";
-import type { TunnelConnection } from "../../tunnel/connection.ts";
+import type { AdmittedConnection } from "../../tunnel/connection.ts";
 import type { Destination } from "../../tunnel/dialing/destination.ts";
 import type { Tunnel } from "../../tunnel/tunnel.ts";
 import { type LinkAccount, linkAccounts, totalsOfAccount } from "../common/account-totals.ts";
@@ -117,7 +117,7 @@ function openOf(core: AnyCore, region: string, direction: Direction): RegionConn
 function sumOfLink(source: MonitorSource, region: string, direction: Direction): GatewayConnection {
   const open = openOf(source.core, region, direction);
   const { counters } = source.core.regions.totalsOfLink(region, direction, open);
-  const all = open.map(({ tunneled }) => gatewayFields(source, tunneled!.wan!, 0));
+  const all = open.map(({ tunneled }) => gatewayFields(source, tunneled!.wan, 0));
   return {
     ...(all[0] ?? noConnection()),
     ...trafficFields(counters),
@@ -127,16 +127,16 @@ function sumOfLink(source: MonitorSource, region: string, direction: Direction):
   };
 }
 
-function connectionEntry(source: MonitorSource, tunneled: TunnelConnection): TunneledConnection {
+function connectionEntry(source: MonitorSource, tunneled: AdmittedConnection): TunneledConnection {
   const { region, direction, accepted, dialed, wan } = tunneled;
   return {
     region,
     direction,
     from: serverNameOf(accepted),
-    to: serverNameOf(dialed!),
-    ...omitEmpty({ via: dialed!.peerTunnel?.name }),
-    state: wan!.closing !== null ? "closing" : wan!.disconnectedAt === NEVER ? "connected" : "paused",
-    connection: gatewayFields(source, wan!, 0),
+    to: serverNameOf(dialed),
+    ...omitEmpty({ via: dialed.peerTunnel?.name }),
+    state: wan.closing !== null ? "closing" : wan.disconnectedAt === NEVER ? "connected" : "paused",
+    connection: gatewayFields(source, wan, 0),
   };
 }
 

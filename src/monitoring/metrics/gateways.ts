@@ -133,7 +133,7 @@ function scrapeDirection(
 function scrapeTunneled(scrape: MetricsWriter, link: Labels, open: readonly RegionConnection[]): void {
   const ends = Map.groupBy(
     open.flatMap(({ tunneled }) => tunneled ?? []),
-    ({ accepted, dialed }) => withLabels(link, { from: serverNameOf(accepted), to: serverNameOf(dialed!) }),
+    ({ accepted, dialed }) => withLabels(link, { from: serverNameOf(accepted), to: serverNameOf(dialed) }),
   );
   for (const [labels, { length }] of ends) scrape.add("isthmus_tunnel_connections", labels, length);
 }

@@ -7,7 +7,7 @@ import type { InboundAccount } from "../../sessions/gateway/inbound-account.ts";
 import { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import type { OutboundAccount } from "../../sessions/gateway/outbound-account.ts";
 import type { ModeHistory } from "../../sessions/gateway-common/mode-history.ts";
-import type { TunnelConnection } from "../../tunnel/connection.ts";
+import type { AdmittedConnection } from "../../tunnel/connection.ts";
 import { TunnelAccount } from "../../tunnel/relay/accounts.ts";
 
 export type Direction = "outbound" | "inbound";
@@ -26,7 +26,7 @@ export interface RegionConnection {
   readonly senders: ReadonlyMap<number, OutboundAccount | TunnelAccount>;
   readonly modes: ModeHistory;
   /** null: this server is the end of the connection. */
-  readonly tunneled: TunnelConnection | null;
+  readonly tunneled: AdmittedConnection | null;
 }
 
 export function ownConnection(session: GatewayInbound | GatewayOutbound): RegionConnection {
@@ -38,11 +38,11 @@ export function ownConnection(session: GatewayInbound | GatewayOutbound): Region
 }
 
 /** The connection must be ready. */
-export function tunneledConnection(tunneled: TunnelConnection): RegionConnection {
+export function tunneledConnection(tunneled: AdmittedConnection): RegionConnection {
   const { region: gateway, direction, wan, relay } = tunneled;
-  const { all: accounts, modes } = relay!.accounts;
+  const { all: accounts, modes } = relay.accounts;
   const senders = direction === "outbound" ? accounts : new Map();
-  return { gateway, direction, session: wan!, accounts, senders, modes, tunneled };
+  return { gateway, direction, session: wan, accounts, senders, modes, tunneled };
 }
 
 /** Returns the denied messages by the name of the rule, with 0 for the other rules of the account. */

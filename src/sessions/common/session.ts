@@ -248,7 +248,7 @@ export abstract class Session {
     this.ended = true;
     if (this.closing === null) {
       this.closing = reason;
-      this.onClosing();
+      this.onClosing(reason);
     }
     this.keepalive.stop();
     this.held = null;
@@ -284,7 +284,7 @@ export abstract class Session {
     this.closing = reason;
     this.abort = abort;
     this.egress.mark();
-    this.onClosing();
+    this.onClosing(reason);
   }
 
   /** Logs `why` as an error, and then closes the connection like close(). */
@@ -394,6 +394,6 @@ export abstract class Session {
 
   /** Removes interest and registrations. It is called once, whichever side closed; pending bytes may still be
    *  flushed. */
-  protected abstract onClosing(): void;
+  protected abstract onClosing(reason: CloseReason): void;
   protected abstract onEnd(reason: CloseReason, now: Millis): void;
 }

@@ -7,7 +7,7 @@ import type { Hop } from "../../monitoring-api/shapes/delivery.ts";
 import { fillerText } from "../../sending/filler.ts";
 import { LATE_MILLIS } from "../../sending/overdue.ts";
 import { aliveAt } from "../../sessions/common/keepalive.ts";
-import type { TunnelConnection } from "../../tunnel/connection.ts";
+import type { AdmittedOutbound } from "../../tunnel/connection.ts";
 import { type RoundTrips, SILENT_MILLIS, WINDOW_MILLIS } from "../../tunnel/delays/round-trips.ts";
 import type { LastFailover, Suspect } from "../../tunnel/dialing/destination.ts";
 import { isBehindProxy, suspectOf } from "../../tunnel/failover/suspect.ts";
@@ -25,7 +25,7 @@ const RATE_SHARE = 0.7;
 /** In the order of the checks, a cause comes before its effects. Returns null if messages arrive in time. */
 export function faultOfConnection(
   tunnel: Tunnel,
-  connection: TunnelConnection,
+  connection: AdmittedOutbound,
   now: Millis,
 ): DeliveryFault | null {
   for (const check of [thawed, localSilence, farSilence, localDelay, farDelay, queueDelay]) {
@@ -36,14 +36,14 @@ export function faultOfConnection(
 }
 
 /** A tunnel that is short of processor time reads late, so its peers only seem to be slow or silent. */
-function ownOverload({ tunnel }: TunnelConnection, millis: Millis, now: Millis): DeliveryFault | null {
+function ownOverload({ tunnel }: AdmittedOutbound, millis: Millis, now: Millis): DeliveryFault | null {
   if (now - tunnel.load.overloadedAt >= WINDOW_MILLIS) return null;
   const reason = `this tunnel lacks processor time, and delays messages by ${secondsText(millis)}`;
   return { state: "late", hop: "local tunnel", kind: "tunnel overloaded", reason };
 }
 
 /** It still reads each socket now and then, so it explains no long silence. */
-function overloadedInSilence(connection: TunnelConnection, since: Millis, now: Millis): DeliveryFault | null {
+function overloadedInSilence(connection: AdmittedOutbound, since: Millis, now: Millis): DeliveryFault | null {
   const isExplained = connection.tunnel.load.overloadedAt > since && now - since < 2 * SILENT_MILLIS;
   return isExplained ? ownOverload(connection, now - since, now) : null;
 }
@@ -53,7 +53,7 @@ export function secondsText(millis: Millis): string {
 }
 
 /** Just after a freeze, each peer seems to have been silent. */
-export function thawed({ tunnel }: Pick<TunnelConnection, "tunnel">, now: Millis): DeliveryFault | null {
+export function thawed({ tunnel }: Pick<AdmittedOutbound, "tunnel">, now: Millis): DeliveryFault | null {
   const { freeze } = tunnel.load;
   return freeze !== null && now - freeze.endedAt < SILENT_MILLIS ? freezeFault(freeze) : null;
 }
@@ -77,22 +77,22 @@ export function failoverFault(
 // ---- our own side ----
 
 /** The connection whose heartbeats tell of the nats-server of this one. */
-function witnessOf(connection: TunnelConnection): TunnelConnection {
-  const askedAt = ({ relay }: TunnelConnection): Millis => relay!.toDialer.ownAskedAt;
-  const isHeldUp = ({ queueWatch, tunnel }: TunnelConnection): boolean =>
+function witnessOf(connection: AdmittedOutbound): AdmittedOutbound {
+  const askedAt = ({ relay }: AdmittedOutbound): Millis => relay.toDialer.ownAskedAt;
+  const isHeldUp = ({ queueWatch, tunnel }: AdmittedOutbound): boolean =>
     tunnel.host.now() - queueWatch.fullAt < WINDOW_MILLIS;
   if (isHeldUp(connection)) return connection;
   const usable = connection.siblings.filter((each) => !isHeldUp(each));
   return usable.reduce((best, each) => (askedAt(each) > askedAt(best) ? each : best), connection);
 }
 
-export function localRoundTrips(connection: TunnelConnection): RoundTrips {
-  return witnessOf(connection).relay!.toDialer.roundTrips;
+export function localRoundTrips(connection: AdmittedOutbound): RoundTrips {
+  return witnessOf(connection).relay.toDialer.roundTrips;
 }
 
-function localSilence(connection: TunnelConnection, now: Millis): DeliveryFault | null {
+function localSilence(connection: AdmittedOutbound, now: Millis): DeliveryFault | null {
   const { accepted, relay } = witnessOf(connection);
-  const since = Math.max(relay!.toDialer.owedSince, aliveAt(accepted, now));
+  const since = Math.max(relay.toDialer.owedSince, aliveAt(accepted, now));
   if (now - since < SILENT_MILLIS) return null;
   const about = serverNameOf(accepted);
   const reason = `the nats-server ${about} has not answered its tunnel for ${secondsText(now - since)}`;
@@ -107,14 +107,14 @@ function lateMillis(trips: RoundTrips, now: Millis, limitMillis = LATE_MILLIS): 
   return repeated >= limitMillis ? repeated : 0;
 }
 
-function localDelay(connection: TunnelConnection, now: Millis): DeliveryFault | null {
+function localDelay(connection: AdmittedOutbound, now: Millis): DeliveryFault | null {
   const { region, accepted, queueWatch } = connection;
   const millis = lateMillis(localRoundTrips(connection), now);
   if (millis === 0) return null;
   const server = serverNameOf(accepted);
   if (now - queueWatch.fullAt < WINDOW_MILLIS) {
     const effect = `so the messages of all accounts wait for ${secondsText(millis)} in ${server}`;
-    const reason = `the link to ${region} has filled max_backlog, ${effect}${fillerText([connection.dialed!.egress.queue!])}`;
+    const reason = `the link to ${region} has filled max_backlog, ${effect}${fillerText([connection.queue])}`;
     return { state: "late", hop: "local tunnel", kind: "backlog full", about: region, reason };
   }
   const reason = `the nats-server ${server} takes ${secondsText(millis)} to answer its tunnel`;
@@ -125,12 +125,12 @@ function localDelay(connection: TunnelConnection, now: Millis): DeliveryFault | 
 // ---- the way to the far server ----
 
 /** A heartbeat that waits while bytes are still acknowledged is late, not lost. */
-function farSilence(connection: TunnelConnection, now: Millis, tunnel: Tunnel): DeliveryFault | null {
+function farSilence(connection: AdmittedOutbound, now: Millis, tunnel: Tunnel): DeliveryFault | null {
   const { region, relay, destination, failover } = connection;
-  const { state, heldSince, troubledSince, dialFailure, resumedAt, slowAt, isServerAtFault } = failover!;
-  const { owedSince } = relay!.toAcceptor;
+  const { state, heldSince, troubledSince, dialFailure, resumedAt, slowAt, isServerAtFault } = failover;
+  const { owedSince } = relay.toAcceptor;
   const since = heldSince === NEVER ? owedSince : Math.min(owedSince, troubledSince);
-  const isStuck = connection.dialed!.progress.tcp?.isStuck === true;
+  const isStuck = connection.dialed.progress.tcp?.isStuck === true;
   const isStopped = heldSince !== NEVER || resumedAt > owedSince || isStuck || isServerAtFault;
   if (now - since < SILENT_MILLIS || !isStopped) return null;
   const stopped = { state: "stopped", since, about: region } as const;
@@ -147,7 +147,7 @@ function farSilence(connection: TunnelConnection, now: Millis, tunnel: Tunnel): 
   }
   if (suspect !== "far server" && dialFailure !== null && isRefusal(dialFailure))
     return { ...faultOfDial(tunnel, destination, dialFailure, suspect), since };
-  const server = serverNameOf(connection.dialed!);
+  const server = serverNameOf(connection.dialed);
   if (suspect === "far server") {
     const reason = `${fact}: its nats-server ${server} does not answer`;
     return { ...stopped, hop: suspect, kind: "server not responding", about: server, reason };
@@ -164,20 +164,20 @@ function farSilence(connection: TunnelConnection, now: Millis, tunnel: Tunnel): 
   };
 }
 
-function symptomOf(tunnel: Tunnel, { failover, dialed, region }: TunnelConnection, suspect: Suspect): string {
+function symptomOf(tunnel: Tunnel, { failover, dialed, region }: AdmittedOutbound, suspect: Suspect): string {
   const isHandshakeLost =
-    SILENT_HANDSHAKE.test(failover!.dialFailure?.why ?? "") && dialed!.progress.tcp?.isStuck;
+    SILENT_HANDSHAKE.test(failover.dialFailure?.why ?? "") && dialed.progress.tcp?.isStuck;
   if (suspect === "mtu" || isHandshakeLost) return "small packets pass, but large ones do not";
   if (!isHeardFrom(tunnel, region)) return "the network passes nothing";
   return `connections from ${region} still work, so a firewall may be blocking the gateway port there`;
 }
 
-function farDelay(connection: TunnelConnection, now: Millis): DeliveryFault | null {
+function farDelay(connection: AdmittedOutbound, now: Millis): DeliveryFault | null {
   const { region, relay } = connection;
-  const { retransmitted = 0, rttMillis = 0, isStuck = false } = connection.dialed!.progress.tcp ?? {};
+  const { retransmitted = 0, rttMillis = 0, isStuck = false } = connection.dialed.progress.tcp ?? {};
   // A longer delay causes retransmissions too. Loss delays few heartbeats by as much as some messages.
   const isLossy = retransmitted >= HEAVY_LOSS_SHARE && rttMillis < LATE_MILLIS / 2;
-  const millis = lateMillis(relay!.toAcceptor.roundTrips, now, isLossy ? LATE_MILLIS / 2 : LATE_MILLIS);
+  const millis = lateMillis(relay.toAcceptor.roundTrips, now, isLossy ? LATE_MILLIS / 2 : LATE_MILLIS);
   if (millis === 0) return null;
   const effect = `a round trip to ${region} takes ${secondsText(millis)}`;
   const reason = `${effect}, so requests time out`;
@@ -185,21 +185,21 @@ function farDelay(connection: TunnelConnection, now: Millis): DeliveryFault | nu
   if (rttMillis >= millis / 3) return ofNetwork;
   const cause = causeOfDelay(connection, effect, isLossy, now) ?? ownOverload(connection, millis, now);
   // A nats-server without a tunnel sends no notice, but its kernel answers in time.
-  const isServer = connection.dialed!.peerTunnel === null && !isStuck && !isBehindProxy(connection);
+  const isServer = connection.dialed.peerTunnel === null && !isStuck && !isBehindProxy(connection);
   return cause ?? (isServer ? farOverload(connection, "server", effect) : ofNetwork);
 }
 
-function queueDelay(connection: TunnelConnection, now: Millis): DeliveryFault | null {
+function queueDelay(connection: AdmittedOutbound, now: Millis): DeliveryFault | null {
   const { region, queueWatch } = connection;
   const { overdue } = queueWatch;
-  const queue = connection.dialed!.egress.queue!;
+  const queue = connection.queue;
   const { since: lossSince, messages } = queue.drops.lossPeriod;
   if (overdue === null && lossSince === null) return null;
   const effect =
     overdue === null || lossSince !== null
       ? `${messages} messages for ${region} were dropped${fillerText([queue])}`
       : `in account ${printableName(overdue.account)}, ${overdue.flow} wait for ${secondsText(overdue.waitedMillis)}`;
-  const isLossy = (connection.dialed!.progress.tcp?.retransmitted ?? 0) >= HEAVY_LOSS_SHARE;
+  const isLossy = (connection.dialed.progress.tcp?.retransmitted ?? 0) >= HEAVY_LOSS_SHARE;
   const reason = `the link to ${region} is slower than messages come: ${effect}`;
   const cause = causeOfDelay(connection, effect, isLossy, now) ?? tooSlow(region, "WAN", reason);
   return { ...cause, since: lossSince ?? overdue!.since };
@@ -207,19 +207,19 @@ function queueDelay(connection: TunnelConnection, now: Millis): DeliveryFault | 
 
 /** Returns the cause of a delay between the tunnel and the far server, if there is evidence of one. */
 function causeOfDelay(
-  connection: TunnelConnection,
+  connection: AdmittedOutbound,
   effect: string,
   isLossy: boolean,
   now: Millis,
 ): DeliveryFault | null {
   const { region } = connection;
-  const { bytesPerSecond = 0, retransmitted = 0 } = connection.dialed!.progress.tcp ?? {};
-  const { rateMax } = connection.dialed!.egress.queue!;
+  const { bytesPerSecond = 0, retransmitted = 0 } = connection.dialed.progress.tcp ?? {};
+  const { rateMax } = connection.queue;
   if (rateMax > 0 && bytesPerSecond >= RATE_SHARE * rateMax) {
     const limit = `link.max_rate limits the link to ${region} to ${Math.round(rateMax / 1_000)} kB/s`;
     return tooSlow(region, "local tunnel", `${limit}: ${effect}`);
   }
-  const { slowAt } = connection.failover!;
+  const { slowAt } = connection.failover;
   const part = slowAt.tunnel > slowAt.server ? "tunnel" : "server";
   if (now - slowAt[part] < WINDOW_MILLIS) return farOverload(connection, part, effect);
   if (!isLossy) return null;
@@ -227,8 +227,8 @@ function causeOfDelay(
   return { state: "late", hop: "WAN", kind: "heavy packet loss", about: region, reason };
 }
 
-function farOverload(connection: TunnelConnection, part: "tunnel" | "server", effect: string): DeliveryFault {
-  const about = serverNameOf(connection.dialed!);
+function farOverload(connection: AdmittedOutbound, part: "tunnel" | "server", effect: string): DeliveryFault {
+  const about = serverNameOf(connection.dialed);
   const cause =
     part === "server"
       ? `the nats-server ${about} reads slowly`

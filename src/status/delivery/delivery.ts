@@ -4,7 +4,7 @@
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { Delivery } from "../../monitoring-api/shapes/delivery.ts";
 import type { TunnelCore } from "../../server/tunnel-core.ts";
-import type { TunnelConnection } from "../../tunnel/connection.ts";
+import type { AdmittedOutbound } from "../../tunnel/connection.ts";
 import type { Destination } from "../../tunnel/dialing/destination.ts";
 import type { Tunnel } from "../../tunnel/tunnel.ts";
 import { serverNameOf } from "../tunnel-status.ts";
@@ -27,9 +27,7 @@ export function judgementsOf(core: TunnelCore): Judgement[] {
   const { tunnel } = core;
   const regions = [...tunnel.regions.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   return regions.flatMap((region) => {
-    const connections = [...tunnel.connections].filter(
-      (each) => each.destination === region && isInUse(each),
-    );
+    const connections = tunnel.connectionsOf(region.name, "outbound").filter((each) => each.destination === region && isInUse(each));
     return connections.length > 0
       ? connections.map((each) => judged(tunnel, each, core.now()))
       : judgedLack(tunnel, region, core.now());
@@ -37,8 +35,8 @@ export function judgementsOf(core: TunnelCore): Judgement[] {
 }
 
 /** Whether the connection is open, and its login is accepted or is being repeated at its next peer. */
-function isInUse({ ready, dialed, failover }: TunnelConnection): boolean {
-  return ready && dialed!.closing === null && (dialed!.confirmed || failover?.state === "Joining");
+function isInUse({ dialed, failover }: AdmittedOutbound): boolean {
+  return dialed.closing === null && (dialed.confirmed || failover.state === "Joining");
 }
 
 function judgedLack(tunnel: Tunnel, region: Destination, now: Millis): Judgement[] {
@@ -50,13 +48,13 @@ function judgedLack(tunnel: Tunnel, region: Destination, now: Millis): Judgement
   return [{ delivery: { to: region.name, ...verdictOf(fault), ...arrival }, fault }];
 }
 
-function judged(tunnel: Tunnel, connection: TunnelConnection, now: Millis): Judgement {
+function judged(tunnel: Tunnel, connection: AdmittedOutbound, now: Millis): Judgement {
   const { region, relay, destination } = connection;
   const fault = faultOfConnection(tunnel, connection, now);
-  const { answeredAt } = relay!.toAcceptor.roundTrips;
+  const { answeredAt } = relay.toAcceptor.roundTrips;
   const delivery: Delivery = {
     to: region,
-    to_server: serverNameOf(connection.dialed!),
+    to_server: serverNameOf(connection.dialed),
     ...(fault === null ? { state: "in time" } : verdictOf(fault)),
     ...(fault?.state === "stopped" ? {} : delaysOf(connection, fault, now)),
     ...figure("last_arrival_ms", now - (answeredAt ?? destination.lastArrivalAt ?? NEVER)),
@@ -70,8 +68,8 @@ function verdictOf({ state, hop }: DeliveryFault): Pick<Delivery, "state" | "hop
 
 /** A heartbeat overtakes the queue, so a message takes the time of both. The PONG of our own server waits
  *  behind the messages that it has for us. */
-function delaysOf(connection: TunnelConnection, fault: DeliveryFault | null, now: Millis) {
-  const trips = [connection.relay!.toAcceptor.roundTrips, localRoundTrips(connection)];
+function delaysOf(connection: AdmittedOutbound, fault: DeliveryFault | null, now: Millis) {
+  const trips = [connection.relay.toAcceptor.roundTrips, localRoundTrips(connection)];
   const [far, local] = trips.map((each) => {
     const lastMillis = each.lastMillis === NEVER ? Number.NaN : each.lastMillis;
     if (fault === null) return lastMillis;
@@ -79,7 +77,7 @@ function delaysOf(connection: TunnelConnection, fault: DeliveryFault | null, now
   }) as [Millis, Millis];
   // What the far end adds to a round trip, it adds on the way there.
   const backMillis = (fault?.hop?.startsWith("far") ? trips[0]!.shortestMillis : far) / 2;
-  const queueMillis = Math.max(0, connection.dialed!.egress.queue!.ageMillis());
+  const queueMillis = Math.max(0, connection.queue.ageMillis());
   return {
     ...figure("delay_ms", (local || 0) + queueMillis + far - backMillis),
     ...figure("rtt_ms", (local || 0) + far),

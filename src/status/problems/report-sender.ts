@@ -141,7 +141,7 @@ export class ReportSender {
  * because it would mistake the report for that confirmation.
  */
 function readsReports({ session, tunneled }: RegionConnection): boolean {
-  if (tunneled !== null) return tunneled.accepted.login!.purpose === "connect" && tunneled.dialed!.confirmed;
+  if (tunneled !== null) return tunneled.accepted.login.purpose === "connect" && tunneled.dialed.confirmed;
   return session instanceof GatewayInbound && session.readsReports;
 }
 

@@ -125,9 +125,9 @@ function withoutFailover({ tunnel }: TunnelCore): Iterable<Found> {
   const found = new Map<string, Found>();
   for (const about of tunnel.regions.keys()) {
     for (const { relay, dialed } of tunnel.connectionsOf(about, "outbound")) {
-      const { gap } = relay!.interest;
-      if (gap === null || dialed!.resumableOptions.resumeMillisMax === 0) continue;
-      const kind = flag(dialed!.greeting!, "gateway_iom") ? "no failover" : "old remote server";
+      const { gap } = relay.interest;
+      if (gap === null || dialed.resumableOptions.resumeMillisMax === 0) continue;
+      const kind = flag(dialed.greeting, "gateway_iom") ? "no failover" : "old remote server";
       const reason = `a connection to ${about} cannot fail over to another server, because ${gap}`;
       found.set(`${kind} ${about}`, { kind, about, reason });
     }
@@ -144,7 +144,7 @@ function* systemAccount(core: TunnelCore): Iterable<Found> {
   if (options.hop !== null) return;
   const ready = [...connections].filter((connection) => connection.ready);
   const id = core.accounts.idOf(options.systemAccount);
-  if (ready.some(({ relay }) => relay!.accounts.all.has(id))) return;
+  if (ready.some(({ relay }) => relay.accounts.all.has(id))) return;
   if (!ready.some(({ accepted }) => core.now() - accepted.startedAt >= SYSTEM_ACCOUNT_MILLIS)) return;
   const about = options.systemAccount;
   const reason = `the nats-servers have no account "${about}", so rules and lanes apply to their system account`;
@@ -154,7 +154,7 @@ function* systemAccount(core: TunnelCore): Iterable<Found> {
 function* untestedServers({ tunnel }: TunnelCore): Iterable<Found> {
   const versions = new Set<string>();
   for (const { ready, direction, region, accepted, dialed } of tunnel.connections) {
-    if (!ready || direction === "inbound" || dialed!.egress.queue!.isFair) continue;
+    if (!ready || direction === "inbound" || dialed.egress.queue!.isFair) continue;
     if (optionsOf(tunnel.options.links, region).isFair === undefined)
       versions.add(printableName(accepted.version));
   }

@@ -6,7 +6,7 @@ import { REDIAL_MILLIS, REGION_URL_MAX } from "../../lib/limits.ts";
 import { shuffled } from "../../lib/random.ts";
 import type { Connect } from "../../protocol/connect.ts";
 import type { Fields } from "../../protocol/documents.ts";
-import type { DialFailure, DownReason } from "../../sessions/common/close.ts";
+import type { CloseReason, DialFailure, DownReason } from "../../sessions/common/close.ts";
 import { pauseFactor } from "../../sessions/dialing/outage.ts";
 import { type LinkWords, ResumableRemote } from "../../sessions/dialing/resumable-remotes.ts";
 import type { ServerUrl } from "../../sessions/dialing/server-url.ts";
@@ -14,8 +14,7 @@ import { isAddress } from "../../sessions/dialing/tls-name.ts";
 import { parseGatewayUrl, urlKey } from "../../sessions/gateway-common/options.ts";
 import type { TunnelContext } from "../common/context.ts";
 import type { Side } from "../lines/addresses.ts";
-import type { DialedSession } from "../sockets/dialed-session.ts";
-import type { SocketDial } from "../sockets/owners.ts";
+import type { DialedSession, GreetedSession, SocketDial } from "../sockets/dialed-session.ts";
 import { Dial, type DialEvents } from "./dial.ts";
 import { Greeter } from "./greeter.ts";
 
@@ -59,7 +58,7 @@ export interface DestinationContext extends TunnelContext {
   readonly connections: Iterable<{
     readonly ready: boolean;
     readonly destination: Destination;
-    readonly dialed: DialedSession | null;
+    readonly dialed: DialedSession;
   }>;
   readonly pending: Iterable<{ readonly destination: Destination }>;
   /** Is told the first INFO of each server of another region. */
@@ -193,7 +192,7 @@ export class Destination extends ResumableRemote<never> {
       if (left.length > 0) dialNext();
       else events.failed(kept, at);
     };
-    const greeted = (session: DialedSession, at: Millis): void => {
+    const greeted = (session: GreetedSession, at: Millis): void => {
       this.#reached(session, at);
       events.greeted(session, at);
     };
@@ -227,7 +226,7 @@ export class Destination extends ResumableRemote<never> {
   }
 
   /** A connection has left the socket of `earlier` for that of `next`. */
-  moved(earlier: SocketDial, next: DialedSession, now: Millis): void {
+  moved(earlier: SocketDial, next: GreetedSession, now: Millis): void {
     this.release(earlier);
     this.#use(next.dial);
     this.#reached(next, now);
@@ -287,12 +286,12 @@ export class Destination extends ResumableRemote<never> {
     this.#cancelProbe = null;
   }
 
-  #reached({ dial, greeting, serverId, peerTunnel }: DialedSession, now: Millis): void {
+  #reached({ dial, greeting, serverId, peerTunnel }: GreetedSession, now: Millis): void {
     const { directory, visits } = this.tunnel;
     this.hasTunnel = peerTunnel !== null;
     this.#failedAt.delete(urlKey(dial.url));
     if (this.state !== "connected") this.#endOutage(now);
-    if (this.side === "wan") directory.heard(greeting!, this, now);
+    if (this.side === "wan") directory.heard(greeting, this, now);
     else visits?.reached(serverId, now);
   }
 
@@ -322,13 +321,13 @@ export class Destination extends ResumableRemote<never> {
   }
 
   /** A connection has ended before the peer accepted its login. */
-  refused({ closing, lastError, dial }: DialedSession, now: Millis): void {
-    const hint = closing === "Authentication Failure" ? ` (see gateway.authorization and ${this.key})` : "";
+  refused({ lastError, dial }: DialedSession, reason: CloseReason, now: Millis): void {
+    const hint = reason === "Authentication Failure" ? ` (see gateway.authorization and ${this.key})` : "";
     const why = `${urlKey(dial.url)} refuses the connection: ${lastError}${hint}`;
-    const fields = { kind: "gateway", peer: this.name, reason: closing! } as const;
-    if (this.refusal?.reason !== closing)
+    const fields = { kind: "gateway", peer: this.name, reason } as const;
+    if (this.refusal?.reason !== reason)
       this.tunnel.host.world.log.error(`Error connecting to ${this.words}: ${why}`, fields);
-    this.refusal = { reason: closing!, why, since: this.refusal?.since ?? now, lastAt: now };
+    this.refusal = { reason, why, since: this.refusal?.since ?? now, lastAt: now };
     this.avoid(dial.url, now);
   }
 }

@@ -3,20 +3,19 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import { text } from "../../protocol/documents.ts";
-import { closedEarly, type DialFailure } from "../../sessions/common/close.ts";
+import { type CloseReason, closedEarly, type DialFailure } from "../../sessions/common/close.ts";
 import type { Outage } from "../../sessions/dialing/outage.ts";
 import type { ServerUrl } from "../../sessions/dialing/server-url.ts";
 import { tlsNameOf } from "../../sessions/dialing/tls-name.ts";
 import { urlKey } from "../../sessions/gateway-common/options.ts";
 import type { TunnelContext } from "../common/context.ts";
 import type { Side } from "../lines/addresses.ts";
-import type { DialedSession } from "../sockets/dialed-session.ts";
-import type { SocketDial } from "../sockets/owners.ts";
+import type { DialedSession, GreetedSession, SocketDial } from "../sockets/dialed-session.ts";
 import type { TunnelSession } from "../sockets/session.ts";
 
 export interface DialEvents {
   /** The receiver owns the session from now on, and must close it. */
-  greeted(session: DialedSession, now: Millis): void;
+  greeted(session: GreetedSession, now: Millis): void;
   failed(failure: DialFailure, now: Millis): void;
 }
 
@@ -73,9 +72,8 @@ export class Dial implements SocketDial {
     this.#fail({ ...failure, why: hint }, now);
   }
 
-  greeted(now: Millis): void {
+  greeted(session: GreetedSession, now: Millis): void {
     if (this.#isOver) return;
-    const session = this.#session!;
     const fault = this.#faultOf(session);
     if (fault !== null) {
       session.lastError = fault;
@@ -85,8 +83,8 @@ export class Dial implements SocketDial {
     this.events.greeted(session, now);
   }
 
-  #faultOf({ greeting, peerTunnel }: DialedSession): string | null {
-    const gateway = text(greeting!, "gateway");
+  #faultOf({ greeting, peerTunnel }: GreetedSession): string | null {
+    const gateway = text(greeting, "gateway");
     if (gateway === "") return "it is no gateway port";
     const { name } = this.destination;
     if (gateway !== name) return `it leads to "${gateway}", not to "${name}"`;
@@ -94,9 +92,9 @@ export class Dial implements SocketDial {
     return isForCluster && peerTunnel !== null ? `it is the tunnel "${peerTunnel.name}"` : null;
   }
 
-  closed({ closing, lastError }: TunnelSession, now: Millis): void {
-    const hint = closing === "TLS Handshake Failure" ? " (see gateway.tls)" : "";
-    this.#fail(closedEarly(closing!, `${urlKey(this.url)}: ${lastError || closing}${hint}`), now);
+  closed({ lastError }: TunnelSession, reason: CloseReason, now: Millis): void {
+    const hint = reason === "TLS Handshake Failure" ? " (see gateway.tls)" : "";
+    this.#fail(closedEarly(reason, `${urlKey(this.url)}: ${lastError || reason}${hint}`), now);
   }
 
   #fail(failure: DialFailure, now: Millis): void {

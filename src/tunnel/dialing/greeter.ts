@@ -8,7 +8,7 @@
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { DialFailure } from "../../sessions/common/close.ts";
 import type { ServerUrl } from "../../sessions/dialing/server-url.ts";
-import type { DialedSession } from "../sockets/dialed-session.ts";
+import type { GreetedSession } from "../sockets/dialed-session.ts";
 import type { DialEvents } from "./dial.ts";
 
 /** This many peers per window get a dial of their own. Each holds a file descriptor until its login timeout,
@@ -21,7 +21,7 @@ const SHARED_DIAL_MILLIS: Millis = 100;
 
 export interface GreetingEvents extends DialEvents {
   /** Called instead of greeted() with a session that serves several peers. It is closed after the call. */
-  shared(session: DialedSession, now: Millis): void;
+  shared(session: GreetedSession, now: Millis): void;
 }
 
 /** What a greeter uses of its Destination. */
@@ -72,7 +72,7 @@ export class Greeter {
       this.#sharedDialAt = now + SHARED_DIAL_MILLIS;
       return waiting;
     };
-    const greeted = (session: DialedSession, at: Millis): void => {
+    const greeted = (session: GreetedSession, at: Millis): void => {
       for (const events of finish()) events.shared(session, at);
       release();
       session.reset("Client Closed");

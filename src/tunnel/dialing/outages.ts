@@ -60,7 +60,7 @@ function disuse(region: Destination): RemoteOutage | null {
 export function socketsTo(destination: Destination): DialedSession[] {
   return [...destination.tunnel.connections]
     .filter((connection) => connection.ready && connection.destination === destination)
-    .map(({ dialed }) => dialed!)
+    .map(({ dialed }) => dialed)
     .filter(({ confirmed, closing }) => confirmed && closing === null);
 }
 

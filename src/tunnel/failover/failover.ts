@@ -2,6 +2,8 @@
 // server of the region, and when it is closed. Its nats-server notices only the last. Specification:
 // docs/develop/protocol/tunnel.md §6.
 
+import type { Fields } from "../../protocol/documents.ts";
+import type { FlowQueue } from "../../sending/flow-queue.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { CloseReason, DialFailure } from "../../sessions/common/close.ts";
 import { DOUBT_MILLIS, SILENCE_MILLIS } from "../../wan/resumable/timeouts.ts";
@@ -11,8 +13,7 @@ import { Dial } from "../dialing/dial.ts";
 import { canReplace, type Notice, noticeLine } from "../lines/greeting.ts";
 import { ConnectionHealth } from "../relay/interest-cache.ts";
 import type { Relay } from "../relay/relay.ts";
-import type { DialedSession } from "../sockets/dialed-session.ts";
-import type { SocketDial, SocketFailover } from "../sockets/owners.ts";
+import type { GreetedSession, LoginSource, SocketFailover } from "../sockets/dialed-session.ts";
 import { PlainGateway } from "./plain-gateway.ts";
 import { Search } from "./search.ts";
 import { SentMessages } from "./sent-messages.ts";
@@ -50,10 +51,10 @@ const CAUSES: Readonly<Partial<Record<FailoverEvent, string>>> = {
   Silent: "Stale Connection",
 };
 
-interface FailingConnection {
+interface FailingConnection extends LoginSource {
   readonly destination: Destination;
   readonly ready: boolean;
-  askOwnServer(now: Millis): void;
+  readonly isOldestWorking: boolean;
 }
 
 export class TunnelFailover implements SocketFailover {
@@ -88,14 +89,15 @@ export class TunnelFailover implements SocketFailover {
   #heartbeatAt: Millis;
   #heartbeatMessages = 0;
   /** The first INFO, by which the nats-server has chosen how it speaks. */
-  readonly #told: DialedSession["greeting"];
+  readonly #told: Fields;
 
   constructor(
     private readonly connection: FailingConnection,
-    private readonly session: DialedSession,
+    private readonly session: GreetedSession,
     private readonly relay: Relay,
+    private readonly queue: FlowQueue,
   ) {
-    this.sent = new SentMessages(session);
+    this.sent = new SentMessages(session, queue);
     this.#plainGateway = new PlainGateway(session);
     this.#told = session.greeting;
     this.#heartbeatAt = session.core.now();
@@ -133,7 +135,7 @@ export class TunnelFailover implements SocketFailover {
     this.relay.toAcceptor.ask(() => {
       this.#mayBeStalled = false;
     }, now);
-    const greeted = (next: DialedSession): void => {
+    const greeted = (next: GreetedSession): void => {
       const isInUse = session.closing === null && PASSING.has(this.state);
       if (this.#mayBeStalled && isInUse && session.hasPeerOf(next)) next.continueLink(session);
       else next.reset("Client Closed");
@@ -166,10 +168,12 @@ export class TunnelFailover implements SocketFailover {
     if (state !== "Settling") this.#enteredAt = now;
     this.#hold(!PASSING.has(state), before, now);
     if (NOT_SEARCHING.has(state)) this.stop();
-    else this.#search ??= new Search(this.connection.destination, session, this, now);
-    if (state === "Draining") session.egress.text(noticeLine("release"));
-    else if (state === "Gone") this.#moveToCandidate(now);
-    else if (state === "Settling") this.tick(now);
+    else {
+      this.#search ??= new Search(this.connection.destination, session, this, now);
+      if (state === "Draining") session.egress.text(noticeLine("release"));
+      else if (state === "Gone") this.#moveToCandidate(this.#search, now);
+    }
+    if (state === "Settling") this.tick(now);
     else if (state === "Connected") {
       this.#goneAt = NEVER;
       this.#plainGateway.connected();
@@ -202,11 +206,11 @@ export class TunnelFailover implements SocketFailover {
     if (isHeld) destination.interrupted(session, this.#cause, this.state === "Draining", now);
   }
 
-  #moveToCandidate(now: Millis): void {
+  #moveToCandidate(search: Search, now: Millis): void {
     this.#goneAt = Math.min(this.#goneAt, now);
-    const candidate = this.#search!.takeCandidate(now);
+    const candidate = search.takeCandidate(now);
     if (candidate === null) {
-      this.#search!.retry(now);
+      search.retry(now);
       return this.dialFailed(now);
     }
     if (this.#fits(candidate)) return candidate.giveSocketTo(this.session);
@@ -215,12 +219,12 @@ export class TunnelFailover implements SocketFailover {
   }
 
   /** Whether the server understands all that our nats-server sends by the first INFO. */
-  #fits({ greeting }: DialedSession): boolean {
-    return canReplace(greeting!, this.#told!);
+  #fits({ greeting }: GreetedSession): boolean {
+    return canReplace(greeting, this.#told);
   }
 
   /** Whether the connection would move to this peer, in its current state. */
-  accepts(candidate: DialedSession): boolean {
+  accepts(candidate: GreetedSession): boolean {
     const { state, session } = this;
     const isSameServer = candidate.serverId === session.serverId;
     if (state === "Leaving")
@@ -309,13 +313,18 @@ export class TunnelFailover implements SocketFailover {
   }
 
   /** The session has left the socket of `earlier` for that of another peer, and logs in there. */
-  moved(earlier: SocketDial, now: Millis): void {
-    this.connection.destination.moved(earlier, this.session, now);
+  moveTo(donor: GreetedSession, now: Millis): void {
+    const { session, connection } = this;
+    const earlier = session.dial;
+    this.sent.settle();
+    session.adoptPeer(donor, now);
+    connection.destination.moved(earlier, session, now);
     this.#hasPeerStopped = this.#hasPeerClosed = this.#isPeerLeaving = false;
     this.slowAt.server = this.slowAt.tunnel = Number.NEGATIVE_INFINITY;
     if (this.#movedAt.push(now) > MOVES_MAX) this.#movedAt.shift();
     this.relay.interest.restart();
     this.on("Moved", now);
+    session.logIn(connection, now);
   }
 
   /** Closes the connection at once if its peer is lost and the whole region is down, so that callers get "no
@@ -384,8 +393,10 @@ export class TunnelFailover implements SocketFailover {
 
   /** A resumable link reports silence by itself, from its acknowledgements. */
   get #silentAt(): Millis {
-    const isJudged = PASSING.has(this.state) && this.session.resumable === null;
-    return isJudged ? this.session.silentSince + DOUBT_MILLIS : NEVER;
+    const { session } = this;
+    if (!PASSING.has(this.state) || session.resumable !== null) return NEVER;
+    const waitingSince = Math.min(this.relay.toAcceptor.owedSince, session.blockedSince);
+    return Math.max(waitingSince, session.lastAliveAt) + DOUBT_MILLIS;
   }
 
   get #nextHeartbeatAt(): Millis {
@@ -403,7 +414,8 @@ export class TunnelFailover implements SocketFailover {
     else if (now >= this.#nextHeartbeatAt) {
       this.#heartbeatAt = now;
       this.relay.toAcceptor.ask(this.sent.mark(), now);
-      this.connection.askOwnServer(now);
+      // One connection asks for all of its nats-server, unless the queue of another one may hold it up.
+      if (this.connection.isOldestWorking || this.queue.bytes > 0) this.relay.toDialer.ask(() => {}, now);
       this.#heartbeatMessages = this.session.sentMessages;
     }
     this.#search?.tick(now);

@@ -11,7 +11,7 @@ import type { ServerUrl } from "../../sessions/dialing/server-url.ts";
 import { urlKey } from "../../sessions/gateway-common/options.ts";
 import type { Destination } from "../dialing/destination.ts";
 import { Dial } from "../dialing/dial.ts";
-import type { DialedSession } from "../sockets/dialed-session.ts";
+import type { GreetedSession } from "../sockets/dialed-session.ts";
 import type { FailoverState } from "./states.ts";
 
 /** The interval of the rounds. They overlap, so that a lost SYN or a silent URL delays nothing. A server in
@@ -46,7 +46,7 @@ interface Searcher {
   readonly state: FailoverState;
   readonly seeksPeer: boolean;
   mayLeavePeer(now: Millis): boolean;
-  accepts(candidate: DialedSession): boolean;
+  accepts(candidate: GreetedSession): boolean;
   on(event: "Unreachable" | "Found", now: Millis, cause?: string): void;
   dialFailed(now: Millis): void;
 }
@@ -66,7 +66,7 @@ export class Search {
   readonly #failedDials = new Map<string, { readonly count: number; readonly isRefused: boolean }>();
   /** The URLs that the next rounds dial. */
   #untried: ServerUrl[] = [];
-  #candidate: { readonly session: DialedSession; readonly at: Millis } | null = null;
+  #candidate: { readonly session: GreetedSession; readonly at: Millis } | null = null;
   /** The first and the last answer of other peers, in a series without a gap. */
   #answers: { readonly firstAt: Millis; readonly lastAt: Millis } | null = null;
   /** The dials that have missed the peer, from the first one that another process has answered. */
@@ -75,7 +75,7 @@ export class Search {
   /** Begins the first round. */
   constructor(
     private readonly destination: Destination,
-    private readonly session: DialedSession,
+    private readonly session: GreetedSession,
     private readonly failover: Searcher,
     private readonly startedAt: Millis,
   ) {
@@ -103,7 +103,7 @@ export class Search {
   }
 
   /** Returns the socket of the peer that has answered last, if it can still take a login. */
-  takeCandidate(now: Millis): DialedSession | null {
+  takeCandidate(now: Millis): GreetedSession | null {
     const candidate = this.#candidate;
     if (candidate === null || candidate.session.closing !== null) return null;
     if (now - candidate.at > CANDIDATE_MILLIS) return null;
@@ -161,7 +161,7 @@ export class Search {
 
   #dialOwn(dialedAt: Millis): void {
     const { dial: first, resumeLine } = this.session;
-    const greeted = (next: DialedSession, now: Millis): void => {
+    const greeted = (next: GreetedSession, now: Millis): void => {
       this.#ownDials.delete(dial);
       this.#failedDials.delete(urlKey(first.url));
       this.#peerUrlAnswered(next, now);
@@ -172,14 +172,14 @@ export class Search {
       if (failure.kind === "timeout") return;
       // A refusal proves something only after another peer has shown that the network works.
       const isProof = dialedAt >= (this.#answers?.firstAt ?? NEVER);
-      if (isProof && this.#candidate !== null) this.#peerIsUnreachable(now);
+      if (isProof && this.#candidate !== null) this.#peerIsUnreachable(this.#candidate.session, now);
       else if (this.#misses > 0) this.#missed(now);
     };
     const dial = new Dial(this.destination, first.url, { greeted, failed }, resumeLine);
     this.#ownDials.add(dial);
   }
 
-  #peerUrlAnswered(next: DialedSession, now: Millis): void {
+  #peerUrlAnswered(next: GreetedSession, now: Millis): void {
     const { session, failover } = this;
     if (session.hasPeerOf(next) && failover.seeksPeer) return this.#peerAnswered(next, now);
     next.reset("Client Closed");
@@ -198,7 +198,7 @@ export class Search {
     if (failover.state === "Gone" && session.closing === null) this.#beginRound(now);
   }
 
-  #peerAnswered(next: DialedSession, now: Millis): void {
+  #peerAnswered(next: GreetedSession, now: Millis): void {
     const { session } = this;
     if (session.resumeLine === null) {
       next.reset("Client Closed");
@@ -212,7 +212,7 @@ export class Search {
 
   #dialOther(url: ServerUrl, dialedAt: Millis): void {
     const { session, failover } = this;
-    const greeted = (next: DialedSession, now: Millis): void => {
+    const greeted = (next: GreetedSession, now: Millis): void => {
       this.#otherDials.delete(dial);
       this.#failedDials.delete(urlKey(url));
       if (session.hasPeerOf(next) && failover.seeksPeer) return this.#peerAnswered(next, now);
@@ -242,21 +242,22 @@ export class Search {
     this.failover.dialFailed(now);
   }
 
-  #found(session: DialedSession, dialMillis: Millis, now: Millis): void {
+  #found(session: GreetedSession, dialMillis: Millis, now: Millis): void {
     this.#candidate?.session.reset("Client Closed");
     this.#candidate = { session, at: now };
     if (!this.failover.seeksPeer) return this.failover.on("Found", now);
     const timeoutMillis = GRACE_MILLIS + dialMillis;
-    const isSeries = this.#answers !== null && now - this.#answers.lastAt <= 2 * timeoutMillis;
-    this.#answers = { firstAt: isSeries ? this.#answers!.firstAt : now, lastAt: now };
+    const earlier = this.#answers;
+    const isSeries = earlier !== null && now - earlier.lastAt <= 2 * timeoutMillis;
+    this.#answers = { firstAt: isSeries ? earlier.firstAt : now, lastAt: now };
     if (!isSeries) this.#dialOwn(now);
-    else if (now - this.#answers.firstAt >= timeoutMillis) this.#peerIsUnreachable(now);
+    else if (now - earlier.firstAt >= timeoutMillis) this.#peerIsUnreachable(session, now);
   }
 
-  #peerIsUnreachable(now: Millis): void {
+  #peerIsUnreachable(candidate: GreetedSession, now: Millis): void {
     const { url } = this.session.dial;
     this.destination.avoid(url, now);
-    const why = `${urlKey(url)} does not answer, but "${this.#candidate!.session.peerName}" does`;
+    const why = `${urlKey(url)} does not answer, but "${candidate.peerName}" does`;
     this.failover.on("Unreachable", now, why);
   }
 }

@@ -1,6 +1,7 @@
 // What has become of the messages that a connection has sent to its far server. When it moves, those that
 // certainly were not delivered go back into the queue, and the others are counted as unconfirmed.
 
+import type { FlowQueue } from "../../sending/flow-queue.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { memoryOf } from "../../sending/backlog-bound.ts";
 import { copyOfMessage, takeUnsentMessages } from "../lines/copy.ts";
@@ -21,13 +22,13 @@ export class SentMessages {
   /** False once a returned message was not kept. */
   #hasRoom = true;
 
-  constructor(private readonly session: DialedSession) {}
+  constructor(private readonly session: DialedSession, private readonly queue: FlowQueue) {}
 
   /** Call it before a PING is written. Returns the function to call at its PONG. */
   mark(): () => void {
     const { egress } = this.session;
     // The PING overtakes what moves to the queue later.
-    if (egress.pendingBytes > 0) egress.sort(egress.queue!);
+    if (egress.pendingBytes > 0) egress.sort(this.queue);
     const [count, bytes] = [this.session.sentMessages, this.#bytesBeforeBegun];
     return () => {
       this.#confirmed = count;
@@ -37,8 +38,8 @@ export class SentMessages {
 
   /** The first parts of a large message belong to the bytes after a PING, as the message does. */
   get #bytesBeforeBegun(): number {
-    const { sentBytes, queue } = this.session.egress;
-    return queue!.begun.all.values().reduce((rest, begun) => rest - begun.sentBytes, sentBytes);
+    const { sentBytes } = this.session.egress;
+    return this.queue.begun.all.values().reduce((rest, begun) => rest - begun.sentBytes, sentBytes);
   }
 
   /** Keeps the message in the frame. Returns false if we cannot have sent it. */
@@ -51,15 +52,14 @@ export class SentMessages {
     this.#hasRoom = memoryOf(this.#returnedBytes, this.#returnedMessages) <= RETURNED_BYTES_MAX;
     if (!this.#hasRoom) return true;
     this.#returnedMessages++;
-    egress.queue!.keepReturned(copyOfMessage(frame));
+    this.queue.keepReturned(copyOfMessage(frame));
     return true;
   }
 
   /** Call it when the transport is given up. */
   settle(): void {
-    const { session } = this;
+    const { session, queue } = this;
     const { egress } = session;
-    const queue = egress.queue!;
     egress.holdMessages(true);
     queue.putBack(takeUnsentMessages(egress));
     const inDoubt = this.isDelivered && this.#hasRoom ? 0 : session.sentMessages - this.#confirmed;

@@ -28,7 +28,7 @@ const ASKER = "isthmus-tunnel";
 
 /** A visit leaves three lines in the server's log, and makes it list its interest. So the tunnel asks when
  *  the super-cluster has grown or a region has failed: twice, since the server needs some dials to react. */
-const AFTER_CHANGE_MILLIS: readonly Millis[] = [1_000, 5_000];
+const AFTER_CHANGE_MILLIS = { first: 1_000, second: 5_000 } as const;
 
 /** It also asks at these intervals: seldom, or often while the server's statistics may not show growth. */
 const ASK_MILLIS = { sure: 300_000, unsure: 10_000 } as const;
@@ -117,8 +117,8 @@ export class Visits {
 
   /** Keeps the time of the next question, so that steady growth cannot postpone it. */
   #askSoon(now: Millis): void {
-    const [first, ...later] = AFTER_CHANGE_MILLIS.map((millis) => now + millis);
-    this.#asksAt = [Math.min(first!, this.#asksAt[0] ?? NEVER), ...later];
+    const { first, second } = AFTER_CHANGE_MILLIS;
+    this.#asksAt = [Math.min(now + first, this.deadline), now + second];
   }
 
   /** The time of the next question after growth. */
@@ -182,9 +182,9 @@ export class Visits {
     const { directory } = this.tunnel;
     const info = op === Op.Info ? session.readInfo("later") : null;
     const command = info === null ? 0 : number(info, "gateway_cmd");
-    if (command === GOSSIP_COMMAND) {
-      known?.add(text(info!, "gateway"));
-      directory.learn(text(info!, "gateway"), realUrlsIn(info!), now);
+    if (info !== null && command === GOSSIP_COMMAND) {
+      known?.add(text(info, "gateway"));
+      directory.learn(text(info, "gateway"), realUrlsIn(info), now);
     } else if (op === Op.Pong || command > GOSSIP_COMMAND) {
       if (known !== null) directory.forgetExcept(known);
       session.close("Client Closed");

@@ -19,7 +19,7 @@ import { addressesTowards, hasAddresses } from "../lines/addresses.ts";
 import { copyLine, copyMessage } from "../lines/copy.ts";
 import { isUnknownCommand, lineOf } from "../lines/known-fields.ts";
 import type { AcceptedSession } from "../sockets/accepted-session.ts";
-import type { DialedSession } from "../sockets/dialed-session.ts";
+import type { GreetedSession } from "../sockets/dialed-session.ts";
 import type { TunnelSession } from "../sockets/session.ts";
 import { type AccountRules, type TunnelAccount, TunnelAccounts } from "./accounts.ts";
 import type { TunnelInterestCache } from "./interest-cache.ts";
@@ -63,7 +63,7 @@ export class Relay {
   constructor(
     private readonly connection: RelayedConnection,
     private readonly accepted: AcceptedSession,
-    private readonly dialed: DialedSession,
+    private readonly dialed: GreetedSession,
     readonly budget: RegionBudget,
   ) {
     const { host, interestCache, options } = connection.tunnel;
@@ -80,7 +80,7 @@ export class Relay {
     this.toAcceptor = new Pings(accepted, dialed);
     this.toDialer = new Pings(dialed, accepted);
     const place = { region: connection.region, budget, dialer: accepted, names: host.accounts };
-    const isKept = isOutbound && flag(dialed.greeting!, "gateway_iom");
+    const isKept = isOutbound && flag(dialed.greeting, "gateway_iom");
     this.interest = new ToldInterest(interestCache, place, isKept ? null : "its server is older than 2.9");
     this.accounts = new TunnelAccounts(this.#host.accounts, budget.id, this.#tables, this.#rules());
   }
@@ -147,9 +147,10 @@ export class Relay {
   /** Passes the line in the frame as it is. */
   passLine(op: Op, from: TunnelSession, now: Millis): void {
     const isFromDialer = from === this.accepted;
+    const to = isFromDialer ? this.dialed : this.accepted;
     if (op === Op.Ping) (isFromDialer ? this.toAcceptor : this.toDialer).passPing(now);
     else if (op === Op.Pong) (isFromDialer ? this.toDialer : this.toAcceptor).passPong(now);
-    else if (from.opposite!.takesLines) copyLine(op, this.#host.frame, from.opposite!.egress);
+    else if (to.takesLines) copyLine(op, this.#host.frame, to.egress);
   }
 
   /** Passes a line from the accepting nats-server to the dialing one. An INFO goes through passInfo()

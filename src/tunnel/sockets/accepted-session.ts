@@ -2,6 +2,8 @@
 // sent interest. On a `tunnel_port` the peer is a server of our cluster. On `listen` it is a tunnel or a
 // nats-server of another region. Source: gateway.md §1.2, §1.4.
 
+import type { RegionBudget } from "../../border/budgets/region-budget.ts";
+import type { Frame } from "../../protocol/frame.ts";
 import type { UnfinishedMessage } from "../../border/budgets/unfinished-message.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
@@ -24,20 +26,49 @@ import { carriedBy } from "../../wan/resumable/line-owners.ts";
 import { copyMessage } from "../lines/copy.ts";
 import { greetingField, NOTICE_FIELD, readNotice, readPurpose } from "../lines/greeting.ts";
 import { lineOf, READERS } from "../lines/known-fields.ts";
-import { refusalAt, type TunnelLogin } from "./admission.ts";
-import type { AcceptedOwner } from "./owners.ts";
-import { type SocketContext, TunnelSession } from "./session.ts";
+import { refusalAt, type TunnelLogin, type TunnelRefusal } from "./admission.ts";
+import { type SocketContext, type SocketPair, TunnelSession } from "./session.ts";
 
 export interface AcceptedContext extends SocketContext {
   readonly regions: ReadonlyMap<string, unknown>;
   /** Serves the sockets of tunnels that ask about our state. */
   readonly requests: {
-    opened(session: AcceptedSession): void;
+    opened(session: LoggedInSession): void;
     heard(session: AcceptedSession, info: Fields): void;
     closed(session: AcceptedSession): void;
   };
   redialAnnounced(login: TunnelLogin, now: Millis): void;
 }
+
+/** What an accepted socket uses of its connection. */
+export interface AcceptedOwner extends SocketPair {
+  readonly relay: {
+    passMessage(frame: Frame, now: Millis): void;
+    passLine(op: Op, from: TunnelSession, now: Millis): void;
+  } | null;
+  refuse(refusal: TunnelRefusal, gateway: string, now: Millis): void;
+  dropOpposite(): void;
+}
+
+/** What it also uses once the peer has been admitted. */
+interface AdmittedOwner {
+  readonly accepted: LoggedInSession;
+  readonly dialed: TunnelSession;
+  readonly relay: {
+    readonly budget: RegionBudget;
+    passInfo(fields: Fields, to: TunnelSession, now: Millis): void;
+  };
+  passLogin(now: Millis): void;
+  identified(info: Fields, now: Millis): void;
+}
+
+/** An accepted socket whose peer has presented a valid login. */
+export interface LoggedInSession extends AcceptedSession {
+  login: TunnelLogin;
+}
+
+/** Called when a peer that has been greeted logs in for a gateway connection. */
+export type LoginListener = (session: LoggedInSession, now: Millis) => void;
 
 export class AcceptedSession extends TunnelSession {
   readonly kind = Kind.GatewayInbound;
@@ -47,7 +78,8 @@ export class AcceptedSession extends TunnelSession {
   arriving: UnfinishedMessage | null = null;
   /** The peer of the resumable link has owed an acknowledgement for seconds. */
   isOverdue = false;
-  readonly handshake: AcceptedHandshake = new AcceptedHandshake(this, STEPS, "AwaitingGreeting", NEVER);
+  readonly #loginHandshake: LoginHandshake = new LoginHandshake(this, LOGIN_STEPS, "AwaitingConnect", NEVER);
+  #handshake: LoginHandshake | AdmittedHandshake = this.#loginHandshake;
 
   constructor(
     socket: Connection,
@@ -72,11 +104,11 @@ export class AcceptedSession extends TunnelSession {
   }
 
   override get deadline(): Millis {
-    return this.closing === null ? Math.min(this.handshake.deadline, this.silentAt) : NEVER;
+    return this.closing === null ? Math.min(this.#handshake.deadline, this.silentAt) : NEVER;
   }
 
   tick(now: Millis): void {
-    if (now >= this.handshake.deadline) this.handshake.on("Late", now);
+    if (now >= this.#handshake.deadline) this.#handshake.on("Late", now);
     else if (now >= this.silentAt) this.close("Stale Connection", "Stale Connection");
   }
 
@@ -94,6 +126,37 @@ export class AcceptedSession extends TunnelSession {
     this.postpone(decide, this.opposite === null && this.login === null ? HELD_BYTES_MAX : 2 * INPUT_BYTES);
   }
 
+  /** The other side's INFO has been passed to the peer. */
+  greeted(onLogin: LoginListener, now: Millis): void {
+    this.#loginHandshake.onLogin = onLogin;
+    this.#loginHandshake.startTimer(now);
+  }
+
+  /** Stops reading and suspends the login timeout until dialFinished(). */
+  awaitDial(): void {
+    this.#loginHandshake.deadline = NEVER;
+    this.waitFor(() => {});
+  }
+
+  /** Calls `admit`, and then reads the input that has arrived since awaitDial(). */
+  dialFinished(admit: () => void, now: Millis): void {
+    if (this.closing !== null) return;
+    const input = this.release();
+    this.#loginHandshake.startTimer(now);
+    admit();
+    this.read(input, now);
+  }
+
+  /** Begins the second half of the handshake. */
+  admitted(connection: AdmittedOwner, now: Millis): void {
+    const { accepted, relay } = connection;
+    const isOffered = this.side === "wan" && offersResumable(this.tunnel.options.resumable);
+    this.logUnknown("CONNECT", accepted.login.fields);
+    this.#handshake = new AdmittedHandshake(connection, this.#loginHandshake.deadline);
+    if (isOffered && accepted.login.asked.resumableVersion > 0) acceptLink(accepted, relay.budget);
+    else this.#handshake.on("Open", now);
+  }
+
   #keeps(bytes: number): boolean {
     if (this.arriving?.keeps(bytes, this.core.now()) !== false) return true;
     this.counters[Count.Dropped]!++;
@@ -103,20 +166,24 @@ export class AcceptedSession extends TunnelSession {
   /** @hot */
   protected onMessage(now: Millis): void {
     const { counters, core } = this;
+    const { relay, farEnd } = this.connection;
+    if (relay === null) return this.closeForFault("verb-unknown");
     this.arriving?.end();
     counters[Count.InMessages]!++;
     counters[Count.InBytes]! += core.frame.size;
-    if (this.connection.farEnd?.isReturning) copyMessage(core.frame, this.egress);
-    else this.connection.relay!.passMessage(core.frame, now);
+    if (farEnd?.isReturning) copyMessage(core.frame, this.egress);
+    else relay.passMessage(core.frame, now);
   }
 
   protected onLine(op: Op, now: Millis): void {
-    if (this.handshake.takes(op, now)) return;
+    if (this.#handshake.takes(op, now)) return;
     if (op === Op.Broken) return this.closeForFault(this.reader.fault);
     if (op === Op.Err) return this.closeForError();
+    const { relay, farEnd } = this.connection;
     // An A- or A+ from a dialer crashes a nats-server. Source: gateway.md §0.6.
-    if (op !== Op.Ping && op !== Op.Pong && op !== Op.Ok) return this.closeForFault("verb-unknown");
-    if (!this.connection.farEnd?.isReturning) this.connection.relay!.passLine(op, this, now);
+    const isAllowed = op === Op.Ping || op === Op.Pong || op === Op.Ok;
+    if (!isAllowed || relay === null) return this.closeForFault("verb-unknown");
+    if (!farEnd?.isReturning) relay.passLine(op, this, now);
   }
 
   override linkOverdue(isOverdue: boolean): void {
@@ -124,13 +191,13 @@ export class AcceptedSession extends TunnelSession {
   }
 
   override resumableBegins(now: Millis): void {
-    this.handshake.on("Open", now);
+    this.#handshake.on("Open", now);
   }
 
-  protected onClosing(): void {
+  protected onClosing(reason: CloseReason): void {
     this.arriving?.end();
     this.tunnel.requests.closed(this);
-    this.connection.closing(this);
+    this.connection.closing(this, reason);
   }
 
   protected onEnd(reason: CloseReason, now: Millis): void {
@@ -138,54 +205,21 @@ export class AcceptedSession extends TunnelSession {
   }
 }
 
-type AcceptedStep =
-  | "AwaitingGreeting"
-  | "AwaitingConnect"
-  | "Dialing"
-  | "Opening"
-  | "AwaitingInfo"
-  | "Done"
-  | "Responding";
+// ---- the handshake up to the login ----
 
-/** Greeted: the other side's INFO has been passed to the peer. Admitted: the login is valid. Asked: the login
- *  is valid, and comes from a tunnel that resumes a link or announces a redial. Requesting: or from one that
- *  asks about our state. Dialed: the connection has its dialed socket. Open: the resumable link has begun, if
- *  there is one. */
-type AcceptedResult = "Greeted" | "Admitted" | "Asked" | "Requesting" | "Dialed" | "Open";
+type LoginStep = "AwaitingConnect" | "Opening" | "Responding";
 
-/** Only a tunnel sends its CONNECT before it is greeted. */
-const STEPS: HandshakeTable<AcceptedStep, AcceptedResult, ActionOf<AcceptedHandshake>> = {
-  AwaitingGreeting: {
-    ...BEFORE_LOGIN,
-    CONNECT: ["AwaitingGreeting", "checkLogin"],
-    Greeted: ["AwaitingConnect", "startTimer"],
-    Admitted: ["Closed", "unexpected"],
-    Asked: ["Opening", "answer"],
-    Requesting: ["Responding", "awaitRequests"],
-  },
-  AwaitingConnect: {
-    ...BEFORE_LOGIN,
-    CONNECT: ["AwaitingConnect", "checkLogin"],
-    Admitted: ["Dialing", "awaitOpposite"],
-    Asked: ["Opening", "answer"],
-    Requesting: ["Responding", "awaitRequests"],
-  },
-  Dialing: { Dialed: ["Opening", "admit"] },
-  Opening: { Open: ["AwaitingInfo", "passLogin"], Late: ["Closed", "timeOut"] },
-  AwaitingInfo: {
-    CONNECT: ["Closed", "unexpected"],
-    INFO: ["Done", "identify"],
-    Late: ["Closed", "timeOut"],
-  },
-  Done: { CONNECT: ["Closed", "unexpected"], INFO: ["Done", "passInfo"] },
+const LOGIN_STEPS: HandshakeTable<LoginStep, "Open", ActionOf<LoginHandshake>> = {
+  AwaitingConnect: { ...BEFORE_LOGIN, CONNECT: ["AwaitingConnect", "checkLogin"] },
+  Opening: { Late: ["Closed", "timeOut"] },
   Responding: { ...BEFORE_LOGIN, CONNECT: ["Closed", "unexpected"], INFO: ["Responding", "takeRequest"] },
 };
 
-class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, AcceptedResult> {
-  #isGreeted = false;
+class LoginHandshake extends Handshake<AcceptedSession, LoginStep, "Open"> {
+  /** null until the peer has been greeted. */
+  onLogin: LoginListener | null = null;
 
   startTimer(now: Millis): void {
-    this.#isGreeted = true;
     this.deadline = now + this.session.tunnel.options.authTimeoutMillis;
   }
 
@@ -202,42 +236,23 @@ class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, Accepte
     const refusal = refusalAt(tunnel, connection, login, core.logins.passwords.checkForGateway(session));
     if (refusal === "waits") return session.waitFor((later) => this.#authorize(fields, later));
     if (refusal !== null) return connection.refuse(refusal, login.asked.gateway, now);
-    session.login = login;
-    if (purpose === "ask") this.on("Requesting", now);
-    else this.on(purpose === "resume" || purpose === "redial" ? "Asked" : "Admitted", now);
-  }
-
-  /** A peer that was greeted with a shared INFO has no dialed socket yet. The dial has its own timeouts. */
-  awaitOpposite(now: Millis): void {
-    const { session } = this;
-    if (session.opposite !== null) return this.on("Dialed", now);
-    this.deadline = NEVER;
-    session.waitFor((later) => {
-      this.startTimer(later);
-      this.on("Dialed", later);
-    });
-    session.connection.dialOpposite(now);
-  }
-
-  admit(now: Millis): void {
-    const { session } = this;
-    const { connection, login, side } = session;
-    const isOffered = side === "wan" && offersResumable(session.tunnel.options.resumable);
-    session.logUnknown("CONNECT", login!.fields);
-    connection.admitted();
-    if (isOffered && login!.asked.resumableVersion > 0) this.#requestResumable();
-    else this.on("Open", now);
+    const loggedIn = Object.assign(session, { login });
+    if (session.closing !== null) return;
+    this.step = purpose === "ask" ? "Responding" : "Opening";
+    if (purpose === "ask") this.#awaitRequests(loggedIn);
+    else if (purpose === "resume" || purpose === "redial") this.#answer(loggedIn, now);
+    else if (this.onLogin === null) this.unexpected();
+    else this.onLogin(loggedIn, now);
   }
 
   /** Answers a tunnel that resumes a link or announces a redial. */
-  answer(now: Millis): void {
-    const { session } = this;
-    const isNotice = session.login!.purpose === "redial";
-    if (isNotice) session.tunnel.redialAnnounced(session.login!, now);
+  #answer(session: LoggedInSession, now: Millis): void {
+    const isNotice = session.login.purpose === "redial";
+    if (isNotice) session.tunnel.redialAnnounced(session.login, now);
     this.#greetAlone();
     this.startTimer(now);
     if (isNotice) session.close("Client Closed");
-    else this.#requestResumable();
+    else acceptLink(session, null);
   }
 
   /** A tunnel that needs no nats-server may send its CONNECT without waiting for our INFO. */
@@ -246,11 +261,10 @@ class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, Accepte
     const { options } = this.session.tunnel;
     const info = lineOf("INFO", new Map([["gateway", options.identity.gateway]]), greetingField(options));
     connection.dropOpposite();
-    if (!this.#isGreeted) egress.text(info);
+    if (this.onLogin === null) egress.text(info);
   }
 
-  awaitRequests(): void {
-    const { session } = this;
+  #awaitRequests(session: LoggedInSession): void {
     this.#greetAlone();
     this.deadline = NEVER;
     session.reader.messageFault = "verb-unknown";
@@ -262,26 +276,49 @@ class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, Accepte
     const fields = session.readDocument();
     if (fields !== null) session.tunnel.requests.heard(session, fields);
   }
+}
 
-  #requestResumable(): void {
-    const { session } = this;
-    const { connection, core } = session;
-    const login = session.login!;
-    const { gateway } = login.asked;
-    session.requestResumable({
-      side: "acceptor",
-      owner: ownerOf(login),
-      login: `gateway ${gateway}`,
-      options: () => optionsOf(session.tunnel.options.resumable, gateway),
-      admits: (links) => connection.relay?.budget.admitsLinks(links, core.now()) ?? false,
-      keepsSilentSocket: true,
-      carries: carriedBy(core),
-      reserve: () => connection.relay!.budget.reserveLink(),
-    });
+/** Switches the socket to resumable framing. Without a budget it can only resume an existing link. */
+function acceptLink(session: LoggedInSession, budget: RegionBudget | null): void {
+  const { login, core } = session;
+  const { gateway } = login.asked;
+  session.requestResumable({
+    side: "acceptor",
+    owner: ownerOf(login),
+    login: `gateway ${gateway}`,
+    options: () => optionsOf(session.tunnel.options.resumable, gateway),
+    admits: (links) => budget?.admitsLinks(links, core.now()) ?? false,
+    keepsSilentSocket: true,
+    carries: carriedBy(core),
+    ...(budget && { reserve: () => budget.reserveLink() }),
+  });
+}
+
+// ---- the handshake after admission ----
+
+type AdmittedStep = "Opening" | "AwaitingInfo" | "Done";
+
+/** Open: the resumable link has begun, if there is one. */
+const ADMITTED_STEPS: HandshakeTable<AdmittedStep, "Open", ActionOf<AdmittedHandshake>> = {
+  Opening: { Open: ["AwaitingInfo", "passLogin"], Late: ["Closed", "timeOut"] },
+  AwaitingInfo: {
+    CONNECT: ["Closed", "unexpected"],
+    INFO: ["Done", "identify"],
+    Late: ["Closed", "timeOut"],
+  },
+  Done: { CONNECT: ["Closed", "unexpected"], INFO: ["Done", "passInfo"] },
+};
+
+class AdmittedHandshake extends Handshake<LoggedInSession, AdmittedStep, "Open"> {
+  constructor(
+    private readonly connection: AdmittedOwner,
+    deadline: Millis,
+  ) {
+    super(connection.accepted, ADMITTED_STEPS, "Opening", deadline);
   }
 
   passLogin(now: Millis): void {
-    this.session.connection.passLogin(now);
+    this.connection.passLogin(now);
   }
 
   identify(now: Millis): void {
@@ -289,22 +326,22 @@ class AcceptedHandshake extends Handshake<AcceptedSession, AcceptedStep, Accepte
     const fields = session.readInfo("first");
     if (fields === null) return;
     const { gateway, serverId, serverName, version } = gatewayInfo(fields);
-    const named = session.login!.asked.gateway;
+    const named = session.login.asked.gateway;
     if (gateway !== named)
       return session.refuse("Wrong Gateway", `INFO names gateway "${gateway}", but CONNECT named "${named}"`);
     Object.assign(session, { serverId, serverName, version });
     this.deadline = NEVER;
     session.reader.messageFault = null;
     session.useServerLimits();
-    session.connection.identified(fields, now);
+    this.connection.identified(fields, now);
   }
 
   passInfo(now: Millis): void {
     const { session } = this;
     const fields = session.readInfo("later");
     if (fields === null) return;
-    const { relay, farEnd } = session.connection;
-    if (!fields.has(NOTICE_FIELD)) relay!.passInfo(fields, session.opposite!, now);
-    else if (readNotice(fields) === "release") farEnd?.released(now);
+    const { relay, dialed } = this.connection;
+    if (!fields.has(NOTICE_FIELD)) relay.passInfo(fields, dialed, now);
+    else if (readNotice(fields) === "release") session.connection.farEnd?.released(now);
   }
 }

@@ -3,6 +3,9 @@
 // probe, a visit, a request, a redial notice and a search use such a socket too, up to the peer's first
 // INFO.
 
+import type { Frame } from "../../protocol/frame.ts";
+import type { DialRequest } from "../../sessions/gateway-common/dial-request.ts";
+import type { Side } from "../lines/addresses.ts";
 import { loginFor } from "../../accounts/passwords.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
@@ -25,6 +28,7 @@ import { carriedBy } from "../../wan/resumable/line-owners.ts";
 import { isPlain, type ResumableOptions } from "../../wan/resumable/options.ts";
 import {
   NOTICE_FIELD,
+  type Notice,
   type Purpose,
   readGreeting,
   readNotice,
@@ -33,8 +37,7 @@ import {
 } from "../lines/greeting.ts";
 import { lineOf } from "../lines/known-fields.ts";
 import type { TunnelLogin } from "./admission.ts";
-import type { DialedOwner, SocketDial, SocketFailover } from "./owners.ts";
-import { type SocketContext, TunnelSession } from "./session.ts";
+import { type SocketContext, type SocketPair, TunnelSession } from "./session.ts";
 
 /** Returns the maximum time until the peer's first INFO. A nats-server of our cluster sends it at once.
  *  Across the WAN, a service mesh may hold the connection for seconds while it waits for the dialer's first
@@ -49,6 +52,50 @@ export interface DialedContext extends SocketContext {
   /** Is told each INFO of a nats-server of our cluster. */
   readonly home: { heard(info: Fields, now: Millis): void };
   forget(session: Session): void;
+}
+
+/** The attempt that has opened a dialed socket. */
+export interface SocketDial extends DialRequest {
+  readonly destination: { readonly name: string; readonly side: Side };
+  /** A CONNECT that was sent before the peer's INFO; null for none. */
+  readonly firstLine: string | null;
+  greeted(session: GreetedSession, now: Millis): void;
+  closed(session: TunnelSession, reason: CloseReason, now: Millis): void;
+}
+
+/** What a dialed socket uses of its connection. */
+export interface DialedOwner extends SocketPair {
+  readonly relay: { passAnswer(op: Op, now: Millis): void } | null;
+  readonly failover: SocketFailover | null;
+}
+
+/** What it also uses once the dialer has been admitted. */
+export interface LoginSource {
+  readonly accepted: TunnelSession & { readonly login: TunnelLogin };
+  readonly relay: { passInfo(fields: Fields, to: TunnelSession, now: Millis): void };
+  opened(now: Millis): void;
+  confirmed(now: Millis): void;
+}
+
+/** Decides whether a dialed socket on the WAN outlives its peer. TunnelFailover describes the members. */
+export interface SocketFailover {
+  readonly heldSince: Millis;
+  readonly isDoubted: boolean;
+  readonly takesSocket: boolean;
+  readonly takesReturned: boolean;
+  readonly sent: { returned(frame: Frame): boolean; settle(): void };
+  on(event: "Silent" | "Heard" | "Cut", now: Millis, cause?: string): void;
+  heardAgain(now: Millis): void;
+  noticed(notice: Notice, now: Millis): void;
+  notResumed(refusal: string | null, now: Millis): void;
+  survives(reason: CloseReason, now: Millis): boolean;
+  moveTo(donor: GreetedSession, now: Millis): void;
+  stop(): void;
+}
+
+/** A dialed socket whose peer has sent its first INFO. */
+export interface GreetedSession extends DialedSession {
+  greeting: Fields;
 }
 
 export class DialedSession extends TunnelSession implements Successor {
@@ -70,7 +117,7 @@ export class DialedSession extends TunnelSession implements Successor {
   /** If set, it gets the peer's further lines, and nothing is passed on. */
   listener: ((op: Op, now: Millis) => void) | null = null;
   onClosed: (() => void) | null = null;
-  #handshake: DialedHandshake;
+  #handshake: GreetingHandshake | DialedLoginHandshake;
   /** When the peer last took output that had waited for it, or greeted a probe. */
   #aliveAt: Millis = 0;
   #waitingAtPosition = -1;
@@ -83,13 +130,14 @@ export class DialedSession extends TunnelSession implements Successor {
     public local: Address,
   ) {
     super(socket, tunnel, dial.destination.side);
-    this.#handshake = this.#begin("AwaitingInfo", socket.now + greetingMillisOf(dial));
+    this.#restrictReader();
+    const deadline = socket.now + greetingMillisOf(dial);
+    this.#handshake = new GreetingHandshake(this, GREETING_STEPS, "AwaitingInfo", deadline);
   }
 
-  #begin(step: DialedStep, deadline: Millis): DialedHandshake {
+  #restrictReader(): void {
     this.reader.messageFault = "message-from-acceptor";
     this.reader.lineMax = 4 * UNKNOWN_LINE_BYTES;
-    return new DialedHandshake(this, STEPS, step, deadline);
   }
 
   /** While messages are returned, the release must be read, however much waits for the server. */
@@ -118,10 +166,9 @@ export class DialedSession extends TunnelSession implements Successor {
     return this.peerTunnel?.name ?? this.serverName;
   }
 
-  /** Since when the peer has owed a PONG or room for output, without a sign of life; otherwise NEVER. */
-  get silentSince(): Millis {
-    const owedSince = Math.min(this.connection!.relay!.toAcceptor.owedSince, this.blockedSince);
-    return Math.max(owedSince, this.#aliveAt, aliveAt(this, this.core.now()));
+  /** When the peer last showed a sign of life. */
+  get lastAliveAt(): Millis {
+    return Math.max(this.#aliveAt, aliveAt(this, this.core.now()));
   }
 
   /** The peer has greeted a probe, so it is slow and not silent. */
@@ -141,7 +188,8 @@ export class DialedSession extends TunnelSession implements Successor {
   }
 
   /** Passes the dialer's CONNECT on. `isOpen` is set at once, or when the resumable link has begun. */
-  logIn({ asked, fields }: TunnelLogin, now: Millis): void {
+  logIn(this: GreetedSession, source: LoginSource, now: Millis): void {
+    const { asked, fields } = source.accepted.login;
     const { url } = this.dial;
     const { options } = this.tunnel;
     // Replace the credentials if the URL has its own, if the peer used a login specific to its region, or if
@@ -149,7 +197,7 @@ export class DialedSession extends TunnelSession implements Successor {
     const isOwnLogin = options.logins.has(asked.gateway) || (options.hop !== null && this.side === "wan");
     const isReplaced = url.user !== null || (isOwnLogin && options.user !== null);
     const [user, pass] = loginFor(url, options);
-    const isOffered = this.side === "wan" && gatewayInfo(this.greeting!).resumableVersion > 0;
+    const isOffered = this.side === "wan" && gatewayInfo(this.greeting).resumableVersion > 0;
     const isResumable = isOffered && !isPlain(this.resumableOptions);
     const lineFor = (purpose: Purpose): string =>
       lineOf("CONNECT", fields, {
@@ -157,6 +205,7 @@ export class DialedSession extends TunnelSession implements Successor {
         ...(this.peerTunnel === null ? {} : { [TUNNEL_FIELD]: purpose }),
         ...resumableField(isResumable),
       });
+    this.#handshake = new DialedLoginHandshake(this, source);
     this.egress.text(lineFor("connect"));
     // A link that only compresses ends with its socket, which the peer would close for a resumption.
     const mayResume = isResumable && this.resumableOptions.resumeMillisMax > 0;
@@ -195,19 +244,20 @@ export class DialedSession extends TunnelSession implements Successor {
   }
 
   get takesSocket(): boolean {
-    return this.closing === null && this.failover!.takesSocket;
+    return this.closing === null && this.failover?.takesSocket === true;
   }
 
-  tookSocket(donor: DialedSession, now: Millis): void {
+  tookSocket(donor: GreetedSession, now: Millis): void {
+    this.failover?.moveTo(donor, now);
+  }
+
+  /** Forgets the previous peer, and takes on the donor's. */
+  adoptPeer(donor: GreetedSession, now: Millis): void {
     const { dial, local, remote, greeting, peerTunnel, serverId, serverName, version } = donor;
-    const earlier = this.dial;
-    this.failover!.sent.settle();
     this.#forgetTransport();
     Object.assign(this, { dial, local, remote, greeting, peerTunnel, serverId, serverName, version });
     Object.assign(this, { report: null, confirmed: false, lastError: "", lastActivity: now });
-    this.#handshake = this.#begin("AwaitingLogin", NEVER);
-    this.failover!.moved(earlier, now);
-    this.logIn(this.connection!.accepted.login!, now);
+    this.#restrictReader();
   }
 
   override survives(reason: CloseReason, now: Millis): boolean {
@@ -237,8 +287,9 @@ export class DialedSession extends TunnelSession implements Successor {
   /** Only a far tunnel sends a message, to return it or as a response. */
   protected onMessage(now: Millis): void {
     if (this.listener !== null) return this.listener(Op.Message, now);
-    const { takesReturned, sent } = this.failover!;
-    if (!takesReturned || !sent.returned(this.core.frame)) this.closeForFault("message-from-acceptor");
+    const { failover } = this;
+    const isReturned = failover?.takesReturned && failover.sent.returned(this.core.frame);
+    if (!isReturned) this.closeForFault("message-from-acceptor");
   }
 
   protected onLine(op: Op, now: Millis): void {
@@ -250,7 +301,9 @@ export class DialedSession extends TunnelSession implements Successor {
     // A server that stops withdraws the interest of its routes, which is still there for the others.
     if (this.connection?.farEnd?.isReturning && op !== Op.Pong) return;
     if (this.#handshake.takes(op, now)) return;
-    this.connection!.relay!.passAnswer(op, now);
+    const relay = this.connection?.relay;
+    if (relay) relay.passAnswer(op, now);
+    else this.closeForFault("verb-unknown");
   }
 
   override resumableBegins(now: Millis): void {
@@ -259,22 +312,22 @@ export class DialedSession extends TunnelSession implements Successor {
 
   override linkPaused(why: string, now: Millis): void {
     super.linkPaused(why, now);
-    this.failover!.on("Cut", now, why);
+    this.failover?.on("Cut", now, why);
     this.linkRefused(why, now);
   }
 
   override linkRefused(why: string, now: Millis): void {
-    this.failover!.notResumed(reasonOfError(why) === "Authentication Failure" ? why : null, now);
+    this.failover?.notResumed(reasonOfError(why) === "Authentication Failure" ? why : null, now);
   }
 
   override linkResumed(now: Millis): void {
     super.linkResumed(now);
-    this.failover!.on("Heard", now);
+    this.failover?.on("Heard", now);
   }
 
   override linkOverdue(isOverdue: boolean): void {
-    if (isOverdue) this.failover!.on("Silent", this.core.now());
-    else if (this.failover!.isDoubted) this.failover!.heardAgain(this.core.now());
+    if (isOverdue) this.failover?.on("Silent", this.core.now());
+    else if (this.failover?.isDoubted) this.failover.heardAgain(this.core.now());
   }
 
   override get disconnectedAt(): Millis {
@@ -288,10 +341,10 @@ export class DialedSession extends TunnelSession implements Successor {
     this.#waitingAtPosition = egress.sendableBytes > 0 ? egress.sentBytes : -1;
   }
 
-  protected onClosing(): void {
+  protected onClosing(reason: CloseReason): void {
     this.failover?.stop();
-    this.dial.closed(this, this.core.now());
-    this.connection?.closing(this);
+    this.dial.closed(this, reason, this.core.now());
+    this.connection?.closing(this, reason);
     this.onClosed?.();
   }
 
@@ -300,8 +353,6 @@ export class DialedSession extends TunnelSession implements Successor {
     else this.connection.ended(this, reason, now);
   }
 }
-
-type DialedStep = "AwaitingInfo" | "AwaitingLogin" | "AwaitingAnswer" | "Done";
 
 /** Open: the CONNECT is written, and the resumable link has begun if there is one. Answered: any line but
  *  -ERR, since the protocol does not confirm a login. */
@@ -313,25 +364,54 @@ const TOO_EARLY = {
   Interest: ["Closed", "unexpected"],
 } as const;
 
-const STEPS: HandshakeTable<DialedStep, DialedResult, ActionOf<DialedHandshake>> = {
-  AwaitingInfo: { ...TOO_EARLY, INFO: ["AwaitingLogin", "greeted"], Late: ["Closed", "timeOut"] },
-  AwaitingLogin: { ...TOO_EARLY, INFO: ["AwaitingLogin", "none"], Open: ["AwaitingAnswer", "open"] },
+// ---- the handshake up to the peer's INFO ----
+
+type GreetingStep = "AwaitingInfo" | "Greeted";
+
+const GREETING_STEPS: HandshakeTable<GreetingStep, DialedResult, ActionOf<GreetingHandshake>> = {
+  AwaitingInfo: { ...TOO_EARLY, INFO: ["Greeted", "greeted"], Late: ["Closed", "timeOut"] },
+  Greeted: { ...TOO_EARLY, INFO: ["Greeted", "none"] },
+};
+
+class GreetingHandshake extends Handshake<DialedSession, GreetingStep, DialedResult> {
+  greeted(now: Millis): void {
+    const greeting = this.session.readInfo("first");
+    if (greeting === null) return;
+    const { serverId, serverName, version } = gatewayInfo(greeting);
+    const peerTunnel = readGreeting(greeting);
+    const session = Object.assign(this.session, { greeting, peerTunnel, serverId, serverName, version });
+    this.deadline = NEVER;
+    tellHome(session, greeting, now);
+    session.dial.greeted(session, now);
+  }
+
+  override timeOut(): void {
+    const { session } = this;
+    session.lastError = `no INFO within ${greetingMillisOf(session.dial) / 1_000} s`;
+    session.close("Stale Connection", null, true);
+  }
+}
+
+function tellHome({ side, tunnel, peerTunnel }: DialedSession, info: Fields, now: Millis): void {
+  if (side === "cluster" && peerTunnel === null) tunnel.home.heard(info, now);
+}
+
+// ---- the handshake from our CONNECT on ----
+
+type LoginStep = "Opening" | "AwaitingAnswer" | "Done";
+
+const LOGIN_STEPS: HandshakeTable<LoginStep, DialedResult, ActionOf<DialedLoginHandshake>> = {
+  Opening: { ...TOO_EARLY, INFO: ["Opening", "none"], Open: ["AwaitingAnswer", "open"] },
   AwaitingAnswer: { Answered: ["Done", "confirm"] },
   Done: { CONNECT: ["Closed", "unexpected"], INFO: ["Done", "passInfo"] },
 };
 
-class DialedHandshake extends Handshake<DialedSession, DialedStep, DialedResult> {
-  greeted(now: Millis): void {
-    const { session } = this;
-    const fields = session.readInfo("first");
-    if (fields === null) return;
-    const { serverId, serverName, version } = gatewayInfo(fields);
-    Object.assign(session, { serverId, serverName, version });
-    session.greeting = fields;
-    session.peerTunnel = readGreeting(fields);
-    this.deadline = NEVER;
-    this.#tellHome(fields, now);
-    session.dial.greeted(now);
+class DialedLoginHandshake extends Handshake<DialedSession, LoginStep, DialedResult> {
+  constructor(
+    session: DialedSession,
+    private readonly source: LoginSource,
+  ) {
+    super(session, LOGIN_STEPS, "Opening", NEVER);
   }
 
   open(now: Millis): void {
@@ -339,34 +419,23 @@ class DialedHandshake extends Handshake<DialedSession, DialedStep, DialedResult>
     session.isOpen = true;
     session.useServerLimits();
     if (session.resumable !== null && session.peerTunnel !== null) session.reader.messageFault = null;
-    session.connection!.opened(now);
+    this.source.opened(now);
   }
 
   confirm(now: Millis): void {
     this.session.confirmed = true;
-    this.session.connection!.confirmed(now);
+    this.source.confirmed(now);
   }
 
   passInfo(now: Millis): void {
-    const { session } = this;
+    const { session, source } = this;
     const fields = session.readInfo("later");
     if (fields === null) return;
-    this.#tellHome(fields, now);
+    tellHome(session, fields, now);
     const notice = session.resumable === null ? null : readNotice(fields);
-    if (notice !== null) session.failover!.noticed(notice, now);
+    if (notice !== null) session.failover?.noticed(notice, now);
     else if (fields.has(REPORT_FIELD))
       session.report = readReport(fields.get(REPORT_FIELD), session.dial.remote, session.report);
-    else if (!fields.has(NOTICE_FIELD)) session.connection!.relay!.passInfo(fields, session.opposite!, now);
-  }
-
-  #tellHome(info: Fields, now: Millis): void {
-    const { side, tunnel, peerTunnel } = this.session;
-    if (side === "cluster" && peerTunnel === null) tunnel.home.heard(info, now);
-  }
-
-  override timeOut(): void {
-    const { session } = this;
-    session.lastError = `no INFO within ${greetingMillisOf(session.dial) / 1_000} s`;
-    session.close("Stale Connection", null, true);
+    else if (!fields.has(NOTICE_FIELD)) source.relay.passInfo(fields, source.accepted, now);
   }
 }

@@ -4,7 +4,7 @@ import type { Millis } from "../../lib/clock.ts";
 import type { Fields } from "../../protocol/documents.ts";
 import { Op } from "../../protocol/op.ts";
 import { GATEWAY } from "../../protocol/verbs.ts";
-import { reasonOfError } from "../../sessions/common/close.ts";
+import { type CloseReason, reasonOfError } from "../../sessions/common/close.ts";
 import { aliveAt } from "../../sessions/common/keepalive.ts";
 import { ProtocolSession } from "../../sessions/common/protocol-session.ts";
 import type { Connection } from "../../sessions/common/session.ts";
@@ -25,6 +25,20 @@ const SILENT_MILLIS: Millis = 300_000;
 export interface SocketContext extends TunnelContext {
   /** What the tunnel has left out of INFO and CONNECT. */
   readonly unknown: Sightings;
+}
+
+/** What either socket uses of its connection. TunnelConnection describes the members. */
+export interface SocketPair {
+  readonly direction: "outbound" | "inbound";
+  readonly region: string;
+  readonly ready: boolean;
+  readonly accepted: TunnelSession;
+  readonly dialed: TunnelSession | null;
+  readonly wan: TunnelSession | null;
+  readonly closedBy: TunnelSession | null;
+  readonly farEnd: { readonly isReturning: boolean; released(now: Millis): void } | null;
+  closing(first: TunnelSession, reason: CloseReason): void;
+  ended(session: TunnelSession, reason: CloseReason, now: Millis): void;
 }
 
 export abstract class TunnelSession extends ProtocolSession<TunnelHost> {
