@@ -10,7 +10,7 @@ import { isSameSecret } from "../lib/digest.ts";
 import { REDIAL_MILLIS } from "../lib/limits.ts";
 import type { Connect } from "../protocol/connect.ts";
 import { type Fields, membersOf, text } from "../protocol/documents.ts";
-import type { TunnelContext } from "./common/context.ts";
+import type { TunnelContext } from "./common/host.ts";
 import type { AdmittedConnection } from "./connection.ts";
 import type { Destination } from "./dialing/destination.ts";
 import { Dial } from "./dialing/dial.ts";

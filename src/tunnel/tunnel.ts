@@ -26,7 +26,7 @@ import { Destination } from "./dialing/destination.ts";
 import type { Dial } from "./dialing/dial.ts";
 import { Directory } from "./dialing/directory.ts";
 import { Home } from "./dialing/home.ts";
-import { Departures } from "./failover/departures.ts";
+import { Departures } from "./failover/far-end.ts";
 import { Visits } from "./own-server/visits.ts";
 import { endEarlierConnections, redialAnnounced } from "./redial.ts";
 import { TunnelInterestCache } from "./relay/interest-cache.ts";

@@ -9,6 +9,7 @@ import type { Connection, Session } from "../../sessions/common/session.ts";
 import type { SessionTransport } from "../../sessions/common/transport.ts";
 import type { PasswordCheck } from "../../sessions/gateway-common/admission.ts";
 import type { DialRequest } from "../../sessions/gateway-common/dial-request.ts";
+import type { TunnelOptions } from "./options.ts";
 
 /** Where the nats-server of this host dials a region. */
 export interface HopEntrance {
@@ -68,4 +69,10 @@ export interface TunnelHost extends SessionBase {
   readonly sessions: Map<number, Session>;
   opened<S extends Session>(session: S): S;
   ended(session: Session, reason: CloseReason, now: Millis): void;
+}
+
+export interface TunnelContext {
+  readonly host: TunnelHost;
+  /** The current options; a reload replaces them. */
+  readonly options: TunnelOptions;
 }

@@ -12,7 +12,7 @@ import { type LinkWords, ResumableRemote } from "../../sessions/dialing/resumabl
 import type { ServerUrl } from "../../sessions/dialing/server-url.ts";
 import { isAddress } from "../../sessions/dialing/tls-name.ts";
 import { parseGatewayUrl, urlKey } from "../../sessions/gateway-common/options.ts";
-import type { TunnelContext } from "../common/context.ts";
+import type { TunnelContext } from "../common/host.ts";
 import type { Side } from "../lines/addresses.ts";
 import type { DialedSession, GreetedSession, SocketDial } from "../sockets/dialed-session.ts";
 import { Dial, type DialEvents } from "./dial.ts";
@@ -34,8 +34,11 @@ const REFUSED_MILLIS: Millis = 500;
  *  it, the dials of that nats-server are refused until the tunnel knows that it is back. */
 const PROBE_MILLIS: Millis = 200;
 
-/** The number of such probes in a minute. The absence of our nats-server is logged at that interval. */
-const ABSENT_ATTEMPTS = 300;
+/** An outage counts as recent until this many attempts have failed. */
+const RECENT_OUTAGE_ATTEMPTS = 300;
+
+/** The absence of our nats-server is logged at every this many probes, which is once a minute. */
+const PROBES_PER_LOG_LINE = 60_000 / PROBE_MILLIS;
 
 /** The failures in which no peer has answered. Behind a proxy or a service mesh, the socket opens first. */
 const UNANSWERED: readonly DownReason[] = ["Dial Failed", "Client Closed", "Read Error", "Stale Connection"];
@@ -122,7 +125,7 @@ export class Destination extends ResumableRemote<never> {
    *  dials are refused, and several minutes if they time out. */
   get isAwaited(): boolean {
     const { tunnel, reason, outage } = this;
-    return tunnel.visits !== null && UNANSWERED.includes(reason) && outage.attempts < ABSENT_ATTEMPTS;
+    return tunnel.visits !== null && UNANSWERED.includes(reason) && outage.attempts < RECENT_OUTAGE_ATTEMPTS;
   }
 
   /** If the URLs have changed, they are probed at the next tick. */
@@ -311,7 +314,7 @@ export class Destination extends ResumableRemote<never> {
     if (isOnHop && !isAbsent) this.lastError += `: ${why}`;
     const fields = { kind: "gateway", peer: this.name } as const;
     // The nats-server starts after its tunnel, so its absence is no error at first.
-    if (isAbsent && (this.outage.attempts + 1) % ABSENT_ATTEMPTS !== 0) this.outage.failed(reason, now);
+    if (isAbsent && (this.outage.attempts + 1) % PROBES_PER_LOG_LINE !== 0) this.outage.failed(reason, now);
     else if (this.failed(this.tunnel.host.world.log, `Error connecting to ${this.words}`, fields, now))
       this.history.pushOver({ at: now, what: "dial failed", why: this.lastError });
     // Retry more slowly: a wrong gateway name usually lasts until a configuration changes.

@@ -8,7 +8,7 @@ import type { Outage } from "../../sessions/dialing/outage.ts";
 import type { ServerUrl } from "../../sessions/dialing/server-url.ts";
 import { tlsNameOf } from "../../sessions/dialing/tls-name.ts";
 import { urlKey } from "../../sessions/gateway-common/options.ts";
-import type { TunnelContext } from "../common/context.ts";
+import type { TunnelContext } from "../common/host.ts";
 import type { Side } from "../lines/addresses.ts";
 import type { DialedSession, GreetedSession, SocketDial } from "../sockets/dialed-session.ts";
 import type { TunnelSession } from "../sockets/session.ts";

@@ -9,13 +9,12 @@ import type { CloseReason, DialFailure } from "../../sessions/common/close.ts";
 import { DOUBT_MILLIS, SILENCE_MILLIS } from "../../wan/resumable/timeouts.ts";
 import { SILENT_MILLIS } from "../delays/round-trips.ts";
 import type { Destination, LastFailover } from "../dialing/destination.ts";
-import { Dial } from "../dialing/dial.ts";
 import { canReplace, type Notice, noticeLine } from "../lines/greeting.ts";
 import { ConnectionHealth } from "../relay/interest-cache.ts";
 import type { Relay } from "../relay/relay.ts";
 import type { GreetedSession, LoginSource, SocketFailover } from "../sockets/dialed-session.ts";
 import { PlainGateway } from "./plain-gateway.ts";
-import { Search } from "./search.ts";
+import { replaceSocket, Search } from "./search.ts";
 import { SentMessages } from "./sent-messages.ts";
 import { FAILOVER, type FailoverEvent, type FailoverState } from "./states.ts";
 
@@ -135,12 +134,8 @@ export class TunnelFailover implements SocketFailover {
     this.relay.toAcceptor.ask(() => {
       this.#mayBeStalled = false;
     }, now);
-    const greeted = (next: GreetedSession): void => {
-      const isInUse = session.closing === null && PASSING.has(this.state);
-      if (this.#mayBeStalled && isInUse && session.hasPeerOf(next)) next.continueLink(session);
-      else next.reset("Client Closed");
-    };
-    new Dial(this.connection.destination, session.dial.url, { greeted, failed() {} }, session.resumeLine);
+    const isNeeded = (): boolean => this.#mayBeStalled && session.closing === null && PASSING.has(this.state);
+    replaceSocket(this.connection.destination, session, isNeeded);
   }
 
   /** Returns why the connection cannot continue at another server; null if it can. */

@@ -261,3 +261,12 @@ export class Search {
     this.failover.on("Unreachable", now, why);
   }
 }
+
+/** Dials the session's peer once, and resumes the link on the new socket if that is still needed by then. */
+export function replaceSocket(destination: Destination, session: GreetedSession, isNeeded: () => boolean): void {
+  const greeted = (next: GreetedSession): void => {
+    if (isNeeded() && session.hasPeerOf(next)) next.continueLink(session);
+    else next.reset("Client Closed");
+  };
+  new Dial(destination, session.dial.url, { greeted, failed() {} }, session.resumeLine);
+}

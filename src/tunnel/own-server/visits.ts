@@ -10,10 +10,11 @@
 
 import { latin1TextOf, textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
+import { printableName } from "../../lib/printable.ts";
 import { number, text } from "../../protocol/documents.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { Op } from "../../protocol/op.ts";
-import type { TunnelContext } from "../common/context.ts";
+import type { TunnelContext } from "../common/host.ts";
 import { hopUrls, type LoopbackHop } from "../common/loopback.ts";
 import type { Destination } from "../dialing/destination.ts";
 import { Dial } from "../dialing/dial.ts";
@@ -21,7 +22,6 @@ import type { Directory } from "../dialing/directory.ts";
 import { realUrlsIn } from "../lines/addresses.ts";
 import { lineOf } from "../lines/known-fields.ts";
 import type { DialedSession } from "../sockets/dialed-session.ts";
-import { type RouteStatistics, routesIn } from "./statsz.ts";
 
 /** The gateway name of a visit that only asks. Its INFO has no URL, so the server does not dial back. */
 const ASKER = "isthmus-tunnel";
@@ -190,4 +190,29 @@ export class Visits {
       session.close("Client Closed");
     }
   }
+}
+
+/** More than a cluster has: each other server takes a pool of routes, and one for each pinned account. */
+const ROUTES_MAX = 1_024;
+
+export interface RouteStatistics {
+  /** The name of the server at its other end. */
+  readonly peer: string;
+  /** Bytes that the nats-server has not yet written to the socket. */
+  readonly pendingBytes: number;
+}
+
+/** Never fails: what is unreadable counts as no route. */
+export function routesIn(statsz: string): RouteStatistics[] {
+  let routes: unknown;
+  try {
+    routes = JSON.parse(statsz).statsz.routes;
+  } catch {
+    return [];
+  }
+  return (Array.isArray(routes) ? routes.slice(0, ROUTES_MAX) : []).flatMap((route) => {
+    const { name, pending } = Object(route);
+    if (typeof name !== "string" || name === "") return [];
+    return { peer: printableName(name), pendingBytes: Number.isSafeInteger(pending) ? pending : 0 };
+  });
 }

@@ -11,8 +11,7 @@ import { commandAccount, type Fields, flag, gatewayInfo } from "../../protocol/d
 import type { Frame } from "../../protocol/frame.ts";
 import { Op } from "../../protocol/op.ts";
 import { denyWaiting } from "../../sessions/gateway-common/waiting-denied.ts";
-import type { TunnelContext } from "../common/context.ts";
-import type { TunnelHost } from "../common/host.ts";
+import type { TunnelContext, TunnelHost } from "../common/host.ts";
 import type { Destination } from "../dialing/destination.ts";
 import type { Directory } from "../dialing/directory.ts";
 import { addressesTowards, hasAddresses } from "../lines/addresses.ts";

@@ -16,13 +16,13 @@ import { MEMORY_KEY, type RegionBudget } from "../../border/budgets/region-budge
 import { type InterestRow, MatchList } from "../../interest/store.ts";
 import { latin1TextOf } from "../../lib/bytes.ts";
 import type { NameTable } from "../../lib/intern.ts";
+import { keyedHash } from "../../lib/keyed-hash.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { isSubscribable } from "../../protocol/subject/subject.ts";
 import type { TunnelSession } from "../sockets/session.ts";
 import type { TunnelAccount } from "./accounts.ts";
 import { DeliverySubjects } from "./delivery-subjects.ts";
 import { ConnectionHealth, type InterestOwner, type TunnelInterestCache } from "./interest-cache.ts";
-import { UntrackedInterest } from "./untracked-interest.ts";
 
 /** An upper bound of the memory for one row, without its subject and queue group. */
 const ROW_BYTES = 100;
@@ -402,5 +402,36 @@ export class ToldInterest implements InterestOwner {
     // nats-server sends and reads only the weight 1. Source: gateway.md §2.2.
     const line = isAdded ? `RS+ ${words}${queue.length > 0 ? " 1" : ""}\r\n` : `RS- ${words}\r\n`;
     dialer.egress.bytes(Buffer.from(line, "latin1"));
+  }
+}
+
+/** The subscriptions for which there was no room, as a fingerprint of fixed size. */
+class UntrackedInterest {
+  #count = 0;
+  /** The sum of the subscriptions' hashes, modulo 2^32. */
+  #sum = 0;
+
+  constructor(private readonly seed: number) {}
+
+  get isEmpty(): boolean {
+    return this.#count === 0 && this.#sum === 0;
+  }
+
+  /** The RS+ in the frame could not be stored. */
+  add(frame: Frame): void {
+    this.#count++;
+    this.#sum = (this.#sum + this.#hashOf(frame)) | 0;
+  }
+
+  /** The RS- in the frame matches no stored subscription. */
+  remove(frame: Frame): void {
+    if (this.isEmpty) return;
+    this.#count--;
+    this.#sum = (this.#sum - this.#hashOf(frame)) | 0;
+  }
+
+  /** Hashes the account, the subject and the queue group. */
+  #hashOf({ buf, accountFrom, subjectTo, queuesTo }: Frame): number {
+    return keyedHash(this.seed, ~this.seed, buf, accountFrom, Math.max(subjectTo, queuesTo));
   }
 }

@@ -8,8 +8,7 @@ import { type CloseReason, reasonOfError } from "../../sessions/common/close.ts"
 import { aliveAt } from "../../sessions/common/keepalive.ts";
 import { ProtocolSession } from "../../sessions/common/protocol-session.ts";
 import type { Connection } from "../../sessions/common/session.ts";
-import type { TunnelContext } from "../common/context.ts";
-import type { TunnelHost } from "../common/host.ts";
+import type { TunnelContext, TunnelHost } from "../common/host.ts";
 import type { Sightings } from "../common/sightings.ts";
 import type { Side } from "../lines/addresses.ts";
 import { isUnknownCommand, type JsonVerb, READERS, unknownParts } from "../lines/known-fields.ts";
