@@ -15,7 +15,7 @@ import { urlKey } from "../sessions/gateway-common/options.ts";
 import type { Destination } from "../tunnel/dialing/destination.ts";
 import { Dial } from "../tunnel/dialing/dial.ts";
 import { realUrlsIn } from "../tunnel/lines/addresses.ts";
-import { TUNNEL_FIELD } from "../tunnel/lines/greeting.ts";
+import { TUNNEL_FIELD } from "../tunnel/lines/extensions.ts";
 import { lineOf } from "../tunnel/lines/known-fields.ts";
 import { REQUEST_FIELD } from "../tunnel/requests.ts";
 import type { GreetedSession } from "../tunnel/sockets/dialed-session.ts";

@@ -14,7 +14,7 @@ import type { TunnelContext } from "./common/host.ts";
 import type { AdmittedConnection } from "./connection.ts";
 import type { Destination } from "./dialing/destination.ts";
 import { Dial } from "./dialing/dial.ts";
-import { TUNNEL_FIELD } from "./lines/greeting.ts";
+import { TUNNEL_FIELD } from "./lines/extensions.ts";
 import { lineOf } from "./lines/known-fields.ts";
 import type { DialedSession } from "./sockets/dialed-session.ts";
 

@@ -5,7 +5,7 @@ import { isSameSecret } from "../lib/digest.ts";
 import type { Fields } from "../protocol/documents.ts";
 import type { TunnelContext } from "./common/host.ts";
 import type { Destination } from "./dialing/destination.ts";
-import type { Home } from "./dialing/home.ts";
+import type { Home } from "./dialing/local-region.ts";
 import type { AcceptedSession, LoggedInSession } from "./sockets/accepted-session.ts";
 
 export const REQUEST_FIELD = "isthmus_request";

@@ -167,7 +167,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     what: "a tunnel passes the interest in denied subjects",
-    file: "src/tunnel/relay/told-interest.ts",
+    file: "src/tunnel/relay/advertised-interest.ts",
     from: "const isCorrectable = isGroup || !isAllowed;",
     to: "const isCorrectable = isGroup;",
     tests: ["test/tunnel/relay.test.ts", "is withheld"],
@@ -195,7 +195,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     what: "a tunnel loses the end of a plain subscription",
-    file: "src/tunnel/relay/told-interest.ts",
+    file: "src/tunnel/relay/advertised-interest.ts",
     from: "    return isTold;\n  }\n\n  /** The start",
     to: "    return isTold && frame.queuesTo > frame.queuesFrom;\n  }\n\n  /** The start",
     tests: [SAME_BYTES, "odd subjects"],
@@ -216,7 +216,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     what: "after a move, interest that the new server does not have stays",
-    file: "src/tunnel/relay/told-interest.ts",
+    file: "src/tunnel/relay/advertised-interest.ts",
     from: "this.#hasBegunAll = true;",
     to: "",
     tests: [FAILOVER, "in seed [1-9]$"],

@@ -4,7 +4,7 @@
 import { expect, spyOn, test } from "bun:test";
 import { deliveriesOf } from "../../src/status/delivery/delivery.ts";
 import { problemsOf } from "../../src/status/problems/problems.ts";
-import { routesIn } from "../../src/tunnel/own-server/visits.ts";
+import { routesIn } from "../../src/tunnel/server-probe.ts";
 import type { Layout } from "../simulation/tunnel/failover/regions.ts";
 import { Failing } from "./failing.ts";
 import { message, Tunneled } from "./tunneled.ts";

@@ -5,7 +5,7 @@ import { NEVER_TRIED } from "../../monitoring-api/links.ts";
 import type { Hop } from "../../monitoring-api/shapes/delivery.ts";
 import type { Problem } from "../../monitoring-api/shapes/servers.ts";
 import { REFUSED_CERTIFICATE } from "../../sessions/common/close.ts";
-import { SILENT_MILLIS } from "../../tunnel/delays/round-trips.ts";
+import { SILENT_MILLIS } from "../../tunnel/common/round-trips.ts";
 import type { Destination, Suspect } from "../../tunnel/dialing/destination.ts";
 import { outageAt, type RemoteOutage, UNUSED } from "../../tunnel/dialing/outages.ts";
 import type { Tunnel } from "../../tunnel/tunnel.ts";

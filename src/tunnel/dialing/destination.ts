@@ -16,7 +16,7 @@ import type { TunnelContext } from "../common/host.ts";
 import type { Side } from "../lines/addresses.ts";
 import type { DialedSession, GreetedSession, SocketDial } from "../sockets/dialed-session.ts";
 import { Dial, type DialEvents } from "./dial.ts";
-import { Greeter } from "./greeter.ts";
+import { Greeter } from "./dial-limiter.ts";
 
 /** A URL that has failed is tried last for this long. */
 const AVOIDED_MILLIS: Millis = 30_000;

@@ -3,7 +3,7 @@
 // nats-server detect an outage just as they do with plain gateways.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
-import { RoundTrips } from "../delays/round-trips.ts";
+import { RoundTrips } from "../common/round-trips.ts";
 import type { TunnelSession } from "../sockets/session.ts";
 
 /** The tunnel sends no further heartbeat while this many are unanswered. */

@@ -23,7 +23,7 @@ import type { TunnelSession } from "../sockets/session.ts";
 import { type AccountRules, type TunnelAccount, TunnelAccounts } from "./accounts.ts";
 import type { TunnelInterestCache } from "./interest-cache.ts";
 import { Pings } from "./pings.ts";
-import { ToldInterest } from "./told-interest.ts";
+import { ToldInterest } from "./advertised-interest.ts";
 
 const CROSSINGS = {
   outbound: { passed: Crossing.Written, denied: Crossing.DeniedOutbound },

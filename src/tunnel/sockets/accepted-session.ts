@@ -24,7 +24,7 @@ import {
 } from "../../sessions/inter-server/handshake.ts";
 import { carriedBy } from "../../wan/resumable/line-owners.ts";
 import { copyMessage } from "../lines/copy.ts";
-import { greetingField, NOTICE_FIELD, readNotice, readPurpose } from "../lines/greeting.ts";
+import { greetingField, NOTICE_FIELD, readNotice, readPurpose } from "../lines/extensions.ts";
 import { lineOf, READERS } from "../lines/known-fields.ts";
 import { refusalAt, type TunnelLogin, type TunnelRefusal } from "./admission.ts";
 import { type SocketContext, type SocketPair, TunnelSession } from "./session.ts";

@@ -10,7 +10,7 @@ import {
   type PasswordCheck,
 } from "../../sessions/gateway-common/admission.ts";
 import type { TunnelOptions } from "../common/options.ts";
-import type { Purpose } from "../lines/greeting.ts";
+import type { Purpose } from "../lines/extensions.ts";
 
 export interface TunnelLogin extends GatewayLogin {
   /** The fields of its CONNECT. */

@@ -34,7 +34,7 @@ import {
   readNotice,
   TUNNEL_FIELD,
   type TunnelGreeting,
-} from "../lines/greeting.ts";
+} from "../lines/extensions.ts";
 import { lineOf } from "../lines/known-fields.ts";
 import type { TunnelLogin } from "./admission.ts";
 import { type SocketContext, type SocketPair, TunnelSession } from "./session.ts";

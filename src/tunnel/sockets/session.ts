@@ -9,7 +9,7 @@ import { aliveAt } from "../../sessions/common/keepalive.ts";
 import { ProtocolSession } from "../../sessions/common/protocol-session.ts";
 import type { Connection } from "../../sessions/common/session.ts";
 import type { TunnelContext, TunnelHost } from "../common/host.ts";
-import type { Sightings } from "../common/sightings.ts";
+import type { Sightings } from "../common/seen-names.ts";
 import type { Side } from "../lines/addresses.ts";
 import { isUnknownCommand, type JsonVerb, READERS, unknownParts } from "../lines/known-fields.ts";
 

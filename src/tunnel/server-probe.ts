@@ -8,20 +8,20 @@
 //
 // Source: gateway.md §5.2. Specification: docs/develop/protocol/tunnel.md §5.
 
-import { latin1TextOf, textOf } from "../../lib/bytes.ts";
-import { type Millis, NEVER } from "../../lib/clock.ts";
-import { printableName } from "../../lib/printable.ts";
-import { number, text } from "../../protocol/documents.ts";
-import type { Frame } from "../../protocol/frame.ts";
-import { Op } from "../../protocol/op.ts";
-import type { TunnelContext } from "../common/host.ts";
-import { hopUrls, type LoopbackHop } from "../common/loopback.ts";
-import type { Destination } from "../dialing/destination.ts";
-import { Dial } from "../dialing/dial.ts";
-import type { Directory } from "../dialing/directory.ts";
-import { realUrlsIn } from "../lines/addresses.ts";
-import { lineOf } from "../lines/known-fields.ts";
-import type { DialedSession } from "../sockets/dialed-session.ts";
+import { latin1TextOf, textOf } from "../lib/bytes.ts";
+import { type Millis, NEVER } from "../lib/clock.ts";
+import { printableName } from "../lib/printable.ts";
+import { number, text } from "../protocol/documents.ts";
+import type { Frame } from "../protocol/frame.ts";
+import { Op } from "../protocol/op.ts";
+import type { TunnelContext } from "./common/host.ts";
+import { hopUrls, type LoopbackHop } from "./common/loopback.ts";
+import type { Destination } from "./dialing/destination.ts";
+import { Dial } from "./dialing/dial.ts";
+import type { Directory } from "./dialing/directory.ts";
+import { realUrlsIn } from "./lines/addresses.ts";
+import { lineOf } from "./lines/known-fields.ts";
+import type { DialedSession } from "./sockets/dialed-session.ts";
 
 /** The gateway name of a visit that only asks. Its INFO has no URL, so the server does not dial back. */
 const ASKER = "isthmus-tunnel";

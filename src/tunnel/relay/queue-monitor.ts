@@ -4,7 +4,7 @@
 import type { Millis } from "../../lib/clock.ts";
 import type { FlowQueue } from "../../sending/flow-queue.ts";
 import { type Overdue, overdueIn } from "../../sending/overdue.ts";
-import type { RoundTrips } from "./round-trips.ts";
+import type { RoundTrips } from "../common/round-trips.ts";
 
 const CHECK_MILLIS: Millis = 500;
 
