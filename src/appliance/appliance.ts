@@ -143,7 +143,7 @@ export class IsthmusServer {
       dialLeaf: (request) => this.#driver.dialLeaf(this.#credentials.withNewest(request)),
       passwordMatches: (given, wanted) => this.#passwordMatches(given, wanted),
       passwordThreads: PASSWORD_THREADS,
-      serverHeard: (info) => this.control.serverHeard(info),
+      onServerInfo: (info) => this.control.onServerInfo(info),
       control: { reload: () => this.control.reloadError(), lameDuck: () => this.lameDuck() },
       ...accountSource(configuration.accounts.operator, log, (key, { jwt, why }) => {
         this.router?.operator?.fetched(key, jwt, why);

@@ -13,7 +13,7 @@ import type { History } from "../monitoring/history/history.ts";
 import type { AnyCore } from "../server/any-core.ts";
 import { trafficOf } from "../status/traffic/report.ts";
 import { changesRules, ruleTrialOf } from "../status/traffic/rule-trial.ts";
-import type { OwnServerInfo } from "../tunnel/common/host.ts";
+import type { LocalServerInfo } from "../tunnel/common/host.ts";
 import type { Predecessors } from "./predecessors.ts";
 import { SecretWatch } from "./secrets/secret-watch.ts";
 import type { Snapshot } from "./snapshot.ts";
@@ -124,7 +124,7 @@ export class Control {
   }
 
   /** If the nats-server has restarted, applies the keys of nats.conf that have waited for that. */
-  serverHeard(info: OwnServerInfo): void {
+  onServerInfo(info: LocalServerInfo): void {
     this.predecessors?.update(info);
     if (this.snapshot?.heard(info.id, this.server.log)) void this.reloadSecrets();
   }

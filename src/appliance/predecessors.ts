@@ -4,7 +4,7 @@
 import { readFile } from "../config/load.ts";
 import { REGION_URL_MAX } from "../lib/limits.ts";
 import { parseGatewayUrl } from "../sessions/gateway-common/options.ts";
-import type { OwnServerInfo } from "../tunnel/common/host.ts";
+import type { LocalServerInfo } from "../tunnel/common/host.ts";
 import { replaceFile } from "./tunnel-host.ts";
 
 const HOST = /^[\w.:][\w.:%-]*$/;
@@ -20,7 +20,7 @@ export class Predecessors {
 
   /** Writes a line `HOST PORT` for each gateway address that sorts before the server's own. They are compared
    *  as they are advertised, so that all hosts find the same order. */
-  update({ address, clusterAddresses }: OwnServerInfo): void {
+  update({ address, clusterAddresses }: LocalServerInfo): void {
     const before = [...new Set(clusterAddresses)].filter((other) => other < address).sort();
     const urls = before.slice(0, REGION_URL_MAX).flatMap((other) => parseGatewayUrl(other) ?? []);
     const text = urls.map(({ host, port }) => (HOST.test(host) ? `${host} ${port}\n` : "")).join("");

@@ -125,7 +125,7 @@ export class Estate {
     for (const destination of this.#roster.destinations) this.#pollIfDue(destination, now);
     const own = this.#own.figures(null);
     const exchange = this.#exchange;
-    const { announced } = core.tunnel.home;
+    const { announced } = core.tunnel.localRegion;
     const state = JSON.stringify([this.ledgers.ownLosses, own.rules, own.accounts, own.name, announced]);
     const isNews = state !== exchange.state;
     const isSoon = isNews || exchange.isDue || core.tunnel.isRateLimited;
@@ -133,8 +133,8 @@ export class Estate {
     this.#exchange = { at: now, isRunning: true, isDue: false, state };
     const request = this.#requestOf({ topic: "figures", isNews });
     this.#roster
-      .ask(core.tunnel.home, { request, read: readFigures, own, isRoutine: true })
-      .then((members) => this.#learn(core.tunnel.home, members, now))
+      .ask(core.tunnel.localRegion, { request, read: readFigures, own, isRoutine: true })
+      .then((members) => this.#learn(core.tunnel.localRegion, members, now))
       .catch((error) => core.world.log.unexpected("estate", error))
       .finally(() => (this.#exchange.isRunning = false));
   }
@@ -286,7 +286,7 @@ export class Estate {
     const asked = { period: "hour", limit: TRAFFIC_ROWS_MAX } as const;
     const own = await this.#sliced(() => this.#own.traffic(null, asked));
     const inquiry = { request: this.#requestOf({ topic: "traffic", ...asked }), read: readTraffic, own };
-    return addedTraffic(await this.#roster.ask<Traffic>(this.source.core.tunnel.home, inquiry));
+    return addedTraffic(await this.#roster.ask<Traffic>(this.source.core.tunnel.localRegion, inquiry));
   }
 
   /** A region is asked a second time if `isDoubted` says so. */
@@ -306,9 +306,9 @@ export class Estate {
   }
 
   #requestOf(topic: object): (destination: Destination, tunnelId: string) => object {
-    const { home, options } = this.source.core.tunnel;
+    const { localRegion, options } = this.source.core.tunnel;
     return (destination, tunnelId) => {
-      if (destination !== home || tunnelId === "") return topic;
+      if (destination !== localRegion || tunnelId === "") return topic;
       return {
         ...topic,
         from: options.identity.serverId,
@@ -346,7 +346,7 @@ export class Estate {
   #learn(destination: Destination, members: readonly Member<Figures>[], askedAt: Millis): void {
     const { tunnel } = this.source.core;
     const responses = members.flatMap((member) => ("response" in member ? member.response : []));
-    const isHome = destination === tunnel.home;
+    const isHome = destination === tunnel.localRegion;
     // Responses from before a dismissal would undo it.
     if (askedAt > this.#dismissedAt) this.membership.updateServers(destination.name, members);
     for (const member of members) {
@@ -372,9 +372,9 @@ export class Estate {
     tunnel.rateShares.heard(new Map([...tunnel.regions.keys()].map((to) => [to, demandsTo(to)])), askedAt);
     const plain = members.filter((member) => "plain" in member && tunnel.hasRules);
     const differing = others.filter(({ rules }) => rules !== "" && rules !== own.rules);
-    tunnel.home.withOtherRules = [...differing, ...plain].map(({ name }) => name);
+    tunnel.localRegion.withOtherRules = [...differing, ...plain].map(({ name }) => name);
     const known = own.accounts === "" ? [] : others.filter(({ accounts }) => accounts !== "");
-    tunnel.home.withOtherAccounts = known
+    tunnel.localRegion.withOtherAccounts = known
       .filter((each) => each.accounts !== own.accounts)
       .map(({ name }) => name);
   }
@@ -435,7 +435,7 @@ export class Estate {
     if (region !== regions.own) return region;
     const id = nameOf(from);
     const isNew = !this.#tokens.has(id);
-    if (isNew) this.#roster.forgetPlain(tunnel.home);
+    if (isNew) this.#roster.forgetPlain(tunnel.localRegion);
     if (isNew || isNews === true) this.#exchange.isDue = true;
     const isProven = isSameSecret(nameOf(token), this.#token);
     // Ids are no secret, so only a proven tunnel may replace its token.

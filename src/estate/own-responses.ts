@@ -89,8 +89,8 @@ export class OwnResponses {
   }
 
   get #name(): string {
-    const { options, home } = this.source.core.tunnel;
-    return (options.hop !== null && home.server?.name) || printableName(options.identity.serverName);
+    const { options, localRegion } = this.source.core.tunnel;
+    return (options.hop !== null && localRegion.server?.name) || printableName(options.identity.serverName);
   }
 
   get #accountsDigest(): string {
@@ -117,13 +117,13 @@ export class OwnResponses {
 
   #header(): ResponseHeader {
     const { core } = this.source;
-    const { options, home, visits } = core.tunnel;
+    const { options, localRegion, serverProbe } = core.tunnel;
     return {
       id: options.identity.serverId,
       name: this.#name,
-      address: (options.hop !== null && home.server?.address) || options.identity.url,
-      routed: visits?.clusterPeers ?? [],
-      routedAgeMs: Math.round(Math.min(core.now() - (visits?.countedAt ?? 0), core.now() - core.startedAt)),
+      address: (options.hop !== null && localRegion.server?.address) || options.identity.url,
+      routed: serverProbe?.clusterPeers ?? [],
+      routedAgeMs: Math.round(Math.min(core.now() - (serverProbe?.countedAt ?? 0), core.now() - core.startedAt)),
       roster: this.roster.entries,
       isRetiring: this.isRetiring,
     };
@@ -145,7 +145,7 @@ export class OwnResponses {
 
   status(reader: Reader): Status {
     const { core, incidents } = this.source;
-    const { home, options } = core.tunnel;
+    const { localRegion, options } = core.tunnel;
     const counted = this.count();
     const before = this.#samples[0]!;
     const ratesOf = (name: keyof LedgerTotals): RegionCounts => {
@@ -157,14 +157,14 @@ export class OwnResponses {
       );
     };
     const dialers = core.regions.connections.slice(0, LIST_MAX).map(({ gateway, direction, tunneled }) => {
-      const [from, to] = direction === "outbound" ? [home.name, gateway] : [gateway, home.name];
+      const [from, to] = direction === "outbound" ? [localRegion.name, gateway] : [gateway, localRegion.name];
       return { name: serverNameOf(tunneled!.accepted), from, to };
     });
     return {
       ...this.figures(reader),
       version: PRODUCT_VERSION,
-      serverVersion: options.hop === null ? "" : (home.server?.version ?? ""),
-      serverAgeMs: Math.round(core.now() - (home.server?.since ?? core.now())),
+      serverVersion: options.hop === null ? "" : (localRegion.server?.version ?? ""),
+      serverAgeMs: Math.round(core.now() - (localRegion.server?.since ?? core.now())),
       deliveries: deliveriesOf(core),
       sentRates: ratesOf("wire"),
       receivedRates: ratesOf("received"),

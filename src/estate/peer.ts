@@ -139,12 +139,12 @@ export class EstatePeer {
   /** null if we have no password for this address: ours is a hash, or the region has another one. */
   get #connectLine(): string | null {
     const { destination, url } = this;
-    const { options, home, cluster } = this.tunnel;
+    const { options, localRegion, cluster } = this.tunnel;
     // Any region can announce an address of another one, so the login of a URL is lent only within our own.
     const withLogin = [url, ...destination.urls].find(({ user }) => user !== null) ?? url;
-    if (withLogin !== url && destination !== home) return null;
+    if (withLogin !== url && destination !== localRegion) return null;
     const [ownUser, ownPass] = loginFor(withLogin, options);
-    const proven = (destination === home ? cluster : destination).provenLogin;
+    const proven = (destination === localRegion ? cluster : destination).provenLogin;
     const { user, pass } =
       ownPass === null && proven?.pass ? proven : { user: ownUser ?? "", pass: ownPass ?? "" };
     if (user !== "" && pass === "" && !options.verifyAndMap) return null;

@@ -68,13 +68,13 @@ export class Roster {
 
   /** Our own region first. */
   get destinations(): Destination[] {
-    return [this.tunnel.home, ...this.tunnel.regions.values()];
+    return [this.tunnel.localRegion, ...this.tunnel.regions.values()];
   }
 
   /** The servers of our region that have answered. */
   get entries(): RosterEntry[] {
     const now = this.tunnel.host.now();
-    return this.peersOf(this.tunnel.home)
+    return this.peersOf(this.tunnel.localRegion)
       .filter(({ aliveAt }) => now - aliveAt < FORGET_MILLIS)
       .map(({ address, name, aliveAt }) => ({ address, name, ageMs: Math.round(now - aliveAt) }));
   }
@@ -116,7 +116,7 @@ export class Roster {
   async ask<T extends ResponseHeader>(destination: Destination, inquiry: Inquiry<T>): Promise<Member<T>[]> {
     const region = destination.name;
     const { own } = inquiry;
-    const isHome = destination === this.tunnel.home;
+    const isHome = destination === this.tunnel.localRegion;
     const replies = new Map<EstatePeer, Member<T>>();
     const asked = new Set<EstatePeer>();
     const decoder = new ResponseDecoder(REGION_BYTES_MAX);
@@ -213,7 +213,7 @@ export class Roster {
     const plainMillis = PLAIN_MILLIS[isRoutine ? "routine" : "asked"];
     const asking = peer.ask((tunnelId) => request(destination, tunnelId), withinMillis, plainMillis);
     // Our own region is trusted, and sends more rows for the trial of a rule.
-    const own = destination === this.tunnel.home ? new ResponseDecoder(Number.POSITIVE_INFINITY) : decoder;
+    const own = destination === this.tunnel.localRegion ? new ResponseDecoder(Number.POSITIVE_INFINITY) : decoder;
     const direct = asking.then((outcome) => own.decode(outcome));
     const isExpected = isExpectedAt(peer, this.tunnel.host.now());
     if (!isExpected || (isRoutine && Number.isFinite(peer.respondedAt))) return direct;
@@ -229,8 +229,8 @@ export class Roster {
 
   /** Returns null unless a tunnel has got a reply from the peer. */
   async #relayed(peer: EstatePeer, request: object, decoder: ResponseDecoder): Promise<Reply | null> {
-    const { home, regions } = this.tunnel;
-    const places = peer.destination === home ? [...regions.values()] : [peer.destination];
+    const { localRegion, regions } = this.tunnel;
+    const places = peer.destination === localRegion ? [...regions.values()] : [peer.destination];
     const relays = places
       .flatMap((destination) => this.peersOf(destination))
       .filter(({ address, isPlain }) => address !== peer.address && !isPlain)

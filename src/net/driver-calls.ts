@@ -11,7 +11,7 @@ export function callsOf(driver: Driver) {
     dialLeaf: driver.dialLeaf.bind(driver),
     flushLarge: driver.flushLarge.bind(driver),
     setAccepting: tunnelPorts.setAccepting.bind(tunnelPorts),
-    setEntrance: tunnelPorts.setEntrance.bind(tunnelPorts),
+    setLoopbackListener: tunnelPorts.setLoopbackListener.bind(tunnelPorts),
     wakeIn: driver.wakeIn.bind(driver),
     busyMillis: (): Millis => driver.ticker.busyMillis,
     readUntil: (): Millis => driver.readUntil,

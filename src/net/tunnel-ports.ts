@@ -5,7 +5,7 @@ import { isDeepStrictEqual } from "node:util";
 import { Stage, type Staged, takePort } from "../lib/staged.ts";
 import type { Address, Session } from "../sessions/common/session.ts";
 import type { SessionTransport } from "../sessions/common/transport.ts";
-import type { HopEntrance } from "../tunnel/common/host.ts";
+import type { LoopbackListener } from "../tunnel/common/host.ts";
 import type { Driver } from "./driver.ts";
 import { Listener } from "./listener.ts";
 import { keyDigestOf } from "./tls/certificate.ts";
@@ -88,7 +88,7 @@ export class TunnelPorts {
 
   /** Opens the region's listener on the loopback hop, or closes it if `entrance` is null. Returns why it
    *  cannot be opened, or null. */
-  setEntrance(region: string, entrance: HopEntrance | null): string | null {
+  setLoopbackListener(region: string, entrance: LoopbackListener | null): string | null {
     const old = this.#onHop.get(region);
     if (entrance === null) {
       old?.stop();

@@ -64,8 +64,8 @@ export interface Environment extends PeerWorld, PasswordWorld, OperatorWorld {
   flushLarge?(leastBytes: number): void;
   /** For a tunnel; see TunnelHost. */
   setAccepting?(port: number | "listen", isAccepting: boolean): void;
-  setEntrance?: TunnelHost["world"]["setEntrance"];
-  serverHeard?: TunnelHost["world"]["serverHeard"];
+  setLoopbackListener?: TunnelHost["world"]["setLoopbackListener"];
+  onServerInfo?: TunnelHost["world"]["onServerInfo"];
   busyMillis?(): number;
   /** Absent: the process cannot be controlled by messages. */
   readonly control?: ServerCommands;

@@ -33,7 +33,7 @@ export function deniedMessagesOf({ past, accounts, regions }: TunnelCore): Denie
     if (messages > 0) counts.push({ ...partsOfAccountKey(key), messages, jobs });
   }
   for (const { gateway, direction, tunneled } of regions.connections) {
-    for (const { account, denied, deniedJobs: jobs } of tunneled!.relay.accounts.all.values()) {
+    for (const { account, denied, deniedQueueMessages: jobs } of tunneled!.relay.accounts.all.values()) {
       if (denied === null) continue;
       counts.push({
         gateway,

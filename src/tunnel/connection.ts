@@ -18,15 +18,15 @@ import type { Address, Connection } from "../sessions/common/session.ts";
 import { offersResumable, optionsOf, urlKey } from "../sessions/gateway-common/options.ts";
 import type { RegionBudgets } from "../sessions/gateway-common/region-budgets.ts";
 import { DOUBT_MILLIS } from "../wan/resumable/timeouts.ts";
-import type { OwnLoad } from "./common/load-monitor.ts";
-import { QueueWatch } from "./relay/queue-monitor.ts";
+import type { LoadMonitor } from "./common/load-monitor.ts";
+import { QueueMonitor } from "./relay/queue-monitor.ts";
 import type { Destination } from "./dialing/destination.ts";
 import type { GreetingEvents } from "./dialing/dial-limiter.ts";
 import { TunnelFailover } from "./failover/failover.ts";
-import { type Departures, FarEnd } from "./failover/remote-end.ts";
+import { type Departures, RemoteEnd } from "./failover/remote-end.ts";
 import { suspectOf } from "./failover/diagnosis.ts";
 import { addressesTowards } from "./lines/addresses.ts";
-import { canReplace, greetingField } from "./lines/extensions.ts";
+import { canReplace, tunnelField } from "./lines/extensions.ts";
 import { lineOf } from "./lines/known-fields.ts";
 import { ConnectionHealth } from "./relay/interest-cache.ts";
 import { Relay, type RelayContext } from "./relay/relay.ts";
@@ -43,12 +43,12 @@ export const DIAL_DELAY_MILLIS: Millis = 20;
 interface ConnectionContext extends AcceptedContext, RelayContext {
   readonly connections: ReadonlySet<AdmittedConnection>;
   readonly cluster: Destination;
-  readonly home: Destination;
+  readonly localRegion: Destination;
   readonly budgets: Pick<RegionBudgets, "of">;
   readonly departures: Departures;
-  readonly load: OwnLoad;
+  readonly load: LoadMonitor;
   hasDialed(from: Address, toPort: number): boolean;
-  reviewPort(destination: Destination): void;
+  updateListener(destination: Destination): void;
   admitted(connection: AdmittedConnection): void;
   identified(connection: AdmittedConnection): void;
   forget(session: TunnelSession): void;
@@ -87,8 +87,8 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
   /** Set for an outbound connection, once the dialer has logged in. */
   failover: TunnelFailover | null = null;
   /** Set for an inbound connection from another tunnel, once our nats-server has accepted it. */
-  farEnd: FarEnd | null = null;
-  readonly queueWatch = new QueueWatch();
+  remoteEnd: RemoteEnd | null = null;
+  readonly queueMonitor = new QueueMonitor();
   /** The dialer's first INFO; null before. */
   #dialerInfo: Fields | null = null;
   /** The other region; for an inbound connection "" until its login. */
@@ -124,7 +124,7 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
 
   get deadline(): Millis {
     if (this.#closedAt !== NEVER) return this.#closedAt + DRAIN_MILLIS[this.direction];
-    return Math.min(this.#dialsAt, this.failover?.deadline ?? NEVER, this.farEnd?.deadline ?? NEVER);
+    return Math.min(this.#dialsAt, this.failover?.deadline ?? NEVER, this.remoteEnd?.deadline ?? NEVER);
   }
 
   /** The open outbound connections of the same nats-server, with this one, the oldest first. */
@@ -143,12 +143,12 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
 
   tick(now: Millis): void {
     if (this.isAdmitted() && this.ready && this.direction === "outbound") this.#watchDelay(now);
-    this.farEnd?.explainDelay(now);
+    this.remoteEnd?.explainDelay(now);
     if (now < this.deadline) return;
     if (this.#closedAt !== NEVER) return this.abort("Slow Consumer (Write Deadline)");
     if (now >= this.#dialsAt) this.#dial(now);
     this.failover?.tick(now);
-    this.farEnd?.tick(now);
+    this.remoteEnd?.tick(now);
   }
 
   /** A nats-server sends queue messages to the region with the shortest round trip, and on a plain gateway
@@ -157,10 +157,10 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
   #watchDelay(this: AdmittedOutbound, now: Millis): void {
     const { queue } = this;
     const { interest, toAcceptor } = this.relay;
-    this.queueWatch.tick(queue, toAcceptor.roundTrips, now);
+    this.queueMonitor.tick(queue, toAcceptor.roundTrips, now);
     if (!queue.isHeld)
       interest.setHealth(
-        this.queueWatch.isCongested(now) ? ConnectionHealth.Congested : ConnectionHealth.Good,
+        this.queueMonitor.isCongested(now) ? ConnectionHealth.Congested : ConnectionHealth.Good,
       );
   }
 
@@ -184,7 +184,7 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     };
     this.#cancelDial = this.#isOnHop
       ? destination.reach(events, now)
-      : destination.greeter.request(events, now);
+      : destination.limiter.request(events, now);
   }
 
   get #isOnHop(): boolean {
@@ -217,14 +217,14 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     };
     const failed = (failure: DialFailure): void => this.#unreached(failure);
     accepted.awaitDial();
-    this.#cancelDial = this.destination.greeter.dial([shared.dial.url], { greeted, failed }, now);
+    this.#cancelDial = this.destination.limiter.dial([shared.dial.url], { greeted, failed }, now);
   }
 
   #ownFields(serverId: string): object {
     const { options, departures } = this.tunnel;
     const resumable = resumableField(offersResumable(options.resumable));
     return {
-      ...greetingField(options, departures.leaving.has(serverId)),
+      ...tunnelField(options, departures.leaving.has(serverId)),
       ...resumable,
       [REPORTS_FIELD]: true,
     };
@@ -309,13 +309,13 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     relay.passInfo(dialed.greeting, this.accepted, now);
     relay.passInfo(this.#withCurrentUrls(this.#dialerInfo), dialed, now);
     relay.toAcceptor.restart(now);
-    relay.toAcceptor.ask(() => relay.interest.begunAll(), now);
+    relay.toAcceptor.sendHeartbeat(() => relay.interest.snapshotsStarted(), now);
   }
 
   /** A nats-server sends one INFO on an outbound connection, so its list of the cluster's URLs goes stale.
    *  The tunnel learns the current list from that server's inbound connections. */
   #withCurrentUrls(info: Fields): Fields {
-    const { announced } = this.tunnel.home;
+    const { announced } = this.tunnel.localRegion;
     return announced.length === 0 ? info : new Map(info).set("gateway_urls", announced.map(urlKey));
   }
 
@@ -326,8 +326,8 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     this.destination.refusal = this.destination.suspect = null;
     if (this.failover?.state === "Joining") return this.failover.on("Confirmed", now);
     if (accepted.resumable !== null && accepted.login.purpose === "connect") {
-      this.farEnd = new FarEnd(this, accepted, dialed, this.relay.toAcceptor);
-      if (this.tunnel.departures.leaving.has(dialed.serverId)) this.farEnd.tell("leaving");
+      this.remoteEnd = new RemoteEnd(this, accepted, dialed, this.relay.toAcceptor);
+      if (this.tunnel.departures.leaving.has(dialed.serverId)) this.remoteEnd.notify("leaving");
     }
     const way = `${direction === "outbound" ? "Outbound" : "Inbound"} gateway connection`;
     const ends = `"${accepted.serverName || accepted.serverId}" to "${dialed.serverName || dialed.serverId}"`;
@@ -344,12 +344,12 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     if (this.#closedAt !== NEVER) return;
     const now = this.tunnel.host.now();
     const { dialed } = this;
-    if (this.ready && first.side === "cluster" && this.tunnel.visits !== null)
+    if (this.ready && first.side === "cluster" && this.tunnel.serverProbe !== null)
       this.tunnel.cluster.probeSoon();
     const isBlocked = reason === "Slow Consumer (Write Deadline)" && first.peerError === null;
     // A server that has given a reason would give it again, so that connection does not move.
-    const isServerGone = first === dialed && (first.ended || isBlocked);
-    if (isServerGone && this.farEnd !== null) return this.farEnd.serverClosed(now);
+    const hasServerFailed = first === dialed && (first.ended || isBlocked);
+    if (hasServerFailed && this.remoteEnd !== null) return this.remoteEnd.serverClosed(now);
     this.#closedAt = now;
     this.closedBy = first;
     this.#stopDialing();
@@ -364,18 +364,18 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
       destination.lastArrivalAt = relay.toAcceptor.roundTrips.answeredAt ?? destination.lastArrivalAt;
       destination.suspect = dialed.disconnectedAt === NEVER ? null : suspectOf(this);
       // The nats-server dials again at once, and should not wait for the same silent peer.
-      if (now - relay.toAcceptor.owedSince >= DOUBT_MILLIS) destination.avoid(dialed.dial.url, now);
+      if (now - relay.toAcceptor.unansweredSince >= DOUBT_MILLIS) destination.avoid(dialed.dial.url, now);
     }
     // Before the resumable link has begun, only an -ERR from the peer means that the login was refused.
     const isRefused = dialed.isOpen ? lastError !== "" : peerError !== null;
     if (first === dialed && !dialed.confirmed && isRefused) destination.refused(dialed, reason, now);
     const isOurs = reason === "Not Resumed" || reason === "Over Budget";
     // Without an -ERR the near tunnel continues elsewhere, which would hide a fault of our server.
-    const isFault = first === dialed && this.farEnd !== null && !reason.startsWith("Slow Consumer");
+    const isFault = first === dialed && this.remoteEnd !== null && !reason.startsWith("Slow Consumer");
     const fault = isFault ? `tunnel: ${reason}` : null;
     if (first === this.accepted && reason === "Stale Connection") this.#discardBacklog();
     opposite?.close(reason, isOurs ? `tunnel: ${lastError || reason}` : (peerError ?? fault));
-    this.tunnel.reviewPort(this.destination);
+    this.tunnel.updateListener(this.destination);
   }
 
   /** The dialing nats-server has given up its peer, and dials another one. If that peer is only paused, the
@@ -415,8 +415,8 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
 
   /** The tunnel is stopping. A near tunnel that can hear it gets its messages back, and moves. */
   stop(now: Millis): void {
-    const { farEnd, accepted } = this;
-    if (farEnd !== null && accepted.disconnectedAt === NEVER && !accepted.isOverdue) return farEnd.stop(now);
+    const { remoteEnd, accepted } = this;
+    if (remoteEnd !== null && accepted.disconnectedAt === NEVER && !accepted.isOverdue) return remoteEnd.stop(now);
     for (const session of [accepted, this.dialed]) session?.close("Server Shutdown");
   }
 

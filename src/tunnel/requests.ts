@@ -5,7 +5,7 @@ import { isSameSecret } from "../lib/digest.ts";
 import type { Fields } from "../protocol/documents.ts";
 import type { TunnelContext } from "./common/host.ts";
 import type { Destination } from "./dialing/destination.ts";
-import type { Home } from "./dialing/local-region.ts";
+import type { LocalRegion } from "./dialing/local-region.ts";
 import type { AcceptedSession, LoggedInSession } from "./sockets/accepted-session.ts";
 
 export const REQUEST_FIELD = "isthmus_request";
@@ -22,7 +22,7 @@ const OPEN_REQUESTS_MAX = 32;
 export type Responder = (request: unknown, region: string) => Promise<Uint8Array>;
 
 interface RequestsContext extends TunnelContext {
-  readonly home: Pick<Home, "server">;
+  readonly localRegion: Pick<LocalRegion, "server">;
   readonly cluster: Pick<Destination, "provenLogin">;
 }
 
@@ -49,10 +49,10 @@ export class EstateRequests {
   /** A tunnel on a host of its own may leave the check of logins to its nats-servers, which see no
    *  request. */
   #isProven({ login }: LoggedInSession): boolean {
-    const { options, home, cluster } = this.tunnel;
+    const { options, localRegion, cluster } = this.tunnel;
     const isChecked =
       options.hop !== null || options.user !== null || options.logins.has(login.asked.gateway);
-    if (isChecked || home.server?.asksForLogin === false) return true;
+    if (isChecked || localRegion.server?.asksForLogin === false) return true;
     return cluster.provenLogin !== null && isSameSecret(cluster.provenLogin.pass, login.asked.pass);
   }
 

@@ -24,7 +24,7 @@ import { lineOf } from "./lines/known-fields.ts";
 import type { DialedSession } from "./sockets/dialed-session.ts";
 
 /** The gateway name of a visit that only asks. Its INFO has no URL, so the server does not dial back. */
-const ASKER = "isthmus-tunnel";
+const PROBE_GATEWAY = "isthmus-tunnel";
 
 /** A visit leaves three lines in the server's log, and makes it list its interest. So the tunnel asks when
  *  the super-cluster has grown or a region has failed: twice, since the server needs some dials to react. */
@@ -36,7 +36,7 @@ const ASK_MILLIS = { sure: 300_000, unsure: 10_000 } as const;
 /** A server publishes its statistics at least twice in this time. */
 const STATSZ_MILLIS: Millis = 60_000;
 
-const VISIT_MILLIS: Millis = 5_000;
+const PROBE_TIMEOUT_MILLIS: Millis = 5_000;
 
 const GOSSIP_COMMAND = 1;
 const STATSZ = /^\$SYS\.SERVER\.\w+\.STATSZ$/;
@@ -44,14 +44,14 @@ const STATSZ = /^\$SYS\.SERVER\.\w+\.STATSZ$/;
 const STATSZ_BYTES_MAX = 256 * 1024;
 const LAST_OF_STATSZ = "Z".charCodeAt(0);
 
-interface VisitsContext extends TunnelContext {
+interface ProbeContext extends TunnelContext {
   readonly cluster: Destination;
   readonly regions: ReadonlyMap<string, Destination>;
   readonly directory: Pick<Directory, "learn" | "forgetExcept">;
   connectionsOf(region: string, direction: "outbound"): readonly unknown[];
 }
 
-export class Visits {
+export class ServerProbe {
   #serverId = "";
   /** For each region: its `reconnects` when the running server was given its URLs. */
   #introduced = new WeakMap<Destination, number>();
@@ -66,10 +66,10 @@ export class Visits {
   #askedAt: Millis;
   #asksAt: Millis[] = [];
   /** The open visits, each with the time at which it is given up. */
-  readonly #visits = new Map<DialedSession, Millis>();
+  readonly #sessions = new Map<DialedSession, Millis>();
 
   constructor(
-    private readonly tunnel: VisitsContext,
+    private readonly tunnel: ProbeContext,
     private readonly hop: LoopbackHop,
   ) {
     this.#askedAt = tunnel.host.now();
@@ -128,9 +128,9 @@ export class Visits {
 
   tick(now: Millis): void {
     const { cluster, regions } = this.tunnel;
-    for (const [session, endsAt] of this.#visits) {
+    for (const [session, endsAt] of this.#sessions) {
       if (now >= endsAt) session.reset("Stale Connection");
-      if (session.closing !== null) this.#visits.delete(session);
+      if (session.closing !== null) this.#sessions.delete(session);
     }
     let down = 0;
     for (const region of regions.values()) {
@@ -150,15 +150,15 @@ export class Visits {
     if (now >= (this.#asksAt[0] ?? NEVER)) this.#asksAt.shift();
     else if (now - this.#askedAt < ASK_MILLIS[isSure ? "sure" : "unsure"]) return;
     this.#askedAt = now;
-    this.#visit(ASKER, []);
+    this.#probe(PROBE_GATEWAY, []);
   }
 
   #introduce(region: Destination): void {
     this.#introduced.set(region, region.reconnects);
-    this.#visit(region.name, hopUrls(this.hop, region.name));
+    this.#probe(region.name, hopUrls(this.hop, region.name));
   }
 
-  #visit(gateway: string, urls: readonly string[]): void {
+  #probe(gateway: string, urls: readonly string[]): void {
     const { cluster, options } = this.tunnel;
     const { serverId: name } = options.identity;
     const lines = [
@@ -166,9 +166,9 @@ export class Visits {
       lineOf("INFO", new Map(), { server_id: name, gateway, gateway_urls: urls }),
       "PING\r\n",
     ];
-    const known = gateway === ASKER ? new Set<string>() : null;
+    const known = gateway === PROBE_GATEWAY ? new Set<string>() : null;
     const greeted = (session: DialedSession, now: Millis): void => {
-      this.#visits.set(session, now + VISIT_MILLIS);
+      this.#sessions.set(session, now + PROBE_TIMEOUT_MILLIS);
       session.useServerLimits();
       session.listener = (op, at) => this.#answered(session, op, known, at);
       this.reached(session.serverId, now);

@@ -19,15 +19,15 @@ import { type BudgetUser, RegionBudgets } from "../sessions/gateway-common/regio
 import type { TunnelHost } from "./common/host.ts";
 import { hopAddress } from "./common/loopback.ts";
 import type { TunnelOptions } from "./common/options.ts";
-import { Sightings } from "./common/seen-names.ts";
+import { SeenNames } from "./common/seen-names.ts";
 import { type AdmittedConnection, DIAL_DELAY_MILLIS, TunnelConnection } from "./connection.ts";
-import { OwnLoad } from "./common/load-monitor.ts";
+import { LoadMonitor } from "./common/load-monitor.ts";
 import { Destination } from "./dialing/destination.ts";
 import type { Dial } from "./dialing/dial.ts";
 import { Directory } from "./dialing/directory.ts";
-import { Home } from "./dialing/local-region.ts";
+import { LocalRegion } from "./dialing/local-region.ts";
 import { Departures } from "./failover/remote-end.ts";
-import { Visits } from "./server-probe.ts";
+import { ServerProbe } from "./server-probe.ts";
 import { endEarlierConnections, redialAnnounced } from "./redial.ts";
 import { TunnelInterestCache } from "./relay/interest-cache.ts";
 import { EstateRequests } from "./requests.ts";
@@ -45,12 +45,12 @@ type ConnectionIn<D extends Direction> = Extract<AdmittedConnection, { direction
 
 export class Tunnel {
   readonly cluster: Destination;
-  readonly home: Home;
+  readonly localRegion: LocalRegion;
   readonly directory: Directory = new Directory(this);
   /** The other regions, by name. */
   readonly regions: ReadonlyMap<string, Destination> = this.directory.all;
   /** null for a tunnel on a host of its own. */
-  readonly visits: Visits | null;
+  readonly serverProbe: ServerProbe | null;
   /** The gateway connections, from their login until both of their sockets have ended. */
   readonly connections = new Set<AdmittedConnection>();
   /** The other accepted sockets: those that have not logged in, and those of tunnels that need no
@@ -58,13 +58,13 @@ export class Tunnel {
    *  often. */
   readonly pending = new Set<TunnelConnection>();
   /** What the tunnel has left out of INFO and CONNECT. The detail names the socket that received it. */
-  readonly unknown: Sightings = new Sightings((part, peer) =>
+  readonly unknown: SeenNames = new SeenNames((part, peer) =>
     this.host.world.log.warn(`${peer} - This version does not know ${part}, and leaves it out (logged once)`),
   );
   readonly budgets: RegionBudgets;
   readonly interestCache: TunnelInterestCache;
   readonly departures: Departures = new Departures(this.connections);
-  readonly load = new OwnLoad();
+  readonly load = new LoadMonitor();
   readonly requests: EstateRequests = new EstateRequests(this);
   readonly rateShares = new RateShares();
   /** Called for each connection that was ready and has ended, while it still has its counts. */
@@ -81,14 +81,14 @@ export class Tunnel {
     public options: TunnelOptions,
   ) {
     this.cluster = new Destination(this, options.identity.gateway, "cluster");
-    this.home = new Home(this, options.identity.gateway, "wan");
+    this.localRegion = new LocalRegion(this, options.identity.gateway, "wan");
     this.budgets = new RegionBudgets(
       () => this.options,
       () => this.#budgetUsers(),
       host.refusals,
     );
     this.interestCache = new TunnelInterestCache(host);
-    this.visits = options.hop && new Visits(this, options.hop);
+    this.serverProbe = options.hop && new ServerProbe(this, options.hop);
     this.#applyOptions();
   }
 
@@ -129,7 +129,7 @@ export class Tunnel {
   dialed(request: DialRequest, remote: Address, now: Millis, local: Address): Session {
     const dial = request as Dial;
     const { name, side } = dial.destination;
-    const link = side === "wan" && !dial.destination.isHome ? optionsOf(this.options.links, name) : undefined;
+    const link = side === "wan" && !dial.destination.isLocalRegion ? optionsOf(this.options.links, name) : undefined;
     const socket = this.host.connection({ remote, now }, pendingMaxOf(this.options, name), link, true);
     if (socket.egress.queue !== null) socket.egress.queue.drops.gateway = name;
     const session = new DialedSession(socket, this, dial, local);
@@ -148,7 +148,7 @@ export class Tunnel {
   /** Begins to probe the cluster and the regions. The listeners must accept connections already. */
   start(): void {
     this.#isStarted = true;
-    for (const region of this.regions.values()) this.reviewPort(region);
+    for (const region of this.regions.values()) this.updateListener(region);
   }
 
   /** Closes all sockets. Those of a connection that moves close a round trip later. */
@@ -170,7 +170,7 @@ export class Tunnel {
   get deadline(): Millis {
     if (!this.#isStarted) return NEVER;
     let earliest = Math.min(
-      this.visits?.deadline ?? NEVER,
+      this.serverProbe?.deadline ?? NEVER,
       ...this.#destinations.map(({ deadline }) => deadline),
     );
     for (const { deadline } of this.#all) earliest = Math.min(earliest, deadline);
@@ -183,7 +183,7 @@ export class Tunnel {
     this.load.tick(now, this.host.world.busyMillis?.() ?? 0);
     this.cluster.tick(now);
     this.directory.tick(now);
-    this.visits?.tick(now);
+    this.serverProbe?.tick(now);
     for (const connection of this.connections) connection.tick(now);
     for (const connection of this.pending) {
       connection.tick(now);
@@ -192,7 +192,7 @@ export class Tunnel {
     for (const session of this.#dialed) if (session.connection !== null) this.#dialed.delete(session);
     for (const region of this.regions.values()) {
       this.#divideRate(region.name, now);
-      if (this.visits !== null) this.reviewPort(region);
+      if (this.serverProbe !== null) this.updateListener(region);
     }
     this.interestCache.tick();
     this.budgets.tick(now);
@@ -258,7 +258,7 @@ export class Tunnel {
   #applyOptions(): void {
     const { host, options } = this;
     this.cluster.configure(options.clusterUrls);
-    this.home.configure(options.ownUrls);
+    this.localRegion.configure(options.ownUrls);
     this.directory.configure();
     // Intern the configured accounts now, so that their rules apply even if a peer fills the name table.
     const listed = [options.rules.others, ...options.rules.remotes.values()].map((rules) => rules?.accounts);
@@ -293,7 +293,7 @@ export class Tunnel {
 
   /** Opens or closes the listeners that lead to a region, depending on whether it is reachable. A refused
    *  connection is the only thing that makes a nats-server try its next URL at once. */
-  reviewPort(region: Destination): void {
+  updateListener(region: Destination): void {
     const { name, side, outage } = region;
     const { ports, hop, identity } = this.options;
     const { world } = this.host;
@@ -307,12 +307,12 @@ export class Tunnel {
     if (hop === null || !this.#isStarted) return;
     // The server of this host has no other way to the region, so its dials pass early in an outage. Only
     // refused dials make it back off, or give up a region that it has learned by gossip.
-    const isWorthTrying = outage.attempts === 0 || (region.isAwaited && region.isConfigured);
+    const isWorthTrying = outage.attempts === 0 || (region.isOutageRecent && region.isConfigured);
     const isOpen = isWorthTrying && this.regions.get(name) === region && !this.#isInUse(name);
-    const entrance = isOpen
+    const listener = isOpen
       ? { ...hopAddress(hop, name), names: region.hostNames, cluster: identity.gateway }
       : null;
-    const error = world.setEntrance?.(name, entrance) ?? null;
+    const error = world.setLoopbackListener?.(name, listener) ?? null;
     if (error === null) this.#unopened.delete(region);
     else if (!this.#unopened.has(region)) {
       this.#unopened.add(region);
@@ -337,7 +337,7 @@ export class Tunnel {
       .find(
         ({ local, remote }) => local.port === from.port && local.ip === from.ip && remote.port === toPort,
       );
-    return own?.dial.firstLine === null && own.dial.destination !== this.home;
+    return own?.dial.firstLine === null && own.dial.destination !== this.localRegion;
   }
 
   admitted(connection: AdmittedConnection): void {
@@ -350,14 +350,14 @@ export class Tunnel {
   identified(connection: AdmittedConnection): void {
     const { accepted, region, direction } = connection;
     endEarlierConnections(this, connection);
-    this.reviewPort(connection.destination);
+    this.updateListener(connection.destination);
     if (this.connectionsOf(region, direction).length <= REGION_CONNECTIONS_MAX) return;
     accepted.refuse("Maximum Connections Exceeded", `maximum connections exceeded for "${region}"`);
   }
 
   /** Another tunnel of this region has got a new connection. Only tunnels on hosts of their own say so. */
   redialAnnounced({ fields, asked }: TunnelLogin, now: Millis): void {
-    if (this.visits === null) redialAnnounced(this, fields, asked, now);
+    if (this.serverProbe === null) redialAnnounced(this, fields, asked, now);
   }
 
   /** Removes an ended session that never passed messages, without counting it in the statistics. */

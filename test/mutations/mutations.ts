@@ -196,8 +196,8 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     what: "a tunnel loses the end of a plain subscription",
     file: "src/tunnel/relay/advertised-interest.ts",
-    from: "    return isTold;\n  }\n\n  /** The start",
-    to: "    return isTold && frame.queuesTo > frame.queuesFrom;\n  }\n\n  /** The start",
+    from: "    return isAdvertised;\n  }\n\n  /** The start",
+    to: "    return isAdvertised && frame.queuesTo > frame.queuesFrom;\n  }\n\n  /** The start",
     tests: [SAME_BYTES, "odd subjects"],
   },
   {
@@ -217,7 +217,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     what: "after a move, interest that the new server does not have stays",
     file: "src/tunnel/relay/advertised-interest.ts",
-    from: "this.#hasBegunAll = true;",
+    from: "this.#haveSnapshotsStarted = true;",
     to: "",
     tests: [FAILOVER, "in seed [1-9]$"],
   },

@@ -106,7 +106,7 @@ describe("a far tunnel", () => {
     const world = new Failing().connect();
     world.cause("busy", 60_000);
     world.publish(30);
-    world.farEnd.accepted.egress.text(text);
+    world.remoteEnd.accepted.egress.text(text);
     world.far[world.current.host]!.driver.turn();
     world.pass(500);
     expect(world.arrived.length).toBe(0);
@@ -114,7 +114,7 @@ describe("a far tunnel", () => {
   });
 
   function notify(world: Failing, notices: readonly Notice[]): void {
-    world.farEnd.accepted.egress.text(notices.map(noticeLine).join(""));
+    world.remoteEnd.accepted.egress.text(notices.map(noticeLine).join(""));
     world.far[world.current.host]!.driver.turn();
   }
 
@@ -151,10 +151,10 @@ describe("a far tunnel", () => {
 describe("a dialer", () => {
   test("that is a nats-server cannot release a connection", () => {
     const world = new Failing().connect();
-    const { farEnd } = world;
+    const { remoteEnd } = world;
     world.dialer.send(noticeLine("release"));
     world.publish(500);
-    expect([farEnd.farEnd!.isReturning, world.history("paused")]).toEqual([false, []]);
+    expect([remoteEnd.remoteEnd!.isReturning, world.history("paused")]).toEqual([false, []]);
   });
 
   test("that releases without a cause ends only its link, after its messages were delivered", () => {
@@ -171,17 +171,17 @@ describe("a dialer", () => {
 
   test("that floods and does not read what is returned is closed over its budget", () => {
     const world = new Failing({ rate: 100_000, delayMillis: 0.5, gateway: SMALL_BUDGET }).connect();
-    const { farEnd } = world;
+    const { remoteEnd } = world;
     const far = world.far[world.current.host]!;
     // The link takes no output, so the near tunnel never hears of the stop.
-    Object.assign(farEnd.accepted.resumable!.sent!, { write: () => 0 });
-    farEnd.farEnd!.stop(far.core.now());
+    Object.assign(remoteEnd.accepted.resumable!.sent!, { write: () => 0 });
+    remoteEnd.remoteEnd!.stop(far.core.now());
     let most = 0;
-    for (let i = 0; i < 100 && !farEnd.accepted.ended; i++) {
+    for (let i = 0; i < 100 && !remoteEnd.accepted.ended; i++) {
       world.publish(20, 250_000);
-      most = Math.max(most, farEnd.accepted.egress.pendingBytes);
+      most = Math.max(most, remoteEnd.accepted.egress.pendingBytes);
     }
     expect(most).toBeWithin(8 * 2 ** 20, 32 * 2 ** 20);
-    expect(farEnd.accepted.closing).toBe("Over Budget");
+    expect(remoteEnd.accepted.closing).toBe("Over Budget");
   });
 });

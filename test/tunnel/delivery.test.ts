@@ -157,7 +157,7 @@ test("a tunnel that hardly ever runs is late, although no single pause lasts 5 s
 
 test("one heartbeat to the own server tells for all its connections", () => {
   const world = calm();
-  const asks = world.connection.siblings.map(({ relay }) => spyOn(relay!.toDialer, "ask"));
+  const asks = world.connection.siblings.map(({ relay }) => spyOn(relay!.toDialer, "sendHeartbeat"));
   world.pass(50_000);
   expect(asks.map(({ mock }) => mock.calls.length)).toEqual([10, 0]);
   world.dialer.onLine = world.toNorth.history[0]!.onLine = () => {};

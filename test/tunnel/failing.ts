@@ -29,7 +29,7 @@ export class Failing extends Regions {
   }
 
   /** The connection as the far tunnel has it. */
-  get farEnd() {
+  get remoteEnd() {
     return this.far[this.current.host]!.tunnel.connectionsOf("east", "inbound").at(-1)!;
   }
 

@@ -334,7 +334,7 @@ test("a frozen server that is being left gets no backlog either, once it is give
   const world = new Failing().connect();
   world.cause("freeze", 4_000);
   world.publish(1_500, 10_000);
-  world.farEnd.farEnd!.stop(world.near.tunnel.host.now());
+  world.remoteEnd.remoteEnd!.stop(world.near.tunnel.host.now());
   world.pass(500);
   expect(world.connection.failover!.state).toBe("Draining");
   world.dialer.send("-ERR 'Stale Connection'\r\n");
@@ -467,7 +467,7 @@ test("a connection moves if its tunnel answers, but has ended the link meanwhile
   const world = new Failing().connect();
   world.cause("partition", 2_000);
   world.pass(100);
-  world.farEnd.abort("Destination Down");
+  world.remoteEnd.abort("Destination Down");
   for (const server of world.others) server.kill();
   world.pass(4_000);
   expect([world.history("moved").length, world.dialer.isClosed]).toEqual([1, false]);

@@ -96,7 +96,7 @@ describe.each(["sending", "receiving"])("rules at the %s tunnel", (side) => {
     expect(interest(dialer)).toEqual(["RS+ APP *.a workers 1"]);
     const [connection] = tunnel.tunnel.connections;
     const counts = [...connection!.relay!.accounts.all.values()];
-    expect(counts).toMatchObject([{ deniedJobs: 1 }]);
+    expect(counts).toMatchObject([{ deniedQueueMessages: 1 }]);
   });
 
   test("a reload sends the interest that is allowed now, and withdraws the queue groups that are not", () => {

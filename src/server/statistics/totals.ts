@@ -224,7 +224,7 @@ export function emptyAccountTotals(): AccountTotals {
 export function addAccount(to: AccountTotals, state: GatewayAccount): void {
   to.messages += state.messages;
   to.bytes += state.bytes;
-  if ("deniedJobs" in state) to.refusedJobs += state.deniedJobs;
+  if ("deniedQueueMessages" in state) to.refusedJobs += state.deniedQueueMessages;
   else to.suppressed += "suppressed" in state ? state.suppressed : state.undelivered;
   to.wireBytes += state.wireBytes;
   for (const [rule, messages] of deniedByRule(state)) add(to.refused, rule, messages);

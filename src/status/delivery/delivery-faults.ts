@@ -9,7 +9,7 @@ import { LATE_MILLIS } from "../../sending/overdue.ts";
 import { aliveAt } from "../../sessions/common/keepalive.ts";
 import type { AdmittedOutbound } from "../../tunnel/connection.ts";
 import { type RoundTrips, SILENT_MILLIS, WINDOW_MILLIS } from "../../tunnel/common/round-trips.ts";
-import type { LastFailover, Suspect } from "../../tunnel/dialing/destination.ts";
+import type { LastFailover, SuspectedHop } from "../../tunnel/dialing/destination.ts";
 import { isBehindProxy, suspectOf } from "../../tunnel/failover/diagnosis.ts";
 import type { Tunnel } from "../../tunnel/tunnel.ts";
 import { SILENT_HANDSHAKE } from "../remote-state.ts";
@@ -78,9 +78,9 @@ export function failoverFault(
 
 /** The connection whose heartbeats tell of the nats-server of this one. */
 function witnessOf(connection: AdmittedOutbound): AdmittedOutbound {
-  const askedAt = ({ relay }: AdmittedOutbound): Millis => relay.toDialer.ownAskedAt;
-  const isHeldUp = ({ queueWatch, tunnel }: AdmittedOutbound): boolean =>
-    tunnel.host.now() - queueWatch.fullAt < WINDOW_MILLIS;
+  const askedAt = ({ relay }: AdmittedOutbound): Millis => relay.toDialer.heartbeatSentAt;
+  const isHeldUp = ({ queueMonitor, tunnel }: AdmittedOutbound): boolean =>
+    tunnel.host.now() - queueMonitor.fullAt < WINDOW_MILLIS;
   if (isHeldUp(connection)) return connection;
   const usable = connection.siblings.filter((each) => !isHeldUp(each));
   return usable.reduce((best, each) => (askedAt(each) > askedAt(best) ? each : best), connection);
@@ -92,7 +92,7 @@ export function localRoundTrips(connection: AdmittedOutbound): RoundTrips {
 
 function localSilence(connection: AdmittedOutbound, now: Millis): DeliveryFault | null {
   const { accepted, relay } = witnessOf(connection);
-  const since = Math.max(relay.toDialer.owedSince, aliveAt(accepted, now));
+  const since = Math.max(relay.toDialer.unansweredSince, aliveAt(accepted, now));
   if (now - since < SILENT_MILLIS) return null;
   const about = serverNameOf(accepted);
   const reason = `the nats-server ${about} has not answered its tunnel for ${secondsText(now - since)}`;
@@ -108,11 +108,11 @@ function lateMillis(trips: RoundTrips, now: Millis, limitMillis = LATE_MILLIS): 
 }
 
 function localDelay(connection: AdmittedOutbound, now: Millis): DeliveryFault | null {
-  const { region, accepted, queueWatch } = connection;
+  const { region, accepted, queueMonitor } = connection;
   const millis = lateMillis(localRoundTrips(connection), now);
   if (millis === 0) return null;
   const server = serverNameOf(accepted);
-  if (now - queueWatch.fullAt < WINDOW_MILLIS) {
+  if (now - queueMonitor.fullAt < WINDOW_MILLIS) {
     const effect = `so the messages of all accounts wait for ${secondsText(millis)} in ${server}`;
     const reason = `the link to ${region} has filled max_backlog, ${effect}${fillerText([connection.queue])}`;
     return { state: "late", hop: "local tunnel", kind: "backlog full", about: region, reason };
@@ -127,11 +127,11 @@ function localDelay(connection: AdmittedOutbound, now: Millis): DeliveryFault | 
 /** A heartbeat that waits while bytes are still acknowledged is late, not lost. */
 function farSilence(connection: AdmittedOutbound, now: Millis, tunnel: Tunnel): DeliveryFault | null {
   const { region, relay, destination, failover } = connection;
-  const { state, heldSince, troubledSince, dialFailure, resumedAt, slowAt, isServerAtFault } = failover;
-  const { owedSince } = relay.toAcceptor;
-  const since = heldSince === NEVER ? owedSince : Math.min(owedSince, troubledSince);
+  const { state, heldSince, faultSince, dialFailure, resumedAt, slowAt, isServerAtFault } = failover;
+  const { unansweredSince } = relay.toAcceptor;
+  const since = heldSince === NEVER ? unansweredSince : Math.min(unansweredSince, faultSince);
   const isStuck = connection.dialed.progress.tcp?.isStuck === true;
-  const isStopped = heldSince !== NEVER || resumedAt > owedSince || isStuck || isServerAtFault;
+  const isStopped = heldSince !== NEVER || resumedAt > unansweredSince || isStuck || isServerAtFault;
   if (now - since < SILENT_MILLIS || !isStopped) return null;
   const stopped = { state: "stopped", since, about: region } as const;
   const fact = `no message has reached ${region} for ${secondsText(now - since)}`;
@@ -164,7 +164,7 @@ function farSilence(connection: AdmittedOutbound, now: Millis, tunnel: Tunnel): 
   };
 }
 
-function symptomOf(tunnel: Tunnel, { failover, dialed, region }: AdmittedOutbound, suspect: Suspect): string {
+function symptomOf(tunnel: Tunnel, { failover, dialed, region }: AdmittedOutbound, suspect: SuspectedHop): string {
   const isHandshakeLost =
     SILENT_HANDSHAKE.test(failover.dialFailure?.why ?? "") && dialed.progress.tcp?.isStuck;
   if (suspect === "mtu" || isHandshakeLost) return "small packets pass, but large ones do not";
@@ -190,8 +190,8 @@ function farDelay(connection: AdmittedOutbound, now: Millis): DeliveryFault | nu
 }
 
 function queueDelay(connection: AdmittedOutbound, now: Millis): DeliveryFault | null {
-  const { region, queueWatch } = connection;
-  const { overdue } = queueWatch;
+  const { region, queueMonitor } = connection;
+  const { overdue } = queueMonitor;
   const queue = connection.queue;
   const { since: lossSince, messages } = queue.drops.lossPeriod;
   if (overdue === null && lossSince === null) return null;

@@ -6,7 +6,7 @@ import type { Hop } from "../../monitoring-api/shapes/delivery.ts";
 import type { Problem } from "../../monitoring-api/shapes/servers.ts";
 import { REFUSED_CERTIFICATE } from "../../sessions/common/close.ts";
 import { SILENT_MILLIS } from "../../tunnel/common/round-trips.ts";
-import type { Destination, Suspect } from "../../tunnel/dialing/destination.ts";
+import type { Destination, SuspectedHop } from "../../tunnel/dialing/destination.ts";
 import { outageAt, type RemoteOutage, UNUSED } from "../../tunnel/dialing/outages.ts";
 import type { Tunnel } from "../../tunnel/tunnel.ts";
 import { outageText, SILENT_HANDSHAKE } from "../remote-state.ts";
@@ -35,8 +35,8 @@ export function isRefusal({ reason, why }: Failure): boolean {
 export function faultWithoutConnection(tunnel: Tunnel, region: Destination): DeliveryFault | null {
   const outage = outageAt(region);
   const ofCluster = faultOfCluster(tunnel);
-  if (ofCluster !== null && (tunnel.visits !== null || outage === null)) return ofCluster;
-  if (outage === null && tunnel.visits === null && !isRedialing(tunnel, region)) return null;
+  if (ofCluster !== null && (tunnel.serverProbe !== null || outage === null)) return ofCluster;
+  if (outage === null && tunnel.serverProbe === null && !isRedialing(tunnel, region)) return null;
   const fault = faultOfDial(tunnel, region, outage ?? UNUSED, region.suspect);
   return outage?.since == null ? fault : { ...fault, since: outage.since };
 }
@@ -53,7 +53,7 @@ function isRedialing(tunnel: Tunnel, region: Destination): boolean {
 /** One failed dial proves nothing: this process may have been too slow. A server that has a connection to us
  *  runs, and its heartbeats tell whether it works. */
 export function faultOfCluster(tunnel: Tunnel): DeliveryFault | null {
-  const { cluster, connections, host, load, home, options } = tunnel;
+  const { cluster, connections, host, load, localRegion, options } = tunnel;
   const { reason: code, lastError: why, outage, everConnected } = cluster;
   if (cluster.state === "connected" || (everConnected && outage.attempts < 2)) return null;
   if (connections.values().some(({ ready, direction }) => ready && direction === "outbound")) return null;
@@ -65,7 +65,7 @@ export function faultOfCluster(tunnel: Tunnel): DeliveryFault | null {
   const [kind, about, peer] =
     options.hop === null
       ? (["cluster down", cluster.name, `the nats-servers of ${cluster.name}`] as const)
-      : (["local server down", home.server?.name ?? options.identity.serverName, "the nats-server"] as const);
+      : (["local server down", localRegion.server?.name ?? options.identity.serverName, "the nats-server"] as const);
   const reason = outageText(peer, { reason: code, why });
   const since = outage.since === null ? {} : { since: outage.since };
   return { state: "stopped", hop: "local server", kind, about, code, reason, ...since };
@@ -76,7 +76,7 @@ export function faultOfDial(
   tunnel: Tunnel,
   region: Destination,
   failure: Failure,
-  suspect: Suspect | null,
+  suspect: SuspectedHop | null,
 ): DeliveryFault {
   const { name: about } = region;
   const fault = { state: "stopped", kind: "region down", about, code: failure.reason } as const;

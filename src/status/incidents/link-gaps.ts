@@ -152,7 +152,7 @@ export class LinkGaps {
    *  the number of messages is unknown. While messages are being returned, the sending tunnel counts them as
    *  unconfirmed. */
   #deliveryEnded(dialed: DialedSession, now: Millis): void {
-    if (dialed.side === "cluster" && dialed.lostBytes > 0 && !dialed.connection!.farEnd?.isReturning)
+    if (dialed.side === "cluster" && dialed.lostBytes > 0 && !dialed.connection!.remoteEnd?.isReturning)
       this.log.add({ about: aboutOf(dialed), cause: "disconnect", at: now });
   }
 

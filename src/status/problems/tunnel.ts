@@ -105,18 +105,18 @@ function* unlisted({ tunnel, world }: TunnelCore): Iterable<Found> {
   }
 }
 
-function* otherRules({ tunnel: { home } }: TunnelCore): Iterable<Found> {
-  if (home.withOtherRules.length === 0) return;
-  const reason = `the rules of this tunnel do not hold at ${namesText(home.withOtherRules)}`;
-  yield { kind: "rules differ", about: home.name, reason };
+function* otherRules({ tunnel: { localRegion } }: TunnelCore): Iterable<Found> {
+  if (localRegion.withOtherRules.length === 0) return;
+  const reason = `the rules of this tunnel do not hold at ${namesText(localRegion.withOtherRules)}`;
+  yield { kind: "rules differ", about: localRegion.name, reason };
 }
 
 /** A gateway connection ends at one server, which drops the messages of an account that it lacks. */
-function* otherAccounts({ tunnel: { home } }: TunnelCore): Iterable<Found> {
-  if (home.withOtherAccounts.length === 0) return;
-  const others = namesText(home.withOtherAccounts);
+function* otherAccounts({ tunnel: { localRegion } }: TunnelCore): Iterable<Found> {
+  if (localRegion.withOtherAccounts.length === 0) return;
+  const others = namesText(localRegion.withOtherAccounts);
   const reason = `nats.conf lists other accounts than at ${others}, so some messages from other regions are dropped`;
-  yield { kind: "accounts differ", hop: "local server", about: home.name, reason };
+  yield { kind: "accounts differ", hop: "local server", about: localRegion.name, reason };
 }
 
 /** Finds outbound connections that would be closed if their remote server failed, unless the configuration
@@ -207,7 +207,7 @@ function deniedJobs(core: TunnelCore): Iterable<Found> {
   const found = new Map<string, Found>();
   for (const { relay, region: about, direction } of core.tunnel.connections) {
     for (const state of relay?.accounts.all.values() ?? []) {
-      if (state.deniedJobAt <= since) continue;
+      if (state.queueMessageDeniedAt <= since) continue;
       const account = core.accounts.text(state.account);
       const which = `messages ${direction === "outbound" ? "to" : "from"} ${about}`;
       const reason = `in the last minute, a rule has denied ${which} for a queue group, and no other member has got them`;

@@ -12,7 +12,7 @@ import type { DialRequest } from "../../sessions/gateway-common/dial-request.ts"
 import type { TunnelOptions } from "./options.ts";
 
 /** Where the nats-server of this host dials a region. */
-export interface HopEntrance {
+export interface LoopbackListener {
   readonly host: string;
   readonly port: number;
   /** The region's host names. The listener's certificate needs them, because a nats-server verifies an
@@ -22,7 +22,7 @@ export interface HopEntrance {
   readonly cluster: string;
 }
 
-export interface OwnServerInfo {
+export interface LocalServerInfo {
   /** It is new after each start. */
   readonly id: string;
   /** The advertised gateway addresses of the server and of its whole cluster, as `host:port`. */
@@ -44,9 +44,9 @@ export interface TunnelHost extends SessionBase {
      *  stay. */
     setAccepting?(port: number | "listen", isAccepting: boolean): void;
     /** Opens a region's listener on the loopback hop, or closes it for null. Returns the error, or null. */
-    readonly setEntrance?: ((region: string, entrance: HopEntrance | null) => string | null) | undefined;
+    readonly setLoopbackListener?: ((region: string, listener: LoopbackListener | null) => string | null) | undefined;
     /** Is called for each INFO in which the nats-server of this host describes itself. */
-    readonly serverHeard?: ((info: OwnServerInfo) => void) | undefined;
+    readonly onServerInfo?: ((info: LocalServerInfo) => void) | undefined;
   };
   readonly logins: {
     readonly passwords: {

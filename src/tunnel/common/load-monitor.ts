@@ -14,7 +14,7 @@ const CAPACITY_SHARE = 0.9;
  *  within WINDOW_MILLIS counts as a freeze. */
 const STALL_MILLIS: Millis = 2_500;
 
-export class OwnLoad {
+export class LoadMonitor {
   /** When the event loop was last found saturated, or had just stalled. */
   overloadedAt: Millis = Number.NEGATIVE_INFINITY;
   /** The last freeze that was more than a hiccup; null if there was none. */

@@ -7,7 +7,7 @@ import { printableName } from "../../lib/printable.ts";
 /** Peers choose the names. Beyond this number, the oldest is forgotten. */
 const NAMES_MAX = 32;
 
-export interface Sighting {
+export interface SeenName {
   readonly name: string;
   /** Further information about the name; "" for none. */
   readonly detail: string;
@@ -15,8 +15,8 @@ export interface Sighting {
   readonly lastAt: Millis;
 }
 
-export class Sightings {
-  readonly #all = new Map<string, Sighting>();
+export class SeenNames {
+  readonly #all = new Map<string, SeenName>();
 
   /** `isNew` is called for each name that is not in the list. */
   constructor(private readonly isNew: (name: string, detail: string) => void) {}
@@ -30,11 +30,11 @@ export class Sightings {
     else if (since === undefined) this.isNew(name, detail);
   }
 
-  forget(isOver: (sighting: Sighting) => boolean): void {
-    for (const sighting of this.#all.values()) if (isOver(sighting)) this.#all.delete(sighting.name);
+  forget(isOver: (entry: SeenName) => boolean): void {
+    for (const entry of this.#all.values()) if (isOver(entry)) this.#all.delete(entry.name);
   }
 
-  get all(): Sighting[] {
+  get all(): SeenName[] {
     return [...this.#all.values()];
   }
 }

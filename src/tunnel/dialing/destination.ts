@@ -16,7 +16,7 @@ import type { TunnelContext } from "../common/host.ts";
 import type { Side } from "../lines/addresses.ts";
 import type { DialedSession, GreetedSession, SocketDial } from "../sockets/dialed-session.ts";
 import { Dial, type DialEvents } from "./dial.ts";
-import { Greeter } from "./dial-limiter.ts";
+import { DialLimiter } from "./dial-limiter.ts";
 
 /** A URL that has failed is tried last for this long. */
 const AVOIDED_MILLIS: Millis = 30_000;
@@ -46,7 +46,7 @@ const UNANSWERED: readonly DownReason[] = ["Dial Failed", "Client Closed", "Read
 const HOST_NAME = /^[\w.-]{1,253}$/;
 
 /** The cause of a silence. mtu: new connections are greeted, and then fall silent too. */
-export type Suspect = "network" | "mtu" | "far tunnel" | "far server";
+export type SuspectedHop = "network" | "mtu" | "far tunnel" | "far server";
 
 /** A connection has left a peer that failed. Its messages waited from `since` to `endedAt`. */
 export interface LastFailover {
@@ -67,15 +67,15 @@ export interface DestinationContext extends TunnelContext {
   /** Is told the first INFO of each server of another region. */
   readonly directory: { heard(info: Fields, dialed: Destination, now: Millis): void };
   /** Is told when the nats-server of this host has answered; null on a host of its own. */
-  readonly visits: { reached(serverId: string, now: Millis): void } | null;
+  readonly serverProbe: { reached(serverId: string, now: Millis): void } | null;
   /** Opens or closes the listener that leads to the destination. */
-  reviewPort(destination: Destination): void;
+  updateListener(destination: Destination): void;
 }
 
 /** `state` is "connected" if the last dial reached the destination, even if no connection is open now. */
 export class Destination extends ResumableRemote<never> {
   /** Whether it is our own region, as other regions see it. */
-  readonly isHome: boolean = false;
+  readonly isLocalRegion: boolean = false;
   /** Why the last login at the destination was refused; null if it was accepted. */
   refusal: (Omit<DialFailure, "kind"> & { readonly since: Millis; readonly lastAt: Millis }) | null = null;
   /** Since when the nats-server of this host runs without a connection to the region; otherwise NEVER. */
@@ -83,7 +83,7 @@ export class Destination extends ResumableRemote<never> {
   /** Of the last connection that has closed: when its server was last known to read, and the cause of its
    *  silence, if it was silent. */
   lastArrivalAt: Millis | null = null;
-  suspect: Suspect | null = null;
+  suspect: SuspectedHop | null = null;
   lastFailover: LastFailover | null = null;
   /** Whether a tunnel has answered the last dial that was answered. */
   hasTunnel = false;
@@ -93,7 +93,7 @@ export class Destination extends ResumableRemote<never> {
   provenLogin: Pick<Connect, "user" | "pass"> | null = null;
   /** The URLs that gossip has named. */
   announced: readonly ServerUrl[] = [];
-  readonly greeter: Greeter = new Greeter(this);
+  readonly limiter: DialLimiter = new DialLimiter(this);
   #configured: readonly ServerUrl[] = [];
   /** The configured URLs, then the announced ones. */
   #urls: readonly ServerUrl[] = [];
@@ -123,9 +123,9 @@ export class Destination extends ResumableRemote<never> {
 
   /** Whether the outage is still young, as measured in failed attempts. Those take about a minute if the
    *  dials are refused, and several minutes if they time out. */
-  get isAwaited(): boolean {
+  get isOutageRecent(): boolean {
     const { tunnel, reason, outage } = this;
-    return tunnel.visits !== null && UNANSWERED.includes(reason) && outage.attempts < RECENT_OUTAGE_ATTEMPTS;
+    return tunnel.serverProbe !== null && UNANSWERED.includes(reason) && outage.attempts < RECENT_OUTAGE_ATTEMPTS;
   }
 
   /** If the URLs have changed, they are probed at the next tick. */
@@ -161,7 +161,7 @@ export class Destination extends ResumableRemote<never> {
   /** The configuration key that lists the destination's URLs. */
   get key(): string {
     if (this.side === "wan") return `gateway.gateways[${this.name}].urls`;
-    return this.tunnel.visits === null ? "gateway.tunnel.urls" : "the file of --write";
+    return this.tunnel.serverProbe === null ? "gateway.tunnel.urls" : "the file of --write";
   }
 
   /** The destination's name in log lines. */
@@ -229,7 +229,7 @@ export class Destination extends ResumableRemote<never> {
   }
 
   /** A connection has left the socket of `earlier` for that of `next`. */
-  moved(earlier: SocketDial, next: GreetedSession, now: Millis): void {
+  failedOver(earlier: SocketDial, next: GreetedSession, now: Millis): void {
     this.release(earlier);
     this.#use(next.dial);
     this.#reached(next, now);
@@ -242,12 +242,12 @@ export class Destination extends ResumableRemote<never> {
   }
 
   /** They pass again. `movedFor`: why the connection has moved; null if it has kept its peer. */
-  continued(session: DialedSession, movedFor: string | null, troubledSince: Millis, now: Millis): void {
-    if (movedFor === null) return this.resumed(session, this.#linkWords, now, troubledSince);
-    const seconds = ((now - troubledSince) / 1_000).toFixed(1);
+  recovered(session: DialedSession, failoverCause: string | null, faultSince: Millis, now: Millis): void {
+    if (failoverCause === null) return this.resumed(session, this.#linkWords, now, faultSince);
+    const seconds = ((now - faultSince) / 1_000).toFixed(1);
     const text = `${this.#linkWords.connection} continues at "${session.serverName}" after ${seconds} s`;
-    session.log.info(`${session.name} - ${text}: ${movedFor}`, { ...session.fields, peer: this.name });
-    this.history.pushOver({ at: now, what: "moved", why: movedFor });
+    session.log.info(`${session.name} - ${text}: ${failoverCause}`, { ...session.fields, peer: this.name });
+    this.history.pushOver({ at: now, what: "moved", why: failoverCause });
   }
 
   get #linkWords(): LinkWords {
@@ -264,11 +264,11 @@ export class Destination extends ResumableRemote<never> {
   }
 
   get deadline(): Millis {
-    return Math.min(this.nextAt, this.greeter.deadline);
+    return Math.min(this.nextAt, this.limiter.deadline);
   }
 
   tick(now: Millis): void {
-    this.greeter.tick(now);
+    this.limiter.tick(now);
     if (now < this.nextAt || this.#cancelProbe !== null) return;
     this.nextAt = NEVER;
     const greeted = (session: DialedSession): void => {
@@ -290,23 +290,23 @@ export class Destination extends ResumableRemote<never> {
   }
 
   #reached({ dial, greeting, serverId, peerTunnel }: GreetedSession, now: Millis): void {
-    const { directory, visits } = this.tunnel;
+    const { directory, serverProbe } = this.tunnel;
     this.hasTunnel = peerTunnel !== null;
     this.#failedAt.delete(urlKey(dial.url));
     if (this.state !== "connected") this.#endOutage(now);
     if (this.side === "wan") directory.heard(greeting, this, now);
-    else visits?.reached(serverId, now);
+    else serverProbe?.reached(serverId, now);
   }
 
   #endOutage(now: Millis): void {
     this.connected(this.tunnel.host.world.log, this.words, now);
     this.enter("connected");
-    this.tunnel.reviewPort(this);
+    this.tunnel.updateListener(this);
   }
 
   #unreached({ reason, why }: DialFailure, now: Millis): void {
     this.reason = reason;
-    const isOnHop = this.side === "cluster" && this.tunnel.visits !== null;
+    const isOnHop = this.side === "cluster" && this.tunnel.serverProbe !== null;
     const isAbsent = isOnHop && reason === "Dial Failed";
     this.lastError = isOnHop
       ? "the nats-server of this host is down, or does not run with the file of --write"
@@ -319,8 +319,8 @@ export class Destination extends ResumableRemote<never> {
       this.history.pushOver({ at: now, what: "dial failed", why: this.lastError });
     // Retry more slowly: a wrong gateway name usually lasts until a configuration changes.
     const slower = reason === "Wrong Gateway" ? pauseFactor(this.outage.attempts) : 1;
-    this.enter("waiting", now + (isOnHop || this.isAwaited ? PROBE_MILLIS : REDIAL_MILLIS) * slower);
-    this.tunnel.reviewPort(this);
+    this.enter("waiting", now + (isOnHop || this.isOutageRecent ? PROBE_MILLIS : REDIAL_MILLIS) * slower);
+    this.tunnel.updateListener(this);
   }
 
   /** A connection has ended before the peer accepted its login. */

@@ -13,7 +13,7 @@ import type { DialEvents } from "./dial.ts";
 
 /** This many peers per window get a dial of their own. Each holds a file descriptor until its login timeout,
  *  so together they must fit into the reserve of net/descriptors.ts. */
-const OWN_DIALS_MAX = 10;
+const DEDICATED_DIALS_MAX = 10;
 const WINDOW_MILLIS: Millis = 1_000;
 
 /** The minimum interval between shared dials. */
@@ -25,26 +25,26 @@ export interface GreetingEvents extends DialEvents {
 }
 
 /** What a greeter uses of its Destination. */
-interface GreeterTarget {
+interface LimitedDestination {
   inOrder(now: Millis): ServerUrl[];
   tryUrls(urls: readonly ServerUrl[], events: DialEvents, now: Millis): () => void;
   probeSoon(): void;
 }
 
-export class Greeter {
-  #ownDials = 0;
+export class DialLimiter {
+  #dedicatedDials = 0;
   #windowEndsAt: Millis = Number.NEGATIVE_INFINITY;
   /** The peers that get the result of the next shared dial. */
   readonly #waiting = new Set<GreetingEvents>();
   /** The earliest time for that dial; NEVER while it is under way. */
   #sharedDialAt: Millis = 0;
 
-  constructor(private readonly destination: GreeterTarget) {}
+  constructor(private readonly destination: LimitedDestination) {}
 
   /** Calls exactly one of `events`, unless the returned function is called first. */
   request(events: GreetingEvents, now: Millis): () => void {
-    if (now >= this.#windowEndsAt) [this.#ownDials, this.#windowEndsAt] = [0, now + WINDOW_MILLIS];
-    if (++this.#ownDials <= OWN_DIALS_MAX) return this.dial(this.destination.inOrder(now), events, now);
+    if (now >= this.#windowEndsAt) [this.#dedicatedDials, this.#windowEndsAt] = [0, now + WINDOW_MILLIS];
+    if (++this.#dedicatedDials <= DEDICATED_DIALS_MAX) return this.dial(this.destination.inOrder(now), events, now);
     this.#waiting.add(events);
     return () => this.#waiting.delete(events);
   }

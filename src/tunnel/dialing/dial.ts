@@ -24,7 +24,7 @@ interface DialTarget {
   readonly tunnel: TunnelContext;
   readonly name: string;
   readonly side: Side;
-  readonly isHome: boolean;
+  readonly isLocalRegion: boolean;
   readonly urls: readonly ServerUrl[];
   readonly outage: Outage;
 }
@@ -45,7 +45,7 @@ export class Dial implements SocketDial {
     readonly firstLine: string | null = null,
   ) {
     // The name selects the TLS settings, and that of our region selects those of the loopback hop.
-    this.remote = destination.isHome ? "" : destination.name;
+    this.remote = destination.isLocalRegion ? "" : destination.name;
     this.outage = destination.outage;
     this.tlsName = tlsNameOf(url.host, destination.urls);
     destination.tunnel.host.world.dial(this);

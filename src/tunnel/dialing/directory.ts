@@ -5,7 +5,7 @@ import type { Millis } from "../../lib/clock.ts";
 import { IMPLICIT_REMOTE_MAX, KEPT_TEXT_MAX } from "../../lib/limits.ts";
 import { printable } from "../../lib/printable.ts";
 import { type Fields, number, text } from "../../protocol/documents.ts";
-import { Sightings } from "../common/seen-names.ts";
+import { SeenNames } from "../common/seen-names.ts";
 import { realUrlsIn } from "../lines/addresses.ts";
 import { Destination, type DestinationContext } from "./destination.ts";
 
@@ -21,13 +21,13 @@ export class Directory {
   readonly all = new Map<string, Destination>();
   /** Regions that the tunnel does not lead to. The detail is "refused" if the region tried to connect, and ""
    *  if only gossip named it. */
-  readonly unlisted: Sightings;
+  readonly unlisted: SeenNames;
   /** The regions of gossip that should exist, including those that the nats-server has given up. It only
    *  serves monitoring, and src/estate maintains it. */
   expected: ReadonlySet<string> = new Set();
 
   constructor(private readonly tunnel: DirectoryContext) {
-    this.unlisted = new Sightings((name) =>
+    this.unlisted = new SeenNames((name) =>
       tunnel.host.world.log.warn(`Region "${name}" has no entry in gateway.gateways, and is not connected`),
     );
   }
@@ -40,7 +40,7 @@ export class Directory {
     for (const { name, urls } of entries) {
       const region = this.all.getOrInsertComputed(name, () => new Destination(this.tunnel, name, "wan"));
       region.configure(urls);
-      this.tunnel.reviewPort(region);
+      this.tunnel.updateListener(region);
     }
   }
 
@@ -68,15 +68,15 @@ export class Directory {
     if (!isPlain || learned >= IMPLICIT_REMOTE_MAX) return this.unlisted.note(name, "", now);
     all.set(name, region);
     tunnel.host.world.log.info(`Discovered gateway "${name}"`);
-    tunnel.reviewPort(region);
+    tunnel.updateListener(region);
   }
 
   /** Forgets the regions of gossip that are down, and that the nats-server has given up by its
    *  `connect_retries`. `known`: the regions that it still has. */
   forgetExcept(known: ReadonlySet<string>): void {
     for (const [name, region] of this.all) {
-      const isGone = !region.isConfigured && region.outage.attempts > 0 && !known.has(name);
-      if (isGone && this.tunnel.connectionsOf(name, "inbound").length === 0) this.#remove(region);
+      const isForgotten = !region.isConfigured && region.outage.attempts > 0 && !known.has(name);
+      if (isForgotten && this.tunnel.connectionsOf(name, "inbound").length === 0) this.#remove(region);
     }
   }
 
@@ -91,6 +91,6 @@ export class Directory {
   #remove(region: Destination): void {
     region.stop();
     this.all.delete(region.name);
-    this.tunnel.reviewPort(region);
+    this.tunnel.updateListener(region);
   }
 }

@@ -8,7 +8,7 @@ import { realUrlsIn } from "../lines/addresses.ts";
 import { Destination } from "./destination.ts";
 
 /** A nats-server of our cluster, as its last INFO has described it. */
-export interface HomeServer {
+export interface LocalServer {
   readonly id: string;
   readonly name: string;
   readonly version: string;
@@ -19,10 +19,10 @@ export interface HomeServer {
   readonly since: Millis;
 }
 
-export class Home extends Destination {
-  override readonly isHome = true;
+export class LocalRegion extends Destination {
+  override readonly isLocalRegion = true;
   /** null until a server has greeted this tunnel. */
-  server: HomeServer | null = null;
+  server: LocalServer | null = null;
   /** The servers of this region at which this tunnel's rules do not hold. */
   withOtherRules: readonly string[] = [];
   /** The servers of this region whose nats.conf lists other accounts than ours. */
@@ -36,7 +36,7 @@ export class Home extends Destination {
     if (this.tunnel.options.hop !== null) {
       const clusterAddresses = realUrlsIn(info);
       this.learn(clusterAddresses, true);
-      if (id !== "") this.tunnel.host.world.serverHeard?.({ id, address, clusterAddresses });
+      if (id !== "") this.tunnel.host.world.onServerInfo?.({ id, address, clusterAddresses });
     }
     if (id === this.server?.id || id === "") return;
     const names = { name: printableName(serverName || id), version: printableName(version) };

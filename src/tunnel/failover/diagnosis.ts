@@ -1,6 +1,6 @@
 // Tells whether the network or the far end is the cause when the peer of an outbound connection is silent.
 
-import type { Suspect } from "../dialing/destination.ts";
+import type { SuspectedHop } from "../dialing/destination.ts";
 import { realUrlsIn } from "../lines/addresses.ts";
 import type { Relay } from "../relay/relay.ts";
 import type { GreetedSession } from "../sockets/dialed-session.ts";
@@ -17,11 +17,11 @@ interface Evidence {
 }
 
 /** The kernel of a frozen process still acknowledges what it is sent. */
-export function suspectOf(connection: Evidence): Suspect {
+export function suspectOf(connection: Evidence): SuspectedHop {
   const { dialed, failover, relay } = connection;
   const { progress, greeting, peerTunnel } = dialed;
   if (failover.isServerAtFault) return "far server";
-  if (failover.resumedAt > relay.toAcceptor.owedSince && progress.tcp?.isStuck) return "mtu";
+  if (failover.resumedAt > relay.toAcceptor.unansweredSince && progress.tcp?.isStuck) return "mtu";
   const silentProcess = peerTunnel === null ? "far server" : "far tunnel";
   // If another server answers, the network works. A host that acknowledges nothing is down as a whole.
   if (failover.hasOtherAnswered) return progress.tcp?.isStuck ? "far server" : silentProcess;

@@ -14,7 +14,7 @@ import { ConnectionHealth } from "../relay/interest-cache.ts";
 import type { Relay } from "../relay/relay.ts";
 import type { GreetedSession, LoginSource, SocketFailover } from "../sockets/dialed-session.ts";
 import { PlainGateway } from "./plain-gateway.ts";
-import { replaceSocket, Search } from "./search.ts";
+import { replaceSocket, PeerSearch } from "./search.ts";
 import { SentMessages } from "./sent-messages.ts";
 import { FAILOVER, type FailoverEvent, type FailoverState } from "./states.ts";
 
@@ -31,7 +31,7 @@ const SETTLING_MILLIS: Millis = 50;
 const HEARTBEAT_MILLIS = { busy: 1_000, idle: 5_000 } as const;
 
 /** More moves than this in FLAP_MILLIS close the connection. */
-const MOVES_MAX = 10;
+const FAILOVERS_MAX = 10;
 const FLAP_MILLIS: Millis = 30_000;
 
 /** The ends of a socket that say nothing against another server. */
@@ -42,7 +42,7 @@ const SURVIVED: ReadonlySet<CloseReason> = new Set([
   "Not Resumed",
 ]);
 
-const CANNOT_CONTINUE = "the connection cannot continue elsewhere";
+const CANNOT_FAIL_OVER = "the connection cannot continue elsewhere";
 
 const CAUSES: Readonly<Partial<Record<FailoverEvent, string>>> = {
   leaving: "its server is in lame duck mode",
@@ -61,7 +61,7 @@ export class TunnelFailover implements SocketFailover {
   /** Since when messages wait for a peer; NEVER while they pass. */
   heldSince: Millis = NEVER;
   /** While they wait: when the fault began, which is before it was noticed. */
-  troubledSince: Millis = NEVER;
+  faultSince: Millis = NEVER;
   /** When the peer was last heard again after a silence or a cut. */
   resumedAt: Millis = Number.NEGATIVE_INFINITY;
   /** When the far tunnel last said that it, or its server, is slow. */
@@ -78,17 +78,17 @@ export class TunnelFailover implements SocketFailover {
   /** Why the connection has left the state Connected. */
   #cause = "";
   /** The peer that it is leaving, if that has failed without announcing a stop. */
-  #failed: Pick<LastFailover, "server" | "suspect"> | null = null;
-  #search: Search | null = null;
+  #failedPeer: Pick<LastFailover, "server" | "suspect"> | null = null;
+  #search: PeerSearch | null = null;
   /** The failure of the search with which the connection was given up. */
   #finalFailure: DialFailure | null = null;
   #enteredAt: Millis = 0;
-  #goneAt: Millis = NEVER;
-  readonly #movedAt: Millis[] = [];
+  #failedAt: Millis = NEVER;
+  readonly #failoverTimes: Millis[] = [];
   #heartbeatAt: Millis;
   #heartbeatMessages = 0;
   /** The first INFO, by which the nats-server has chosen how it speaks. */
-  readonly #told: Fields;
+  readonly #firstGreeting: Fields;
 
   constructor(
     private readonly connection: FailingConnection,
@@ -98,23 +98,23 @@ export class TunnelFailover implements SocketFailover {
   ) {
     this.sent = new SentMessages(session, queue);
     this.#plainGateway = new PlainGateway(session);
-    this.#told = session.greeting;
+    this.#firstGreeting = session.greeting;
     this.#heartbeatAt = session.core.now();
   }
 
   /** `cause` is shown in the log, and in the -ERR if the connection is closed. */
   on(event: FailoverEvent, now: Millis, cause = CAUSES[event] ?? ""): void {
-    if (event === "Cut" || event === "Ended" || this.#hasPeerClosed) this.#plainGateway.disconnected(now);
-    if (event === "Heard") this.#mayBeStalled = false;
+    if (event === "Disconnected" || event === "Ended" || this.#hasPeerClosed) this.#plainGateway.disconnected(now);
+    if (event === "Recovered") this.#mayBeStalled = false;
     if (event === "Silent" && this.state === "Draining" && !this.mayLeavePeer(now)) return;
     const next = FAILOVER[this.state][event];
     if (next === undefined || this.session.closing !== null) return;
-    const obstacle = ["Leaving", "Draining", "Gone"].includes(next) ? this.#obstacle(now) : null;
+    const obstacle = ["Leaving", "Draining", "Failed"].includes(next) ? this.#obstacle(now) : null;
     if (next === "Leaving" && obstacle !== null) return;
     if (cause !== "" && this.state !== "Draining") this.#cause = cause;
-    if (event === "Heard") this.resumedAt = now;
+    if (event === "Recovered") this.resumedAt = now;
     if (next === "Closed") this.#close(this.#lateText);
-    else if (obstacle !== null) this.#close(`${CANNOT_CONTINUE}: ${obstacle}`);
+    else if (obstacle !== null) this.#close(`${CANNOT_FAIL_OVER}: ${obstacle}`);
     else {
       if (event === "Unreachable") this.#blamePeer();
       this.#enter(next, now);
@@ -125,13 +125,13 @@ export class TunnelFailover implements SocketFailover {
   /** The peer of a resumable link is heard again on the socket that was silent. After a long outage, each
    *  direction of a TCP connection waits for its own next retransmission, so ours may stay stalled for as
    *  long again. The link therefore moves to a new socket, unless the old one answers a PING first. */
-  heardAgain(now: Millis): void {
+  silenceEnded(now: Millis): void {
     const { session } = this;
     const silentMillis = now - this.#enteredAt + DOUBT_MILLIS;
-    this.on("Heard", now);
+    this.on("Recovered", now);
     if (silentMillis < SILENCE_MILLIS || session.resumeLine === null || !PASSING.has(this.state)) return;
     this.#mayBeStalled = true;
-    this.relay.toAcceptor.ask(() => {
+    this.relay.toAcceptor.sendHeartbeat(() => {
       this.#mayBeStalled = false;
     }, now);
     const isNeeded = (): boolean => this.#mayBeStalled && session.closing === null && PASSING.has(this.state);
@@ -140,12 +140,12 @@ export class TunnelFailover implements SocketFailover {
 
   /** Returns why the connection cannot continue at another server; null if it can. */
   #obstacle(now: Millis): string | null {
-    const moves = this.#movedAt;
-    if (!this.connection.ready || (moves.length === 0 && !this.session.confirmed))
+    const failovers = this.#failoverTimes;
+    if (!this.connection.ready || (failovers.length === 0 && !this.session.confirmed))
       return "its login is not finished";
     if (this.session.resumableOptions.resumeMillisMax === 0) return "link.resume is false";
-    if (moves.length >= MOVES_MAX && now - moves[0]! < FLAP_MILLIS)
-      return `it has moved ${MOVES_MAX} times in ${FLAP_MILLIS / 1_000} s`;
+    if (failovers.length >= FAILOVERS_MAX && now - failovers[0]! < FLAP_MILLIS)
+      return `it has moved ${FAILOVERS_MAX} times in ${FLAP_MILLIS / 1_000} s`;
     return this.relay.interest.gap;
   }
 
@@ -153,7 +153,7 @@ export class TunnelFailover implements SocketFailover {
   #blamePeer(): void {
     const { peerTunnel, serverName, serverId } = this.session;
     const suspect = peerTunnel === null || this.isServerAtFault ? "far server" : "far tunnel";
-    this.#failed ??= { server: serverName || serverId, suspect };
+    this.#failedPeer ??= { server: serverName || serverId, suspect };
   }
 
   #enter(state: FailoverState, now: Millis): void {
@@ -164,13 +164,13 @@ export class TunnelFailover implements SocketFailover {
     this.#hold(!PASSING.has(state), before, now);
     if (NOT_SEARCHING.has(state)) this.stop();
     else {
-      this.#search ??= new Search(this.connection.destination, session, this, now);
+      this.#search ??= new PeerSearch(this.connection.destination, session, this, now);
       if (state === "Draining") session.egress.text(noticeLine("release"));
-      else if (state === "Gone") this.#moveToCandidate(this.#search, now);
+      else if (state === "Failed") this.#failOverToCandidate(this.#search, now);
     }
     if (state === "Settling") this.tick(now);
     else if (state === "Connected") {
-      this.#goneAt = NEVER;
+      this.#failedAt = NEVER;
       this.#plainGateway.connected();
       this.#isUnreachable = false;
       this.relay.interest.setReachable();
@@ -183,26 +183,26 @@ export class TunnelFailover implements SocketFailover {
     if (isHeld === (this.heldSince !== NEVER)) return;
     const { session } = this;
     const { destination } = this.connection;
-    const movedFor = before === "Settling" ? this.#cause : null;
-    if (!isHeld) destination.continued(session, movedFor, this.troubledSince, now);
-    if (this.#failed !== null)
+    const failoverCause = before === "Settling" ? this.#cause : null;
+    if (!isHeld) destination.recovered(session, failoverCause, this.faultSince, now);
+    if (this.#failedPeer !== null)
       destination.lastFailover = {
-        ...this.#failed,
+        ...this.#failedPeer,
         why: this.#cause,
-        since: this.troubledSince,
+        since: this.faultSince,
         endedAt: now,
       };
-    this.#failed = null;
+    this.#failedPeer = null;
     this.heldSince = isHeld ? now : NEVER;
-    const noticedMillis = this.state === "Doubted" ? DOUBT_MILLIS : 0;
-    this.troubledSince = isHeld ? Math.min(now - noticedMillis, this.relay.toAcceptor.owedSince) : NEVER;
+    const noticedMillis = this.state === "Suspect" ? DOUBT_MILLIS : 0;
+    this.faultSince = isHeld ? Math.min(now - noticedMillis, this.relay.toAcceptor.unansweredSince) : NEVER;
     session.egress.holdMessages(isHeld);
     if (isHeld) this.relay.interest.setHealth(ConnectionHealth.Down);
     if (isHeld) destination.interrupted(session, this.#cause, this.state === "Draining", now);
   }
 
-  #moveToCandidate(search: Search, now: Millis): void {
-    this.#goneAt = Math.min(this.#goneAt, now);
+  #failOverToCandidate(search: PeerSearch, now: Millis): void {
+    this.#failedAt = Math.min(this.#failedAt, now);
     const candidate = search.takeCandidate(now);
     if (candidate === null) {
       search.retry(now);
@@ -215,7 +215,7 @@ export class TunnelFailover implements SocketFailover {
 
   /** Whether the server understands all that our nats-server sends by the first INFO. */
   #fits({ greeting }: GreetedSession): boolean {
-    return canReplace(greeting, this.#told);
+    return canReplace(greeting, this.#firstGreeting);
   }
 
   /** Whether the connection would move to this peer, in its current state. */
@@ -238,22 +238,22 @@ export class TunnelFailover implements SocketFailover {
   }
 
   /** Whether the peer itself is dialed, to resume the link or to see that it is alive. */
-  get seeksPeer(): boolean {
-    return this.state === "Doubted" || this.state === "Broken";
+  get isRedialingPeer(): boolean {
+    return this.state === "Suspect" || this.state === "Broken";
   }
 
-  get isDoubted(): boolean {
-    return this.state === "Doubted";
+  get isSuspect(): boolean {
+    return this.state === "Suspect";
   }
 
   /** Whether the session waits for the socket of another peer. */
   get takesSocket(): boolean {
-    return this.state === "Gone";
+    return this.state === "Failed";
   }
 
   /** Whether a message from the peer is one that it returns. */
   get takesReturned(): boolean {
-    return this.#hasPeerStopped || this.state === "Draining" || this.state === "Gone";
+    return this.#hasPeerStopped || this.state === "Draining" || this.state === "Failed";
   }
 
   /** Whether the remote tunnel has said that its server has stopped, or keeps saying that it is slow. */
@@ -271,7 +271,7 @@ export class TunnelFailover implements SocketFailover {
     return this.#search?.failure ?? this.#finalFailure;
   }
 
-  noticed(notice: Notice, now: Millis): void {
+  onNotice(notice: Notice, now: Millis): void {
     if (notice === "slow server" || notice === "slow tunnel") {
       this.slowAt[notice === "slow server" ? "server" : "tunnel"] = now;
       return;
@@ -299,26 +299,26 @@ export class TunnelFailover implements SocketFailover {
     const isExpired = this.state === "Broken" && now >= this.#lateAt;
     const obstacle = isExpired ? null : this.#obstacle(now);
     if (obstacle !== null) {
-      if (session.confirmed) session.lastError ||= `${CANNOT_CONTINUE}: ${obstacle}`;
+      if (session.confirmed) session.lastError ||= `${CANNOT_FAIL_OVER}: ${obstacle}`;
       return false;
     }
     this.sent.settle();
-    this.on(isExpired ? "Late" : "Ended", now, this.state === "Gone" ? "" : session.lastError || reason);
+    this.on(isExpired ? "Late" : "Ended", now, this.state === "Failed" ? "" : session.lastError || reason);
     return !isExpired;
   }
 
   /** The session has left the socket of `earlier` for that of another peer, and logs in there. */
-  moveTo(donor: GreetedSession, now: Millis): void {
+  failOverTo(donor: GreetedSession, now: Millis): void {
     const { session, connection } = this;
     const earlier = session.dial;
     this.sent.settle();
     session.adoptPeer(donor, now);
-    connection.destination.moved(earlier, session, now);
+    connection.destination.failedOver(earlier, session, now);
     this.#hasPeerStopped = this.#hasPeerClosed = this.#isPeerLeaving = false;
     this.slowAt.server = this.slowAt.tunnel = Number.NEGATIVE_INFINITY;
-    if (this.#movedAt.push(now) > MOVES_MAX) this.#movedAt.shift();
+    if (this.#failoverTimes.push(now) > FAILOVERS_MAX) this.#failoverTimes.shift();
     this.relay.interest.restart();
-    this.on("Moved", now);
+    this.on("FailedOver", now);
     session.logIn(connection, now);
   }
 
@@ -327,7 +327,7 @@ export class TunnelFailover implements SocketFailover {
    *  error from a router looks the same as a refusal. */
   dialFailed(now: Millis): void {
     const outcome = this.#search?.outcome ?? "open";
-    const isDown = this.state === "Gone" ? outcome !== "open" : this.wasReset && outcome === "refused";
+    const isDown = this.state === "Failed" ? outcome !== "open" : this.wasReset && outcome === "refused";
     if (isDown) this.on("Down", now);
   }
 
@@ -381,7 +381,7 @@ export class TunnelFailover implements SocketFailover {
   get #lateAt(): Millis {
     const { state } = this;
     if (state === "Broken") return this.#enteredAt + this.session.resumableOptions.resumeMillisMax;
-    if (state === "Gone") return this.#goneAt + STEP_MILLIS;
+    if (state === "Failed") return this.#failedAt + STEP_MILLIS;
     if (state === "Joining") return this.#enteredAt + STEP_MILLIS;
     return state === "Settling" ? this.#enteredAt + SETTLING_MILLIS : NEVER;
   }
@@ -390,7 +390,7 @@ export class TunnelFailover implements SocketFailover {
   get #silentAt(): Millis {
     const { session } = this;
     if (!PASSING.has(this.state) || session.resumable !== null) return NEVER;
-    const waitingSince = Math.min(this.relay.toAcceptor.owedSince, session.blockedSince);
+    const waitingSince = Math.min(this.relay.toAcceptor.unansweredSince, session.blockedSince);
     return Math.max(waitingSince, session.lastAliveAt) + DOUBT_MILLIS;
   }
 
@@ -402,15 +402,15 @@ export class TunnelFailover implements SocketFailover {
   }
 
   tick(now: Millis): void {
-    if (this.seeksPeer) this.#plainGateway.silent(now);
+    if (this.isRedialingPeer) this.#plainGateway.silent(now);
     if (now >= this.#unreachableAt) this.#stopConsumers();
     if (now >= this.#lateAt) this.on("Late", now);
     else if (now >= this.#silentAt) this.on("Silent", now);
     else if (now >= this.#nextHeartbeatAt) {
       this.#heartbeatAt = now;
-      this.relay.toAcceptor.ask(this.sent.mark(), now);
+      this.relay.toAcceptor.sendHeartbeat(this.sent.mark(), now);
       // One connection asks for all of its nats-server, unless the queue of another one may hold it up.
-      if (this.connection.isOldestWorking || this.queue.bytes > 0) this.relay.toDialer.ask(() => {}, now);
+      if (this.connection.isOldestWorking || this.queue.bytes > 0) this.relay.toDialer.sendHeartbeat(() => {}, now);
       this.#heartbeatMessages = this.session.sentMessages;
     }
     this.#search?.tick(now);

@@ -6,7 +6,7 @@ import { latin1TextOf } from "../../lib/bytes.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
-import type { OwnLoad } from "../common/load-monitor.ts";
+import type { LoadMonitor } from "../common/load-monitor.ts";
 import { takeUnsentMessages } from "../lines/copy.ts";
 import { type Notice, noticeLine } from "../lines/extensions.ts";
 import type { Pings } from "../relay/pings.ts";
@@ -20,19 +20,19 @@ const RELEASE_MILLIS: Millis = 10_000;
 const SLOW_MILLIS: Millis = 500;
 const EXPLAINED_MILLIS: Millis = 2_000;
 
-interface FarConnection {
-  readonly tunnel: { readonly load: OwnLoad };
+interface InboundOwner {
+  readonly tunnel: { readonly load: LoadMonitor };
   abort(reason: CloseReason): void;
 }
 
-export class FarEnd {
+export class RemoteEnd {
   #returningSince: Millis = NEVER;
   #isReleased = false;
   #isDelivered = false;
   #explainedAt: Millis = Number.NEGATIVE_INFINITY;
 
   constructor(
-    private readonly connection: FarConnection,
+    private readonly connection: InboundOwner,
     private readonly accepted: AcceptedSession,
     private readonly dialed: DialedSession,
     private readonly pings: Pings,
@@ -43,7 +43,7 @@ export class FarEnd {
     return this.#returningSince !== NEVER;
   }
 
-  tell(notice: Notice): void {
+  notify(notice: Notice): void {
     if (this.accepted.closing === null) this.accepted.egress.text(noticeLine(notice));
   }
 
@@ -53,13 +53,13 @@ export class FarEnd {
     const isOverloaded = this.connection.tunnel.load.overloadedAt > now - EXPLAINED_MILLIS;
     if (!isOverloaded && this.pings.roundTrips.pendingMillis(now) < SLOW_MILLIS) return;
     this.#explainedAt = now;
-    this.tell(isOverloaded ? "slow tunnel" : "slow server");
+    this.notify(isOverloaded ? "slow tunnel" : "slow server");
   }
 
   /** The server or this tunnel is stopping. */
   stop(now: Millis): void {
     if (!this.#beginReturning(now)) return;
-    this.pings.ask(() => {
+    this.pings.sendHeartbeat(() => {
       this.#isDelivered = true;
       this.#finish();
     }, now);
@@ -68,7 +68,7 @@ export class FarEnd {
   /** The server's socket has closed, or is given up. */
   serverClosed(now: Millis): void {
     const isFirstReturn = this.#beginReturning(now);
-    this.tell("closed");
+    this.notify("closed");
     // Messages that were returned before are newer than the unsent ones, which must not follow them.
     if (isFirstReturn)
       for (const message of takeUnsentMessages(this.dialed.egress)) this.accepted.egress.bytes(message);
@@ -85,7 +85,7 @@ export class FarEnd {
   #beginReturning(now: Millis): boolean {
     if (this.isReturning) return false;
     this.#returningSince = now;
-    this.tell("stopped");
+    this.notify("stopped");
     return true;
   }
 
@@ -93,7 +93,7 @@ export class FarEnd {
    *  messages that go to the next server could overtake them. */
   #finish(): void {
     if (!this.#isReleased || !(this.#isDelivered || this.dialed.closing !== null)) return;
-    if (this.#isDelivered) this.tell("delivered");
+    if (this.#isDelivered) this.notify("delivered");
     this.accepted.close("Released");
   }
 
@@ -120,7 +120,7 @@ const EVENT_BYTES = "$SYS.SERVER..LAMEDUCK".length;
 const LEAVING_MAX = 32;
 
 interface DepartingConnection {
-  readonly farEnd: FarEnd | null;
+  readonly remoteEnd: RemoteEnd | null;
   readonly dialed: { readonly serverId: string } | null;
 }
 
@@ -142,10 +142,10 @@ export class Departures {
     if (!isLeaving && subject !== `$SYS.SERVER.${serverId}.SHUTDOWN`) return;
     const { leaving } = this;
     if (leaving.add(serverId).size > LEAVING_MAX) leaving.delete(leaving.values().next().value!);
-    for (const { farEnd, dialed } of this.connections) {
+    for (const { remoteEnd, dialed } of this.connections) {
       if (dialed?.serverId !== serverId) continue;
-      if (isLeaving) farEnd?.tell("leaving");
-      else farEnd?.stop(now);
+      if (isLeaving) remoteEnd?.notify("leaving");
+      else remoteEnd?.stop(now);
     }
   }
 }

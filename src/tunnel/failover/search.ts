@@ -25,7 +25,7 @@ const PENDING_MILLIS: Millis = 1_000;
 
 /** How many other URLs a round dials, and how many dials to the peer may be pending. */
 const OTHERS_PER_ROUND = 2;
-const OWN_DIALS_MAX = 4;
+const PEER_DIALS_MAX = 4;
 
 /** One URL may be that of a load balancer. So a peer is given up only when this many dials have missed it,
  *  and a region with a single URL counts as down only when this many have failed. All but the first are made
@@ -42,23 +42,23 @@ const CANDIDATE_MILLIS: Millis = 1_000;
 const RESUMPTION_MILLIS: Millis = 15_000;
 
 /** The failover for which a search runs. */
-interface Searcher {
+interface SearchOwner {
   readonly state: FailoverState;
-  readonly seeksPeer: boolean;
+  readonly isRedialingPeer: boolean;
   mayLeavePeer(now: Millis): boolean;
   accepts(candidate: GreetedSession): boolean;
   on(event: "Unreachable" | "Found", now: Millis, cause?: string): void;
   dialFailed(now: Millis): void;
 }
 
-export class Search {
+export class PeerSearch {
   /** When the next round begins. */
   deadline: Millis = NEVER;
   /** The first failure of a dial that needs an operator, or else the last one; null if none has failed. */
   failure: DialFailure | null = null;
   /** Whether another peer has answered, which shows that the network works. */
   hasOtherAnswered = false;
-  readonly #ownDials = new Set<Dial>();
+  readonly #peerDials = new Set<Dial>();
   /** The pending dials to other URLs, each with the time at which it began. */
   readonly #otherDials = new Map<Dial, Millis>();
   /** By `urlKey`: how many dials in a row have failed other than by a timeout, and how the last one
@@ -76,7 +76,7 @@ export class Search {
   constructor(
     private readonly destination: Destination,
     private readonly session: GreetedSession,
-    private readonly failover: Searcher,
+    private readonly failover: SearchOwner,
     private readonly startedAt: Millis,
   ) {
     this.#beginRound(startedAt);
@@ -92,8 +92,8 @@ export class Search {
   }
 
   stop(): void {
-    for (const dial of [...this.#ownDials, ...this.#otherDials.keys()]) dial.cancel();
-    this.#ownDials.clear();
+    for (const dial of [...this.#peerDials, ...this.#otherDials.keys()]) dial.cancel();
+    this.#peerDials.clear();
     this.#otherDials.clear();
     this.#candidate?.session.reset("Client Closed");
     this.#candidate = this.#answers = null;
@@ -122,10 +122,10 @@ export class Search {
   }
 
   #beginRound(now: Millis): void {
-    const { seeksPeer, state } = this.failover;
+    const { isRedialingPeer, state } = this.failover;
     const isSlow = state === "Leaving" && now - this.startedAt >= URGENT_MILLIS;
     this.deadline = now + ROUND_MILLIS[isSlow ? "slow" : "urgent"];
-    if (seeksPeer && this.#ownDials.size < OWN_DIALS_MAX) this.#dialOwn(now);
+    if (isRedialingPeer && this.#peerDials.size < PEER_DIALS_MAX) this.#dialPeer(now);
     if (this.hasOtherAnswered && this.#mustWait(now)) return;
     if (this.#untried.length === 0) this.#untried = this.#otherUrls(now);
     this.#dialUntried(OTHERS_PER_ROUND, now);
@@ -139,14 +139,14 @@ export class Search {
   }
 
   #mustWait(now: Millis): boolean {
-    return this.failover.seeksPeer && !this.failover.mayLeavePeer(now);
+    return this.failover.isRedialingPeer && !this.failover.mayLeavePeer(now);
   }
 
   /** Once the peer is given up, its URL may lead to its next process, or to another server. */
   #otherUrls(now: Millis): ServerUrl[] {
     const { url } = this.session.dial;
     const others = this.#usable(this.destination.inOrder(now)).filter((each) => urlKey(each) !== urlKey(url));
-    return this.failover.seeksPeer ? others : [...others, url];
+    return this.failover.isRedialingPeer ? others : [...others, url];
   }
 
   /** A URL that was learned by gossip has no login, so it is dialed with our own. That would be refused if
@@ -159,15 +159,15 @@ export class Search {
     );
   }
 
-  #dialOwn(dialedAt: Millis): void {
+  #dialPeer(dialedAt: Millis): void {
     const { dial: first, resumeLine } = this.session;
     const greeted = (next: GreetedSession, now: Millis): void => {
-      this.#ownDials.delete(dial);
+      this.#peerDials.delete(dial);
       this.#failedDials.delete(urlKey(first.url));
       this.#peerUrlAnswered(next, now);
     };
     const failed = (failure: DialFailure, now: Millis): void => {
-      this.#ownDials.delete(dial);
+      this.#peerDials.delete(dial);
       this.#dialFailed(first.url, failure, now);
       if (failure.kind === "timeout") return;
       // A refusal proves something only after another peer has shown that the network works.
@@ -176,26 +176,26 @@ export class Search {
       else if (this.#misses > 0) this.#missed(now);
     };
     const dial = new Dial(this.destination, first.url, { greeted, failed }, resumeLine);
-    this.#ownDials.add(dial);
+    this.#peerDials.add(dial);
   }
 
   #peerUrlAnswered(next: GreetedSession, now: Millis): void {
     const { session, failover } = this;
-    if (session.hasPeerOf(next) && failover.seeksPeer) return this.#peerAnswered(next, now);
+    if (session.hasPeerOf(next) && failover.isRedialingPeer) return this.#peerAnswered(next, now);
     next.reset("Client Closed");
     const why = `another process, "${next.peerName}", answers at ${urlKey(next.dial.url)}`;
     // Behind a load balancer the peer may be well, unless it has restarted.
     if (next.peerName === session.peerName) failover.on("Unreachable", now, why);
-    else if (failover.seeksPeer && failover.mayLeavePeer(now)) this.#missed(now);
+    else if (failover.isRedialingPeer && failover.mayLeavePeer(now)) this.#missed(now);
   }
 
   /** A load balancer has not led to the peer. */
   #missed(now: Millis): void {
     const { session, failover } = this;
-    if (++this.#misses === 1) for (let i = 1; i < BALANCED_DIALS; i++) this.#dialOwn(now);
+    if (++this.#misses === 1) for (let i = 1; i < BALANCED_DIALS; i++) this.#dialPeer(now);
     if (this.#misses !== BALANCED_DIALS) return;
     failover.on("Unreachable", now, `only other processes answer at ${urlKey(session.dial.url)}`);
-    if (failover.state === "Gone" && session.closing === null) this.#beginRound(now);
+    if (failover.state === "Failed" && session.closing === null) this.#beginRound(now);
   }
 
   #peerAnswered(next: GreetedSession, now: Millis): void {
@@ -215,7 +215,7 @@ export class Search {
     const greeted = (next: GreetedSession, now: Millis): void => {
       this.#otherDials.delete(dial);
       this.#failedDials.delete(urlKey(url));
-      if (session.hasPeerOf(next) && failover.seeksPeer) return this.#peerAnswered(next, now);
+      if (session.hasPeerOf(next) && failover.isRedialingPeer) return this.#peerAnswered(next, now);
       this.hasOtherAnswered = true;
       if (failover.accepts(next) && !this.#mustWait(now)) this.#found(next, now - dialedAt, now);
       else next.reset("Client Closed");
@@ -245,12 +245,12 @@ export class Search {
   #found(session: GreetedSession, dialMillis: Millis, now: Millis): void {
     this.#candidate?.session.reset("Client Closed");
     this.#candidate = { session, at: now };
-    if (!this.failover.seeksPeer) return this.failover.on("Found", now);
+    if (!this.failover.isRedialingPeer) return this.failover.on("Found", now);
     const timeoutMillis = GRACE_MILLIS + dialMillis;
     const earlier = this.#answers;
     const isSeries = earlier !== null && now - earlier.lastAt <= 2 * timeoutMillis;
     this.#answers = { firstAt: isSeries ? earlier.firstAt : now, lastAt: now };
-    if (!isSeries) this.#dialOwn(now);
+    if (!isSeries) this.#dialPeer(now);
     else if (now - earlier.firstAt >= timeoutMillis) this.#peerIsUnreachable(session, now);
   }
 

@@ -14,10 +14,10 @@
 export type FailoverState =
   | "Connected"
   | "Leaving"
-  | "Doubted"
+  | "Suspect"
   | "Broken"
   | "Draining"
-  | "Gone"
+  | "Failed"
   | "Joining"
   | "Settling";
 
@@ -32,10 +32,10 @@ export type FailoverState =
  */
 export type FailoverEvent =
   | ("leaving" | "stopped")
-  | ("Silent" | "Heard" | "Cut" | "Ended" | "Unreachable")
-  | ("Found" | "Moved" | "Confirmed" | "Down" | "Late");
+  | ("Silent" | "Recovered" | "Disconnected" | "Ended" | "Unreachable")
+  | ("Found" | "FailedOver" | "Confirmed" | "Down" | "Late");
 
-const WORKING = { Silent: "Doubted", Cut: "Broken", Ended: "Gone", stopped: "Draining" } as const;
+const WORKING = { Silent: "Suspect", Disconnected: "Broken", Ended: "Failed", stopped: "Draining" } as const;
 
 /**
  * The next state for each event; an event without a cell changes nothing. A connection that cannot continue
@@ -50,10 +50,10 @@ export const FAILOVER: Readonly<
 > = {
   Connected: { ...WORKING, leaving: "Leaving" },
   Leaving: { ...WORKING, Found: "Draining" },
-  Doubted: { Heard: "Connected", Cut: "Broken", Unreachable: "Gone", Ended: "Gone" },
-  Broken: { Heard: "Connected", Unreachable: "Gone", Ended: "Gone", Down: "Closed", Late: "Closed" },
-  Draining: { Ended: "Gone", Cut: "Gone", Silent: "Gone" },
-  Gone: { Found: "Gone", Moved: "Joining", Down: "Closed", Late: "Closed" },
-  Joining: { Confirmed: "Settling", Ended: "Gone", Cut: "Gone", Silent: "Gone", Late: "Closed" },
-  Settling: { Late: "Connected", Ended: "Gone", Cut: "Gone" },
+  Suspect: { Recovered: "Connected", Disconnected: "Broken", Unreachable: "Failed", Ended: "Failed" },
+  Broken: { Recovered: "Connected", Unreachable: "Failed", Ended: "Failed", Down: "Closed", Late: "Closed" },
+  Draining: { Ended: "Failed", Disconnected: "Failed", Silent: "Failed" },
+  Failed: { Found: "Failed", FailedOver: "Joining", Down: "Closed", Late: "Closed" },
+  Joining: { Confirmed: "Settling", Ended: "Failed", Disconnected: "Failed", Silent: "Failed", Late: "Closed" },
+  Settling: { Late: "Connected", Ended: "Failed", Disconnected: "Failed" },
 };

@@ -16,7 +16,7 @@ const PURPOSES = ["connect", "resume", "redial", "ask"] as const;
 export type Purpose = (typeof PURPOSES)[number];
 
 /** What another tunnel says of itself. */
-export interface TunnelGreeting {
+export interface PeerTunnel {
   /** A random id, new with each start of the tunnel. */
   readonly id: string;
   readonly name: string;
@@ -48,23 +48,23 @@ export function readNotice(info: Fields): Notice | null {
 }
 
 /** Returns the field for our INFO. */
-export function greetingField({ identity }: TunnelOptions, isLeaving = false): object {
+export function tunnelField({ identity }: TunnelOptions, isLeaving = false): object {
   const leaving = isLeaving || undefined;
   return { [TUNNEL_FIELD]: { id: identity.serverId, name: identity.serverName, leaving } };
 }
 
 /** Returns null if the INFO is not from a tunnel. A part of the wrong type counts as empty. */
-export function readGreeting(info: Fields): TunnelGreeting | null {
+export function readPeerTunnel(info: Fields): PeerTunnel | null {
   if (!info.has(TUNNEL_FIELD)) return null;
   const { id, name, leaving } = Object(info.get(TUNNEL_FIELD));
   return { id: textOf(id), name: textOf(name), isLeaving: leaving === true };
 }
 
 /** Whether the server that sent `info` understands all that a nats-server sends after the INFO `told`. */
-export function canReplace(info: Fields, told: Fields): boolean {
-  const isAlike = (name: string): boolean => flag(info, name) === flag(told, name);
+export function canReplace(info: Fields, original: Fields): boolean {
+  const isAlike = (name: string): boolean => flag(info, name) === flag(original, name);
   const features = ["headers", "gateway_nrp", "gateway_iom"];
-  return features.every(isAlike) && number(info, "proto") >= number(told, "proto");
+  return features.every(isAlike) && number(info, "proto") >= number(original, "proto");
 }
 
 /** Returns null if the CONNECT is not from a tunnel. */

@@ -31,8 +31,8 @@ export class TunnelAccount {
   denied: Map<string, number> | null = null;
   /** Number of denied messages that were for a queue group. Such a message is lost: the sending nats-server
    *  has already chosen this region for it, so no other member of the group gets it. */
-  deniedJobs = 0;
-  deniedJobAt: Millis = Number.NEGATIVE_INFINITY;
+  deniedQueueMessages = 0;
+  queueMessageDeniedAt: Millis = Number.NEGATIVE_INFINITY;
   /** Subscriptions that were ever withheld from the dialer, because a rule denies their subjects. */
   deniedInterest = 0;
 
@@ -48,13 +48,13 @@ export class TunnelAccount {
     return this.mode === "Transitioning" || this.mode === "InterestOnly";
   }
 
-  countDenied(rule: number, isJob: boolean, now: Millis): void {
+  countDenied(rule: number, isQueueMessage: boolean, now: Millis): void {
     const name = this.rules.names[rule]!;
     this.denied ??= new Map();
     this.denied.set(name, (this.denied.get(name) ?? 0) + 1);
-    if (!isJob) return;
-    this.deniedJobs++;
-    this.deniedJobAt = now;
+    if (!isQueueMessage) return;
+    this.deniedQueueMessages++;
+    this.queueMessageDeniedAt = now;
   }
 }
 

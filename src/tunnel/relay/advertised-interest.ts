@@ -34,14 +34,14 @@ const [ALL, GROUPS] = [0b11, 0b10];
 /** The flags in a row's weight. PASSED: it is charged as plain interest that has passed. SUSPENDED: a
  *  consumer delivers to it, and the region is unreachable. A row's tag is the number of moves before it was
  *  last announced. */
-const [TOLD, PASSED, SUSPENDED] = [1, 2, 4];
+const [ADVERTISED, PASSED, SUSPENDED] = [1, 2, 4];
 
 /** How many subjects one step of a walk may skip. */
 const SKIPPED_MAX = 4;
 
 const NOTHING = new Uint8Array(0);
 
-export interface InterestPlace {
+export interface InterestScope {
   readonly region: string;
   readonly budget: RegionBudget;
   /** The socket of the dialing nats-server. */
@@ -49,7 +49,7 @@ export interface InterestPlace {
   readonly names: NameTable;
 }
 
-export class ToldInterest implements InterestOwner {
+export class AdvertisedInterest implements InterestOwner {
   /** The accounts with a denied line or a queue group that could not be remembered. */
   readonly forgotten = new Set<TunnelAccount>();
   readonly region: string;
@@ -57,9 +57,9 @@ export class ToldInterest implements InterestOwner {
   #isUnreachable = false;
   #isSuspending = false;
   readonly #deliveries: DeliverySubjects;
-  #moves = 0;
+  #failovers = 0;
   /** After a move: whether the new server has begun all its snapshots, and which are not complete. */
-  #hasBegunAll = true;
+  #haveSnapshotsStarted = true;
   readonly #incomplete = new Set<TunnelAccount>();
   /** The accounts that have had a row, by id. */
   readonly #accounts = new Map<number, TunnelAccount>();
@@ -75,22 +75,22 @@ export class ToldInterest implements InterestOwner {
   /** `lastingGap`: a `gap` that ends only with the connection, or null. */
   constructor(
     private readonly cache: TunnelInterestCache,
-    private readonly place: InterestPlace,
-    private lastingGap: string | null,
+    private readonly scope: InterestScope,
+    private permanentGap: string | null,
   ) {
-    const { region, budget, dialer } = place;
+    const { region, budget, dialer } = scope;
     this.region = region;
     this.#charges = [new Charge(budget.withheld), new Charge(budget.cached)];
     const owner = dialer.id;
     this.#line = { account: 0, buf: NOTHING, from: 0, to: 0, queue: 0, holder: 0, owner, tag: 0, weight: 0 };
-    this.#deliveries = new DeliverySubjects(place.names.seed);
-    this.#untracked = new UntrackedInterest(place.names.seed);
+    this.#deliveries = new DeliverySubjects(scope.names.seed);
+    this.#untracked = new UntrackedInterest(scope.names.seed);
     cache.owners.set(owner, this);
   }
 
   /** Why the rows are not all that the dialer was told, so that it cannot fail over; null if they are. */
   get gap(): string | null {
-    if (this.lastingGap !== null) return this.lastingGap;
+    if (this.permanentGap !== null) return this.permanentGap;
     return this.#untracked.isEmpty ? null : `its interest does not fit into ${MEMORY_KEY}`;
   }
 
@@ -106,21 +106,21 @@ export class ToldInterest implements InterestOwner {
     if (known !== 0) return this.#announcedAgain(account, known);
     const isCorrectable = isGroup || !isAllowed;
     // Outside a snapshot's modes, a nats-server does not store plain interest.
-    if (!isCorrectable && (this.lastingGap !== null || !account.hasSnapshot)) return true;
-    const row = this.#add(account, frame, isCorrectable ? 0 : PASSED | TOLD);
+    if (!isCorrectable && (this.permanentGap !== null || !account.hasSnapshot)) return true;
+    const row = this.#add(account, frame, isCorrectable ? 0 : PASSED | ADVERTISED);
     if (row === 0) {
       if (isCorrectable) this.forgotten.add(account);
       this.#untracked.add(frame);
       return isAllowed;
     }
     if (!isAllowed) account.deniedInterest++;
-    return isCorrectable ? this.#setTold(row, this.#isWanted(account, row)) : true;
+    return isCorrectable ? this.#setAdvertised(row, this.#isWanted(account, row)) : true;
   }
 
   #announcedAgain(account: TunnelAccount, row: number): boolean {
-    this.cache.store.setRowTag(row, this.#moves);
+    this.cache.store.setRowTag(row, this.#failovers);
     if (!this.#isWanted(account, row)) return false;
-    return this.isTold(row) ? this.#moves === 0 : this.#setTold(row, true);
+    return this.isAdvertised(row) ? this.#failovers === 0 : this.#setAdvertised(row, true);
   }
 
   /** An RS- is in the frame. */
@@ -130,19 +130,19 @@ export class ToldInterest implements InterestOwner {
       this.#untracked.remove(frame);
       return true;
     }
-    const isTold = this.isTold(row);
-    if (isTold && frame.queuesTo > frame.queuesFrom) {
-      this.#setTold(row, false);
+    const isAdvertised = this.isAdvertised(row);
+    if (isAdvertised && frame.queuesTo > frame.queuesFrom) {
+      this.#setAdvertised(row, false);
       this.cache.restoreOthers(account.account, row);
     }
     this.#remove(row);
-    return isTold;
+    return isAdvertised;
   }
 
   /** The start or the end of a snapshot. A second start would stop the account's messages until its end. */
   snapshot(account: TunnelAccount, event: "Start" | "Complete"): boolean {
-    if (account.account === 0) this.lastingGap ??= `its accounts do not fit into ${MEMORY_KEY}`;
-    if (this.#moves === 0 || account.account === 0) return true;
+    if (account.account === 0) this.permanentGap ??= `its accounts do not fit into ${MEMORY_KEY}`;
+    if (this.#failovers === 0 || account.account === 0) return true;
     if (event === "Start") {
       if (!this.#isCurrent) this.#incomplete.add(account);
       return !account.hasSnapshot;
@@ -153,8 +153,8 @@ export class ToldInterest implements InterestOwner {
 
   /** An A+ or A-. After a move it says only that the new server has not loaded the account. */
   accountChanged(account: TunnelAccount): boolean {
-    if (account.hasSnapshot && this.#moves > 0) return false;
-    if (account.hasSnapshot) this.lastingGap ??= "an account has left the interest-only mode";
+    if (account.hasSnapshot && this.#failovers > 0) return false;
+    if (account.hasSnapshot) this.permanentGap ??= "an account has left the interest-only mode";
     return true;
   }
 
@@ -162,19 +162,19 @@ export class ToldInterest implements InterestOwner {
 
   /** The connection has moved. What the new server does not announce is withdrawn after begunAll(). */
   restart(): void {
-    this.#moves++;
-    this.#hasBegunAll = false;
+    this.#failovers++;
+    this.#haveSnapshotsStarted = false;
     this.#incomplete.clear();
   }
 
   /** The new server has answered a PING, so it has begun the snapshot of each account that it has. */
-  begunAll(): void {
-    this.#hasBegunAll = true;
+  snapshotsStarted(): void {
+    this.#haveSnapshotsStarted = true;
     if (this.#isCurrent) this.#review(ALL);
   }
 
   get #isCurrent(): boolean {
-    return this.#hasBegunAll && this.#incomplete.size === 0;
+    return this.#haveSnapshotsStarted && this.#incomplete.size === 0;
   }
 
   /** A queue group is withdrawn while another region has it too, and that region's link is in better
@@ -218,7 +218,7 @@ export class ToldInterest implements InterestOwner {
   }
 
   get health(): ConnectionHealth {
-    const { side, closing } = this.place.dialer;
+    const { side, closing } = this.scope.dialer;
     return side === "cluster" && closing === null ? this.#health : ConnectionHealth.Down;
   }
 
@@ -231,27 +231,27 @@ export class ToldInterest implements InterestOwner {
 
   // ---- rows ----
 
-  isTold(row: number): boolean {
-    return (this.cache.store.rowWeight(row) & TOLD) !== 0;
+  isAdvertised(row: number): boolean {
+    return (this.cache.store.rowWeight(row) & ADVERTISED) !== 0;
   }
 
-  #setTold(row: number, isTold: boolean): boolean {
+  #setAdvertised(row: number, isAdvertised: boolean): boolean {
     const { cache } = this;
     const { store } = cache;
-    store.setRowWeight(row, (store.rowWeight(row) & ~TOLD) | (isTold ? TOLD : 0));
+    store.setRowWeight(row, (store.rowWeight(row) & ~ADVERTISED) | (isAdvertised ? ADVERTISED : 0));
     if (this.#health !== ConnectionHealth.Down) cache.haveGroupsChanged = true;
-    return isTold;
+    return isAdvertised;
   }
 
   /** Whether the dialer should know the row now. */
   #isWanted({ rules }: TunnelAccount, row: number): boolean {
     const { cache } = this;
     const { store } = cache;
-    const isTold = this.isTold(row);
-    if (store.rowTag(row) !== this.#moves && (this.#isCurrent || !isTold)) return false;
+    const isAdvertised = this.isAdvertised(row);
+    if (store.rowTag(row) !== this.#failovers && (this.#isCurrent || !isAdvertised)) return false;
     if (this.#isUnreachable && (store.rowWeight(row) & SUSPENDED) !== 0) return false;
     const isGroup = store.groupClass(store.rowGroup(row)) === GROUP;
-    if (!isGroup && isTold) return true;
+    if (!isGroup && isAdvertised) return true;
     if (isGroup && cache.isServedBetter(row, this.region, this.#health)) return false;
     const subject = rules.isOpen ? null : this.#subjectOf(row);
     return subject === null || rules.allowsInterest(subject, 0, subject.length);
@@ -291,13 +291,13 @@ export class ToldInterest implements InterestOwner {
     const { buf, subjectFrom, subjectTo, queuesFrom, queuesTo } = frame;
     const [subjectBytes, queueBytes] = [subjectTo - subjectFrom, queuesTo - queuesFrom];
     if (account.account === 0 || !store.hasRoom(account.account)) return 0;
-    const queue = queueBytes === 0 ? 0 : queues.internBytes(buf, queuesFrom, queuesTo, this.place.budget.id);
+    const queue = queueBytes === 0 ? 0 : queues.internBytes(buf, queuesFrom, queuesTo, this.scope.budget.id);
     if (queue === 0 && queueBytes > 0) return 0;
     if (!this.#chargeOf(flags).take(ROW_BYTES + subjectBytes + queueBytes)) return 0;
     if (queue !== 0) queues.hold(queue);
     this.#accounts.set(account.account, account);
     const line = this.#lineOf(account, frame, queue);
-    line.tag = this.#moves;
+    line.tag = this.#failovers;
     line.weight = flags;
     return store.add(line);
   }
@@ -382,18 +382,18 @@ export class ToldInterest implements InterestOwner {
     if (this.#isClosed) return this.#remove(row);
     const { store } = this.cache;
     if (!this.#isUnreachable) store.setRowWeight(row, store.rowWeight(row) & ~SUSPENDED);
-    const isStale = this.#isCurrent && store.rowTag(row) !== this.#moves;
+    const isStale = this.#isCurrent && store.rowTag(row) !== this.#failovers;
     const isWanted = this.#isWanted(account, row);
-    if (isWanted !== this.isTold(row)) {
-      this.#tell(account, row, isWanted);
-      this.#setTold(row, isWanted);
+    if (isWanted !== this.isAdvertised(row)) {
+      this.#send(account, row, isWanted);
+      this.#setAdvertised(row, isWanted);
       if (!isWanted && !isStale && this.#health === ConnectionHealth.Good) account.deniedInterest++;
     }
     if (isStale) this.#remove(row);
   }
 
-  #tell(account: TunnelAccount, row: number, isAdded: boolean): void {
-    const { dialer, names } = this.place;
+  #send(account: TunnelAccount, row: number, isAdded: boolean): void {
+    const { dialer, names } = this.scope;
     const { store, queues } = this.cache;
     if (dialer.closing !== null) return;
     const queue = queues.bytes(store.groupQueue(store.rowGroup(row)));

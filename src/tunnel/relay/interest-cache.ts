@@ -21,7 +21,7 @@ export interface InterestOwner {
   readonly region: string;
   /** Down unless our nats-server can send messages there. */
   readonly health: ConnectionHealth;
-  isTold(row: number): boolean;
+  isAdvertised(row: number): boolean;
   /** Called when the queue groups of other connections have changed. */
   groupsChanged(): void;
   /** Tells the nats-server at once what it should know of this row. */
@@ -56,7 +56,7 @@ export class TunnelInterestCache {
     const { store } = this;
     for (let other = store.groupFirstRow(store.rowGroup(row)); other !== 0; other = store.nextRow(other)) {
       const owner = this.owners.get(store.rowOwner(other));
-      if (owner !== undefined && owner.health > health && owner.region !== region && owner.isTold(other))
+      if (owner !== undefined && owner.health > health && owner.region !== region && owner.isAdvertised(other))
         return true;
     }
     return false;

@@ -11,10 +11,10 @@ const OWN_PINGS_MAX = 64;
 
 export class Pings {
   /** Since when a PONG is owed, and none has come; NEVER if none is owed. */
-  owedSince: Millis = NEVER;
+  unansweredSince: Millis = NEVER;
   roundTrips = new RoundTrips();
   /** When we last sent a PING of our own. */
-  ownAskedAt: Millis = Number.NEGATIVE_INFINITY;
+  heartbeatSentAt: Millis = Number.NEGATIVE_INFINITY;
   #sent = 0;
   #received = 0;
   /** Our own unanswered PINGs, each with its value of `#sent`. */
@@ -23,8 +23,8 @@ export class Pings {
   #expected = 0;
 
   constructor(
-    private readonly asker: TunnelSession,
-    private readonly answerer: TunnelSession,
+    private readonly sender: TunnelSession,
+    private readonly receiver: TunnelSession,
   ) {}
 
   /** Passes a PING of the asker. */
@@ -34,39 +34,39 @@ export class Pings {
   }
 
   /** Sends a PING of our own. `answered` is called at its PONG, unless restart() comes first. */
-  ask(answered: () => void, now: Millis): void {
-    this.ownAskedAt = now;
+  sendHeartbeat(answered: () => void, now: Millis): void {
+    this.heartbeatSentAt = now;
     if (this.#own.length < OWN_PINGS_MAX && this.#send(now)) this.#own.push({ number: this.#sent, answered });
   }
 
   #send(now: Millis): boolean {
-    const { answerer } = this;
-    if (!answerer.takesLines) return false;
-    answerer.ping();
-    answerer.keepalive.sent();
+    const { receiver } = this;
+    if (!receiver.takesLines) return false;
+    receiver.ping();
+    receiver.keepalive.sent();
     this.roundTrips.sent(++this.#sent, now);
-    this.owedSince = Math.min(this.owedSince, now);
+    this.unansweredSince = Math.min(this.unansweredSince, now);
     return true;
   }
 
   /** Handles a PONG of the answerer. */
   passPong(now: Millis): void {
-    this.answerer.keepalive.pong(now);
+    this.receiver.keepalive.pong(now);
     if (this.#received < this.#sent) this.roundTrips.answered(++this.#received, now);
-    this.owedSince = this.#received < this.#sent ? now : NEVER;
+    this.unansweredSince = this.#received < this.#sent ? now : NEVER;
     if (this.#own[0]?.number === this.#received) return this.#own.shift()!.answered();
-    if (this.asker.takesLines) this.asker.egress.text("PONG\r\n");
+    if (this.sender.takesLines) this.sender.egress.text("PONG\r\n");
     this.#expected = Math.max(0, this.#expected - 1);
   }
 
   /** The answerer has a new peer, which is sent the PINGs that the asker still waits for. */
   restart(now: Millis): void {
-    const { keepalive } = this.answerer;
+    const { keepalive } = this.receiver;
     keepalive.pongs = keepalive.pings;
     this.#sent = this.#received = 0;
     this.#own = [];
     this.roundTrips = new RoundTrips();
-    this.owedSince = NEVER;
+    this.unansweredSince = NEVER;
     for (let i = 0; i < this.#expected; i++) this.#send(now);
   }
 }

@@ -20,7 +20,7 @@ const FULL_SHARE = 0.9;
 const CONGESTED_DELAY_MILLIS: Millis = 500;
 const CONGESTED_FOR_MILLIS: Millis = 5_000;
 
-export class QueueWatch {
+export class QueueMonitor {
   /** When the link last held all that `max_backlog` allows it, and so paused its nats-server. */
   fullAt: Millis = Number.NEGATIVE_INFINITY;
   #overdue: (Overdue & { readonly since: Millis; readonly lastAt: Millis }) | null = null;

@@ -23,7 +23,7 @@ import type { TunnelSession } from "../sockets/session.ts";
 import { type AccountRules, type TunnelAccount, TunnelAccounts } from "./accounts.ts";
 import type { TunnelInterestCache } from "./interest-cache.ts";
 import { Pings } from "./pings.ts";
-import { ToldInterest } from "./advertised-interest.ts";
+import { AdvertisedInterest } from "./advertised-interest.ts";
 
 const CROSSINGS = {
   outbound: { passed: Crossing.Written, denied: Crossing.DeniedOutbound },
@@ -35,7 +35,7 @@ export interface RelayContext extends TunnelContext {
   readonly interestCache: TunnelInterestCache;
   readonly directory: Pick<Directory, "heard" | "unlisted">;
   /** These two read the messages that our nats-servers send in the system account. */
-  readonly visits: { observe(frame: Frame, now: Millis): void } | null;
+  readonly serverProbe: { observe(frame: Frame, now: Millis): void } | null;
   readonly departures: { observe(frame: Frame, serverId: string, now: Millis): void };
 }
 
@@ -50,7 +50,7 @@ interface RelayedConnection {
 
 export class Relay {
   readonly accounts: TunnelAccounts;
-  readonly interest: ToldInterest;
+  readonly interest: AdvertisedInterest;
   readonly toAcceptor: Pings;
   readonly toDialer: Pings;
   readonly #host: TunnelHost;
@@ -78,9 +78,9 @@ export class Relay {
     this.#tables = new Charge(budget.tables);
     this.toAcceptor = new Pings(accepted, dialed);
     this.toDialer = new Pings(dialed, accepted);
-    const place = { region: connection.region, budget, dialer: accepted, names: host.accounts };
+    const scope = { region: connection.region, budget, dialer: accepted, names: host.accounts };
     const isKept = isOutbound && flag(dialed.greeting, "gateway_iom");
-    this.interest = new ToldInterest(interestCache, place, isKept ? null : "its server is older than 2.9");
+    this.interest = new AdvertisedInterest(interestCache, scope, isKept ? null : "its server is older than 2.9");
     this.accounts = new TunnelAccounts(this.#host.accounts, budget.id, this.#tables, this.#rules());
   }
 
@@ -138,8 +138,8 @@ export class Relay {
 
   /** @hot */
   #observe(frame: Frame, now: Millis): void {
-    const { visits, departures } = this.connection.tunnel;
-    visits?.observe(frame, now);
+    const { serverProbe, departures } = this.connection.tunnel;
+    serverProbe?.observe(frame, now);
     departures.observe(frame, this.accepted.serverId, now);
   }
 
@@ -154,7 +154,7 @@ export class Relay {
 
   /** Passes a line from the accepting nats-server to the dialing one. An INFO goes through passInfo()
    *  instead. */
-  passAnswer(op: Op, now: Millis): void {
+  passFromAcceptor(op: Op, now: Millis): void {
     const { accounts } = this;
     const { frame } = this.#host;
     if (op === Op.AccountAdd || op === Op.AccountRemove) {

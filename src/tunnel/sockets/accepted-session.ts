@@ -24,7 +24,7 @@ import {
 } from "../../sessions/inter-server/handshake.ts";
 import { carriedBy } from "../../wan/resumable/line-owners.ts";
 import { copyMessage } from "../lines/copy.ts";
-import { greetingField, NOTICE_FIELD, readNotice, readPurpose } from "../lines/extensions.ts";
+import { tunnelField, NOTICE_FIELD, readNotice, readPurpose } from "../lines/extensions.ts";
 import { lineOf, READERS } from "../lines/known-fields.ts";
 import { refusalAt, type TunnelLogin, type TunnelRefusal } from "./admission.ts";
 import { type SocketContext, type SocketPair, TunnelSession } from "./session.ts";
@@ -166,12 +166,12 @@ export class AcceptedSession extends TunnelSession {
   /** @hot */
   protected onMessage(now: Millis): void {
     const { counters, core } = this;
-    const { relay, farEnd } = this.connection;
+    const { relay, remoteEnd } = this.connection;
     if (relay === null) return this.closeForFault("verb-unknown");
     this.arriving?.end();
     counters[Count.InMessages]!++;
     counters[Count.InBytes]! += core.frame.size;
-    if (farEnd?.isReturning) copyMessage(core.frame, this.egress);
+    if (remoteEnd?.isReturning) copyMessage(core.frame, this.egress);
     else relay.passMessage(core.frame, now);
   }
 
@@ -179,11 +179,11 @@ export class AcceptedSession extends TunnelSession {
     if (this.#handshake.takes(op, now)) return;
     if (op === Op.Broken) return this.closeForFault(this.reader.fault);
     if (op === Op.Err) return this.closeForError();
-    const { relay, farEnd } = this.connection;
+    const { relay, remoteEnd } = this.connection;
     // An A- or A+ from a dialer crashes a nats-server. Source: gateway.md §0.6.
     const isAllowed = op === Op.Ping || op === Op.Pong || op === Op.Ok;
     if (!isAllowed || relay === null) return this.closeForFault("verb-unknown");
-    if (!farEnd?.isReturning) relay.passLine(op, this, now);
+    if (!remoteEnd?.isReturning) relay.passLine(op, this, now);
   }
 
   override linkOverdue(isOverdue: boolean): void {
@@ -259,7 +259,7 @@ class LoginHandshake extends Handshake<AcceptedSession, LoginStep, "Open"> {
   #greetAlone(): void {
     const { connection, egress } = this.session;
     const { options } = this.session.tunnel;
-    const info = lineOf("INFO", new Map([["gateway", options.identity.gateway]]), greetingField(options));
+    const info = lineOf("INFO", new Map([["gateway", options.identity.gateway]]), tunnelField(options));
     connection.dropOpposite();
     if (this.onLogin === null) egress.text(info);
   }
@@ -342,6 +342,6 @@ class AdmittedHandshake extends Handshake<LoggedInSession, AdmittedStep, "Open">
     if (fields === null) return;
     const { relay, dialed } = this.connection;
     if (!fields.has(NOTICE_FIELD)) relay.passInfo(fields, dialed, now);
-    else if (readNotice(fields) === "release") session.connection.farEnd?.released(now);
+    else if (readNotice(fields) === "release") session.connection.remoteEnd?.released(now);
   }
 }

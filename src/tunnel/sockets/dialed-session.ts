@@ -30,10 +30,10 @@ import {
   NOTICE_FIELD,
   type Notice,
   type Purpose,
-  readGreeting,
+  readPeerTunnel,
   readNotice,
   TUNNEL_FIELD,
-  type TunnelGreeting,
+  type PeerTunnel,
 } from "../lines/extensions.ts";
 import { lineOf } from "../lines/known-fields.ts";
 import type { TunnelLogin } from "./admission.ts";
@@ -50,7 +50,7 @@ function greetingMillisOf({ destination, firstLine }: SocketDial): Millis {
 
 export interface DialedContext extends SocketContext {
   /** Is told each INFO of a nats-server of our cluster. */
-  readonly home: { heard(info: Fields, now: Millis): void };
+  readonly localRegion: { heard(info: Fields, now: Millis): void };
   forget(session: Session): void;
 }
 
@@ -65,7 +65,7 @@ export interface SocketDial extends DialRequest {
 
 /** What a dialed socket uses of its connection. */
 export interface DialedOwner extends SocketPair {
-  readonly relay: { passAnswer(op: Op, now: Millis): void } | null;
+  readonly relay: { passFromAcceptor(op: Op, now: Millis): void } | null;
   readonly failover: SocketFailover | null;
 }
 
@@ -80,16 +80,16 @@ export interface LoginSource {
 /** Decides whether a dialed socket on the WAN outlives its peer. TunnelFailover describes the members. */
 export interface SocketFailover {
   readonly heldSince: Millis;
-  readonly isDoubted: boolean;
+  readonly isSuspect: boolean;
   readonly takesSocket: boolean;
   readonly takesReturned: boolean;
   readonly sent: { returned(frame: Frame): boolean; settle(): void };
-  on(event: "Silent" | "Heard" | "Cut", now: Millis, cause?: string): void;
-  heardAgain(now: Millis): void;
-  noticed(notice: Notice, now: Millis): void;
+  on(event: "Silent" | "Recovered" | "Disconnected", now: Millis, cause?: string): void;
+  silenceEnded(now: Millis): void;
+  onNotice(notice: Notice, now: Millis): void;
   notResumed(refusal: string | null, now: Millis): void;
   survives(reason: CloseReason, now: Millis): boolean;
-  moveTo(donor: GreetedSession, now: Millis): void;
+  failOverTo(donor: GreetedSession, now: Millis): void;
   stop(): void;
 }
 
@@ -105,7 +105,7 @@ export class DialedSession extends TunnelSession implements Successor {
   /** The peer's first INFO; null before. */
   greeting: Fields | null = null;
   /** null: the peer is no tunnel. */
-  peerTunnel: TunnelGreeting | null = null;
+  peerTunnel: PeerTunnel | null = null;
   /** The peer's last report, of its rules and certificates; null before the first one. */
   report: Report | null = null;
   /** True once the handshake allows the dialing nats-server's lines to be written to this socket. */
@@ -142,7 +142,7 @@ export class DialedSession extends TunnelSession implements Successor {
 
   /** While messages are returned, the release must be read, however much waits for the server. */
   get unsortedBytesMax(): number {
-    return this.connection?.farEnd?.isReturning ? Number.POSITIVE_INFINITY : UNSORTED_BYTES_MAX;
+    return this.connection?.remoteEnd?.isReturning ? Number.POSITIVE_INFINITY : UNSORTED_BYTES_MAX;
   }
 
   override get takesLines(): boolean {
@@ -174,7 +174,7 @@ export class DialedSession extends TunnelSession implements Successor {
   /** The peer has greeted a probe, so it is slow and not silent. */
   provenAlive(now: Millis): void {
     this.#aliveAt = now;
-    this.failover?.on("Heard", now);
+    this.failover?.on("Recovered", now);
   }
 
   override get deadline(): Millis {
@@ -248,7 +248,7 @@ export class DialedSession extends TunnelSession implements Successor {
   }
 
   tookSocket(donor: GreetedSession, now: Millis): void {
-    this.failover?.moveTo(donor, now);
+    this.failover?.failOverTo(donor, now);
   }
 
   /** Forgets the previous peer, and takes on the donor's. */
@@ -297,12 +297,12 @@ export class DialedSession extends TunnelSession implements Successor {
     if (op === Op.Broken) return this.closeForFault(this.reader.fault);
     if (this.listener !== null) return this.listener(op, now);
     if (!this.confirmed) this.#handshake.on("Answered", now);
-    if (this.failover?.isDoubted && this.resumable === null) this.failover.on("Heard", now);
+    if (this.failover?.isSuspect && this.resumable === null) this.failover.on("Recovered", now);
     // A server that stops withdraws the interest of its routes, which is still there for the others.
-    if (this.connection?.farEnd?.isReturning && op !== Op.Pong) return;
+    if (this.connection?.remoteEnd?.isReturning && op !== Op.Pong) return;
     if (this.#handshake.takes(op, now)) return;
     const relay = this.connection?.relay;
-    if (relay) relay.passAnswer(op, now);
+    if (relay) relay.passFromAcceptor(op, now);
     else this.closeForFault("verb-unknown");
   }
 
@@ -312,7 +312,7 @@ export class DialedSession extends TunnelSession implements Successor {
 
   override linkPaused(why: string, now: Millis): void {
     super.linkPaused(why, now);
-    this.failover?.on("Cut", now, why);
+    this.failover?.on("Disconnected", now, why);
     this.linkRefused(why, now);
   }
 
@@ -322,12 +322,12 @@ export class DialedSession extends TunnelSession implements Successor {
 
   override linkResumed(now: Millis): void {
     super.linkResumed(now);
-    this.failover?.on("Heard", now);
+    this.failover?.on("Recovered", now);
   }
 
   override linkOverdue(isOverdue: boolean): void {
     if (isOverdue) this.failover?.on("Silent", this.core.now());
-    else if (this.failover?.isDoubted) this.failover.heardAgain(this.core.now());
+    else if (this.failover?.isSuspect) this.failover.silenceEnded(this.core.now());
   }
 
   override get disconnectedAt(): Millis {
@@ -378,10 +378,10 @@ class GreetingHandshake extends Handshake<DialedSession, GreetingStep, DialedRes
     const greeting = this.session.readInfo("first");
     if (greeting === null) return;
     const { serverId, serverName, version } = gatewayInfo(greeting);
-    const peerTunnel = readGreeting(greeting);
+    const peerTunnel = readPeerTunnel(greeting);
     const session = Object.assign(this.session, { greeting, peerTunnel, serverId, serverName, version });
     this.deadline = NEVER;
-    tellHome(session, greeting, now);
+    updateLocalRegion(session, greeting, now);
     session.dial.greeted(session, now);
   }
 
@@ -392,8 +392,8 @@ class GreetingHandshake extends Handshake<DialedSession, GreetingStep, DialedRes
   }
 }
 
-function tellHome({ side, tunnel, peerTunnel }: DialedSession, info: Fields, now: Millis): void {
-  if (side === "cluster" && peerTunnel === null) tunnel.home.heard(info, now);
+function updateLocalRegion({ side, tunnel, peerTunnel }: DialedSession, info: Fields, now: Millis): void {
+  if (side === "cluster" && peerTunnel === null) tunnel.localRegion.heard(info, now);
 }
 
 // ---- the handshake from our CONNECT on ----
@@ -431,9 +431,9 @@ class DialedLoginHandshake extends Handshake<DialedSession, LoginStep, DialedRes
     const { session, source } = this;
     const fields = session.readInfo("later");
     if (fields === null) return;
-    tellHome(session, fields, now);
+    updateLocalRegion(session, fields, now);
     const notice = session.resumable === null ? null : readNotice(fields);
-    if (notice !== null) session.failover?.noticed(notice, now);
+    if (notice !== null) session.failover?.onNotice(notice, now);
     else if (fields.has(REPORT_FIELD))
       session.report = readReport(fields.get(REPORT_FIELD), session.dial.remote, session.report);
     else if (!fields.has(NOTICE_FIELD)) source.relay.passInfo(fields, source.accepted, now);

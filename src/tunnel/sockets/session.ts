@@ -9,7 +9,7 @@ import { aliveAt } from "../../sessions/common/keepalive.ts";
 import { ProtocolSession } from "../../sessions/common/protocol-session.ts";
 import type { Connection } from "../../sessions/common/session.ts";
 import type { TunnelContext, TunnelHost } from "../common/host.ts";
-import type { Sightings } from "../common/seen-names.ts";
+import type { SeenNames } from "../common/seen-names.ts";
 import type { Side } from "../lines/addresses.ts";
 import { isUnknownCommand, type JsonVerb, READERS, unknownParts } from "../lines/known-fields.ts";
 
@@ -23,7 +23,7 @@ const SILENT_MILLIS: Millis = 300_000;
 
 export interface SocketContext extends TunnelContext {
   /** What the tunnel has left out of INFO and CONNECT. */
-  readonly unknown: Sightings;
+  readonly unknown: SeenNames;
 }
 
 /** What either socket uses of its connection. TunnelConnection describes the members. */
@@ -35,7 +35,7 @@ export interface SocketPair {
   readonly dialed: TunnelSession | null;
   readonly wan: TunnelSession | null;
   readonly closedBy: TunnelSession | null;
-  readonly farEnd: { readonly isReturning: boolean; released(now: Millis): void } | null;
+  readonly remoteEnd: { readonly isReturning: boolean; released(now: Millis): void } | null;
   closing(first: TunnelSession, reason: CloseReason): void;
   ended(session: TunnelSession, reason: CloseReason, now: Millis): void;
 }
@@ -53,7 +53,7 @@ export abstract class TunnelSession extends ProtocolSession<TunnelHost> {
   /** The opposite socket is paused while more bytes than this are pending for this socket outside its
    *  queue. */
   abstract readonly unsortedBytesMax: number;
-  readonly #unknown: Sightings;
+  readonly #unknown: SeenNames;
 
   constructor(
     connection: Connection,

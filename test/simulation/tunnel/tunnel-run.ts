@@ -7,7 +7,7 @@ import { serverFileText } from "../../../src/config/nats-conf/server-file.ts";
 import { readTunnel } from "../../../src/config/nats-conf/tunnel.ts";
 import type { Driver } from "../../../src/net/driver.ts";
 import { TunnelPorts } from "../../../src/net/tunnel-ports.ts";
-import type { HopEntrance } from "../../../src/tunnel/common/host.ts";
+import type { LoopbackListener } from "../../../src/tunnel/common/host.ts";
 import { LOOPBACK_PORT } from "../../../src/tunnel/common/loopback.ts";
 import { ALL_CLEAR } from "../../net/fake-core.ts";
 import { SimulatedTunnel } from "../../tunnel/tunneled.ts";
@@ -50,13 +50,13 @@ export class TunnelRun extends SimulatedTunnel {
 
   /** The driver would open each entrance with TLS, so a plain `tunnel_port` listener takes its place. */
   protected override callsOf(driver: Driver) {
-    const setEntrance = (region: string, entrance: HopEntrance | null): null => {
+    const setLoopbackListener = (region: string, entrance: LoopbackListener | null): null => {
       const listener = this.#entrances.getOrInsertComputed(region, () => new TunnelPorts(driver));
       if (entrance === null) listener.stop();
       else listener.stage(entrance.host, new Map([[region, entrance.port]]), ALL_CLEAR.clients).use();
       return null;
     };
-    return { ...super.callsOf(driver), setEntrance };
+    return { ...super.callsOf(driver), setLoopbackListener };
   }
 
   override stopListening(): void {

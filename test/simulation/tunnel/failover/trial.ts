@@ -34,7 +34,7 @@ export const STORIES: readonly Story[] = [
   three(["black hole", 20_000]),
   { ...three(["black hole", 6_000], ["black hole", 7_000, 900]), rate: 2_000, load: 0.1, delayMillis: 10 },
   three(["partition", LONG]),
-  plain(["black hole", 4_000], ["kill", 3_000, "Doubted"]),
+  plain(["black hole", 4_000], ["kill", 3_000, "Suspect"]),
   one(["kill", 8_000]),
   one(["kill tunnel", 8_000]),
   three(["kill", 9_000], ["silent host", 8_000, "Draining"]),
@@ -43,7 +43,7 @@ export const STORIES: readonly Story[] = [
   // The far tunnel ends the link at its write deadline.
   one(["freeze", 24_000]),
   one(["lame duck", 26_000], ["busy", 24_000, "Leaving"]),
-  one(["black hole", 4_000], ["reset", 0, "Doubted"]),
+  one(["black hole", 4_000], ["reset", 0, "Suspect"]),
   // The far tunnel gives up waiting for the release.
   one(["partition", 13_000], ["kill", 1_000, 500]),
   one(["lame duck", 1_000]),
