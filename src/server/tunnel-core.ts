@@ -1,5 +1,6 @@
-// A tunnel without its sockets. It has no forwarder, election, routes or clients. Both `net` and
-// the tests drive it.
+// The core of a process that runs as a tunnel. It provides the Tunnel with memory, password checks and
+// statistics, but does no I/O: the network driver calls it in production, and a simulated network calls it in
+// tests.
 
 import { ReplyKeys } from "../border/reply-keys.ts";
 import { Arena } from "../lib/arena.ts";
@@ -15,10 +16,11 @@ import type { CoreOptions, Environment } from "./options.ts";
 import { TunnelReadiness } from "./tunnel-readiness.ts";
 import { TunnelRegions } from "./tunnel-regions.ts";
 
-/** Length of the secret for reply tags. */
+/** The length of the secret from which reply tags are derived. */
 const KEY_CHARACTERS = 32;
 
-/** Longer than any check of monitoring needs to see that a fault has ended. */
+/** Monitoring slows down after this long without activity. By then, every check has had time to notice that a
+ *  fault has ended. */
 const QUIET_MILLIS: Millis = 10_000;
 
 export class TunnelCore extends BaseCore implements TunnelHost {
@@ -29,16 +31,16 @@ export class TunnelCore extends BaseCore implements TunnelHost {
   readonly tunnel: Tunnel;
   readonly regions: TunnelRegions;
   readonly readiness: TunnelReadiness;
-  /** Accounts exist only in the nats-servers. */
+  /** This set is empty, because accounts are defined only in the nats-servers. */
   readonly ownAccounts: ReadonlySet<number> = new Set();
-  // What a tunnel never has.
+  // Only a router has these parts.
   readonly pair = null;
   readonly leafs = null;
   readonly routes = null;
   readonly nameConflict = null;
-  /** `#socketEvents` at the last tick. */
+  /** The value of `#socketEvents` at the last tick. */
   #eventsAtTick = 0;
-  /** The time of the last reload, or of the last tick that was not at rest. */
+  /** The time of the last reload, or of the last tick that found the tunnel busy. */
   #busyAt = this.startedAt;
 
   /** `options.tunnel` must be set. */
@@ -57,12 +59,13 @@ export class TunnelCore extends BaseCore implements TunnelHost {
   readonly dialed: Tunnel["dialed"] = (...socket) => this.tunnel.dialed(...socket);
   readonly dialFailed: Tunnel["dialFailed"] = (...failure) => this.tunnel.dialFailed(...failure);
 
-  /** The listeners must accept connections already. */
+  /** Starts the tunnel. The listeners must already be open. */
   start(): void {
     this.tunnel.start();
   }
 
-  /** Call it several times a second; at rest, once a second and at restsUntil(). */
+  /** Runs the timers. Call it several times per second. While the tunnel is idle, it is enough to call it
+   *  once per second and at the time that restsUntil() returns. */
   tick(now: Millis, sessions: Iterable<Session>): void {
     if (this.#isBusy) this.#busyAt = now;
     this.#eventsAtTick = this.#socketEvents;
@@ -71,13 +74,13 @@ export class TunnelCore extends BaseCore implements TunnelHost {
       attempt(this.world.log, () => part.tick(now));
   }
 
-  /** How often a socket has opened or closed. */
+  /** The total number of times that a socket has opened or closed. */
   get #socketEvents(): number {
     return 2 * this.totalConnections - this.sessions.size;
   }
 
-  /** False at rest: the sockets stay the same, all destinations and links are connected, no output waits, and
-   *  no input is paused. */
+  /** Whether the tunnel needs frequent ticks. It is idle if no socket has opened or closed since the last
+   *  tick, everything is connected, no output is pending, and no input is paused. */
   get #isBusy(): boolean {
     const { cluster, regions } = this.tunnel;
     if (this.#socketEvents !== this.#eventsAtTick || cluster.state !== "connected") return true;
@@ -92,12 +95,13 @@ export class TunnelCore extends BaseCore implements TunnelHost {
     return Math.min(this.tunnel.deadline, deadlineOfSessions(this.sessions.values(), this.options));
   }
 
-  /** Whether the tunnel has been at rest for a while, so that monitoring may look less often. */
+  /** Whether the tunnel has been idle for long enough that monitoring may sample it less often. */
   get isQuiet(): boolean {
     return this.now() - this.#busyAt >= QUIET_MILLIS;
   }
 
-  /** Applies new options; identity and listeners must be unchanged. Valid connections stay open. */
+  /** Applies new options, which must have the same identity and listeners. Connections that are still valid
+   *  stay open. */
   reconfigure(options: CoreOptions): void {
     this.options = options;
     this.#busyAt = this.now();

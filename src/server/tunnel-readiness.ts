@@ -1,9 +1,10 @@
-// Decides when a tunnel is ready: once it has reached its cluster. The methods are those of readiness.ts.
+// The readiness check of a tunnel, which passes once the tunnel has reached its own cluster. It has the same
+// methods as the router's check.
 
 import type { Tunnel } from "../tunnel/tunnel.ts";
 
 export class TunnelReadiness {
-  /** Never reset to false, as in a router. */
+  /** Once a tunnel is ready, it stays ready, as a router does. */
   #isReady = false;
 
   constructor(private readonly tunnel: Tunnel) {}

@@ -1,5 +1,5 @@
-// The other regions as a tunnel sees them: through the connections of nats-servers that pass it. It keeps the
-// counts that outlast those connections.
+// Presents a tunnel's regions and connections to monitoring in the same form as a router's. It also keeps the
+// traffic totals of connections that have closed.
 
 import { type Clock, dateOf, type Millis } from "../lib/clock.ts";
 import type { NameTable } from "../lib/intern.ts";
@@ -54,7 +54,8 @@ export class TunnelRegions extends RegionView {
     return [...this.tunnel.connections].filter(({ ready }) => ready).map(tunneledConnection);
   }
 
-  /** No region is "one way", because all connections of the missing direction may pass other tunnels. */
+  /** Returns the state of each region. A region is never reported as "one way", because the connections in
+   *  the other direction may all pass through other tunnels. */
   states(): Map<string, RegionState> {
     const regions = [...this.remotes].sort(([a], [b]) => (a < b ? -1 : 1));
     return new Map(
@@ -65,7 +66,8 @@ export class TunnelRegions extends RegionView {
     );
   }
 
-  /** Tunnels report no problems. They ask each other: src/estate. */
+  /** Returns nothing, because tunnels do not push their problems to each other. They query each other
+   *  instead; see tunnel/requests.ts. */
   reports(): ServerReport[] {
     return [];
   }
@@ -74,7 +76,8 @@ export class TunnelRegions extends RegionView {
     return listed.filter(({ tunneled }) => tunneled !== null && this.tunnel.connections.has(tunneled));
   }
 
-  /** Also begins a new day when it is time. */
+  /** Adds the open connections' new traffic to the totals, and starts a new day's totals when the date
+   *  changes. */
   updateCounts(): void {
     this.usage.countAll(this.connections, dateOf(this.core.world.clock));
     for (const connection of this.tunnel.connections) if (connection.ready) this.#countDirect(connection);

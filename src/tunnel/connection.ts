@@ -1,8 +1,11 @@
-// One gateway connection of a nats-server, as it passes this tunnel: an accepted and a dialed socket, which
-// begin and end together, unless the far end fails over. Directions are named as our cluster sees them.
+// One gateway connection of a nats-server on its way through this tunnel. It consists of an accepted socket,
+// a dialed socket, and the relay between them. This file pairs the two sockets during the handshake and
+// closes them together. Only a failover replaces the dialed socket while the accepted one stays open.
 //
-//   outbound:  our nats-server ──▶ tunnel_port │ accepted ─ relay ─ dialed │ ══▶ the region
-//   inbound:   our nats-server ◀── tunnel.urls │ dialed ─ relay ─ accepted │ ◀══ listen
+// Inbound and outbound are meant as the local cluster sees them:
+//
+//   outbound:  local nats-server ──▶ tunnel_port │ accepted ─ relay ─ dialed │ ══▶ remote region
+//   inbound:   local nats-server ◀── tunnel.urls │ dialed ─ relay ─ accepted │ ◀══ listen
 
 import { assert } from "../lib/assert.ts";
 import type { FlowQueue } from "../sending/flow-queue.ts";
@@ -39,7 +42,7 @@ import type { TunnelSession } from "./sockets/session.ts";
  *  a load balancer's health check time to disconnect. Neither should cause a connection to a nats-server. */
 export const DIAL_DELAY_MILLIS: Millis = 20;
 
-/** What a connection uses of its tunnel, besides what its accepted socket and its relay use. */
+/** What a connection needs from its tunnel, in addition to what its accepted socket and its relay need. */
 interface ConnectionContext extends AcceptedContext, RelayContext {
   readonly connections: ReadonlySet<AdmittedConnection>;
   readonly cluster: Destination;
@@ -55,7 +58,7 @@ interface ConnectionContext extends AcceptedContext, RelayContext {
   ended(connection: TunnelConnection, now: Millis): void;
 }
 
-/** A connection whose dialer has logged in. It keeps these fields until it ends. */
+/** A connection whose dialer has logged in. Its sockets and its relay exist from then until it ends. */
 export type AdmittedConnection = AdmittedInbound | AdmittedOutbound;
 
 interface Admitted extends TunnelConnection {
@@ -71,31 +74,32 @@ interface AdmittedInbound extends Admitted {
 
 export interface AdmittedOutbound extends Admitted {
   readonly direction: "outbound";
-  /** The queue of the dialed socket. */
+  /** The WAN queue, in which messages wait for the dialed socket. */
   readonly queue: FlowQueue;
   failover: TunnelFailover;
 }
 
 export class TunnelConnection implements AcceptedOwner, DialedOwner {
   readonly accepted: AcceptedSession;
-  /** null until the other side has sent its INFO on a socket of this connection. */
+  /** The socket towards the accepting nats-server. It is null until that side has sent its INFO. */
   dialed: GreetedSession | null = null;
-  /** The socket that crosses the WAN; null until the dialer has logged in. */
+  /** Whichever of the two sockets crosses the WAN. It is set at admission. */
   wan: TunnelSession | null = null;
-  /** null until the dialer has logged in. */
+  /** Forwards the traffic between the two sockets. It is set at admission. */
   relay: Relay | null = null;
-  /** Set for an outbound connection, once the dialer has logged in. */
+  /** Handles failures of the remote side. It is set at admission, for an outbound connection only. */
   failover: TunnelFailover | null = null;
-  /** Set for an inbound connection from another tunnel, once our nats-server has accepted it. */
+  /** Supports the dialing tunnel's failover. It is set for an inbound connection from another tunnel, once
+   *  the local nats-server has accepted the login. */
   remoteEnd: RemoteEnd | null = null;
   readonly queueMonitor = new QueueMonitor();
-  /** The dialer's first INFO; null before. */
+  /** The dialer's first INFO, which is sent again after a failover. It is null until it arrives. */
   #dialerInfo: Fields | null = null;
-  /** The other region; for an inbound connection "" until its login. */
+  /** The name of the remote region. For an inbound connection it is "" until the login. */
   region: string;
-  /** The dialer has sent its INFO, so messages may pass. */
+  /** Whether the dialer has sent its INFO, which completes the handshake and allows messages. */
   ready = false;
-  /** The socket that has closed first; null while both are open. */
+  /** The socket that closed first, or null while both are open. */
   closedBy: TunnelSession | null = null;
   #dialsAt: Millis;
   #cancelDial: (() => void) | null = null;
@@ -117,7 +121,8 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     return this.relay !== null;
   }
 
-  /** Whether a nats-server without a tunnel has dialed it from another region. Call it after the login. */
+  /** Whether a remote nats-server dialed this connection directly, without a tunnel of its own. It is false
+   *  before the login. */
   get isDirect(): boolean {
     return this.direction === "inbound" && this.accepted.login?.purpose === null;
   }
@@ -127,7 +132,7 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     return Math.min(this.#dialsAt, this.failover?.deadline ?? NEVER, this.remoteEnd?.deadline ?? NEVER);
   }
 
-  /** The open outbound connections of the same nats-server, with this one, the oldest first. */
+  /** All open outbound connections of the same local nats-server, including this one, oldest first. */
   get siblings(): AdmittedOutbound[] {
     const { serverId } = this.accepted;
     return [...this.tunnel.connections]
@@ -135,7 +140,7 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
       .filter(({ ready, closedBy, accepted }) => ready && closedBy === null && accepted.serverId === serverId);
   }
 
-  /** Whether this is the oldest of its siblings that passes messages. */
+  /** Whether this is the oldest of the siblings that can currently deliver messages. */
   get isOldestWorking(): boolean {
     const oldest = this.siblings.find(({ dialed }) => dialed.confirmed && dialed.disconnectedAt === NEVER);
     return oldest?.accepted === this.accepted;
@@ -151,9 +156,9 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     this.remoteEnd?.tick(now);
   }
 
-  /** A nats-server sends queue messages to the region with the shortest round trip, and on a plain gateway
-   *  its PINGs wait behind the backlog. Here they overtake the backlog, so the tunnel steers those messages
-   *  away from a congested region itself. */
+  /** Steers queue messages away from a congested region. A nats-server normally does that itself: it prefers
+   *  the region with the lowest RTT, and its PINGs wait behind any backlog. In a tunnel, PINGs overtake the
+   *  backlog, so the server no longer sees the congestion. */
   #watchDelay(this: AdmittedOutbound, now: Millis): void {
     const { queue } = this;
     const { interest, toAcceptor } = this.relay;
@@ -166,8 +171,9 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
 
   // ---- the handshake ----
 
-  /** Dials before the login, because the acceptor of a gateway connection speaks first. Only on the loopback
-   *  hop is the peer known by then, from its certificate. */
+  /** Dials the destination. This must happen before the peer logs in, because in the gateway protocol the
+   *  acceptor sends the first INFO. Such dials are rate-limited, except on the loopback hop, where the peer's
+   *  certificate has already authenticated it. */
   #dial(now: Millis): void {
     const { tunnel, accepted, destination } = this;
     if (tunnel.hasDialed(accepted.remote, this.localPort))
@@ -197,7 +203,8 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     dialed.egress.soleSource = this.accepted.source;
   }
 
-  /** Passes the first INFO of this session to the peer. */
+  /** Forwards the destination's first INFO to the dialer, with rewritten addresses. `onLogin` is called when
+   *  the dialer has logged in. */
   #greet({ greeting, serverId }: GreetedSession, onLogin: LoginListener, now: Millis): void {
     const { accepted } = this;
     const addresses = addressesTowards(accepted.side, greeting, this.tunnel.options);
@@ -206,8 +213,9 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     accepted.greeted(onLogin, now);
   }
 
-  /** Dials for a peer that has logged in after a shared INFO, and then resumes the accepted socket. The URL
-   *  may lead to another server by now, which is acceptable on the same terms as in a failover. */
+  /** Opens a dialed socket for a peer that was greeted with the INFO of a shared dial; see dial-limiter.ts.
+   *  The same URL may lead to a different server by now. As in a failover, that is acceptable if the server
+   *  has the same features. */
   #dialAfterLogin(accepted: LoggedInSession, shared: GreetedSession, now: Millis): void {
     const greeted = (dialed: GreetedSession, at: Millis): void => {
       this.#attach(dialed);
@@ -230,7 +238,8 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     };
   }
 
-  /** Closes because no URL answers. The peer may not have logged in, so the error names no address. */
+  /** Closes the connection because no URL of the destination answers. The peer may be unauthenticated, so the
+   *  -ERR reveals no address. */
   #unreached({ why }: DialFailure): void {
     const { accepted, destination, tunnel } = this;
     const { serverName } = tunnel.options.identity;
@@ -238,7 +247,8 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     accepted.close("Destination Down", `tunnel "${serverName}" reaches no URL in ${destination.key}`);
   }
 
-  /** Gives up the dialed socket: a tunnel that resumes a link, brings a redial notice or asks needs none. */
+  /** Drops the dialed socket, or cancels the dial. Another tunnel needs no nats-server to resume a link,
+   *  announce a redial or query this tunnel. */
   dropOpposite(): void {
     const { dialed } = this;
     this.#stopDialing();
@@ -253,7 +263,7 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     this.accepted.refuse(reason, why, answer);
   }
 
-  /** Sets up the relay, once the dialer's login is accepted. */
+  /** Admits a dialer that has logged in: creates the relay and, for an outbound connection, the failover. */
   #admit(accepted: LoggedInSession, dialed: GreetedSession, now: Millis): void {
     const { tunnel, direction } = this;
     if (direction === "inbound") this.region = accepted.login.asked.gateway;
@@ -277,14 +287,15 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     accepted.admitted(admitted, now);
   }
 
-  /** Passes the dialer's login on. Its further lines wait until the dialed socket takes them. */
+  /** Forwards the dialer's CONNECT, and stops reading from the dialer until the dialed socket is ready for
+   *  more. */
   passLogin(this: AdmittedConnection, now: Millis): void {
     const { accepted, dialed } = this;
     dialed.logIn(this, now);
     if (!dialed.isOpen) accepted.waitFor(() => {});
   }
 
-  /** The dialer has sent its first INFO. */
+  /** Called with the dialer's first INFO, which completes the handshake. */
   identified(this: AdmittedConnection, info: Fields, now: Millis): void {
     this.ready = true;
     this.#dialerInfo = info;
@@ -293,8 +304,9 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     this.relay.passInfo(info, this.dialed, now);
   }
 
-  /** Gives the current options to the queue of an outbound connection. The fair queue relies on details of
-   *  nats-server to tell which messages must stay in order, so by default it is only for tested versions. */
+  /** Applies the current options to the WAN queue, if this connection has one. The fair queue relies on
+   *  details of nats-server to decide which messages must stay in order, so by default it is enabled only for
+   *  tested server versions. */
   configureQueue(): void {
     const { links, writeDeadlineMillis } = this.tunnel.options;
     const link = optionsOf(links, this.region);
@@ -302,7 +314,8 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     this.dialed?.egress.queue?.configure({ ...link, isFair, sourceDeadlineMillis: writeDeadlineMillis });
   }
 
-  /** The dialed socket takes lines. After a move, its new peer is sent what the first one got. */
+  /** Called when the dialed socket is ready for the dialer's traffic. After a failover, it repeats the
+   *  handshake and the unanswered PINGs for the new server. */
   opened(this: Admitted, now: Millis): void {
     if (this.#dialerInfo === null) return this.accepted.resume(now);
     const { relay, dialed } = this;
@@ -312,14 +325,15 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     relay.toAcceptor.sendHeartbeat(() => relay.interest.snapshotsStarted(), now);
   }
 
-  /** A nats-server sends one INFO on an outbound connection, so its list of the cluster's URLs goes stale.
-   *  The tunnel learns the current list from that server's inbound connections. */
+  /** Returns the dialer's INFO with the cluster's current URLs. A nats-server sends only one INFO on an
+   *  outbound connection, so the list in it becomes outdated. The tunnel learns the current list from that
+   *  server's inbound connections. */
   #withCurrentUrls(info: Fields): Fields {
     const { announced } = this.tunnel.localRegion;
     return announced.length === 0 ? info : new Map(info).set("gateway_urls", announced.map(urlKey));
   }
 
-  /** The accepting side has accepted the login. */
+  /** Called when the accepting nats-server has accepted the login, at first and after each failover. */
   confirmed(this: Admitted, now: Millis): void {
     const { accepted, dialed, direction, region } = this;
     this.destination.provenLogin = accepted.login.asked;
@@ -337,9 +351,10 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     });
   }
 
-  // ---- the end ----
+  // ---- closing ----
 
-  /** Called when one socket closes. The other socket sends its pending output, and closes too. */
+  /** Called when either socket starts to close. The other socket flushes its pending output and then closes
+   *  too, unless the dialing tunnel can fail over. */
   closing(first: TunnelSession, reason: CloseReason): void {
     if (this.#closedAt !== NEVER) return;
     const now = this.tunnel.host.now();
@@ -347,7 +362,7 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     if (this.ready && first.side === "cluster" && this.tunnel.serverProbe !== null)
       this.tunnel.cluster.probeSoon();
     const isBlocked = reason === "Slow Consumer (Write Deadline)" && first.peerError === null;
-    // A server that has given a reason would give it again, so that connection does not move.
+    // A server that closed with an -ERR would send the same error again, so that does not cause a failover.
     const hasServerFailed = first === dialed && (first.ended || isBlocked);
     if (hasServerFailed && this.remoteEnd !== null) return this.remoteEnd.serverClosed(now);
     this.#closedAt = now;
@@ -363,14 +378,14 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     if (this.direction === "outbound") {
       destination.lastArrivalAt = relay.toAcceptor.roundTrips.answeredAt ?? destination.lastArrivalAt;
       destination.suspect = dialed.disconnectedAt === NEVER ? null : suspectOf(this);
-      // The nats-server dials again at once, and should not wait for the same silent peer.
+      // The nats-server redials at once, and its new connection should not wait for the same silent peer.
       if (now - relay.toAcceptor.unansweredSince >= DOUBT_MILLIS) destination.avoid(dialed.dial.url, now);
     }
-    // Before the resumable link has begun, only an -ERR from the peer means that the login was refused.
+    // Until the resumable link has started, only an -ERR from the peer means that the login was refused.
     const isRefused = dialed.isOpen ? lastError !== "" : peerError !== null;
     if (first === dialed && !dialed.confirmed && isRefused) destination.refused(dialed, reason, now);
     const isOurs = reason === "Not Resumed" || reason === "Over Budget";
-    // Without an -ERR the near tunnel continues elsewhere, which would hide a fault of our server.
+    // Without an -ERR, the dialing tunnel would fail over and so hide a fault of the local server.
     const isFault = first === dialed && this.remoteEnd !== null && !reason.startsWith("Slow Consumer");
     const fault = isFault ? `tunnel: ${reason}` : null;
     if (first === this.accepted && reason === "Stale Connection") this.#discardBacklog();
@@ -378,28 +393,29 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     this.tunnel.updateListener(this.destination);
   }
 
-  /** The dialing nats-server has given up its peer, and dials another one. If that peer is only paused, the
-   *  messages that wait for it would later arrive behind newer ones. A reset discards them, including those
-   *  in the socket. But a remote tunnel that still responds needs the -ERR, to discard its own backlog.
-   *  While messages are held, no -ERR can be sent. */
+  /** Discards the backlog after the dialing nats-server has closed the connection as stale. That server now
+   *  dials another peer. If the old peer was only paused, the backlog would later arrive behind newer
+   *  messages. A TCP reset discards it, including what the socket has buffered. But if the remote tunnel
+   *  still responds, it must receive the -ERR instead, so that it discards its own backlog. That is not
+   *  possible while messages are held. */
   #discardBacklog(this: Admitted): void {
     const { dialed, failover } = this;
     if (failover?.isServerAtFault && dialed.disconnectedAt === NEVER) dialed.egress.dropQueued();
     else dialed.reset("Stale Connection");
   }
 
-  /** The dialer may be anyone, so its -ERR is not passed on, and the end of its connection says nothing about
-   *  the destination. */
+  /** Closes both sockets of a connection that was never admitted. The dialer is unauthenticated, so its -ERR
+   *  is not forwarded, and the close does not count against the destination. */
   #closeBeforeLogin({ peerError }: TunnelSession, reason: CloseReason): void {
     const { accepted, dialed } = this;
-    // A nats-server that has waited in vain for the INFO says that the connection is stale.
+    // "Stale Connection" is not a rejection. It only means that the nats-server got no INFO in time.
     if (accepted.peerError !== null && reason !== "Stale Connection") this.#logRejection(accepted.peerError, reason);
     accepted.close(reason, peerError);
     dialed?.reset(reason);
   }
 
-  /** Logs the -ERR with which a nats-server has answered our INFO. It does that if it expected a different
-   *  region on this port. */
+  /** Logs the -ERR with which a nats-server answered our INFO. It sends one if it expected a different region
+   *  on this port. */
   #logRejection(text: string, reason: CloseReason): void {
     const { accepted, direction, destination, region } = this;
     const key = direction === "inbound" ? "gateway.listen" : `gateway.gateways[${region}].tunnel_port`;
@@ -413,14 +429,15 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     this.#cancelDial = null;
   }
 
-  /** The tunnel is stopping. A near tunnel that can hear it gets its messages back, and moves. */
+  /** Closes the connection because the tunnel is shutting down. If the dialing tunnel is responsive, it first
+   *  gets its undelivered messages back, so that it can fail over without loss. */
   stop(now: Millis): void {
     const { remoteEnd, accepted } = this;
     if (remoteEnd !== null && accepted.disconnectedAt === NEVER && !accepted.isOverdue) return remoteEnd.stop(now);
     for (const session of [accepted, this.dialed]) session?.close("Server Shutdown");
   }
 
-  /** Closes both sockets, and drops their pending output. */
+  /** Closes both sockets at once, and discards their pending output. */
   abort(reason: CloseReason): void {
     for (const session of [this.accepted, this.dialed]) {
       session?.close(reason);
@@ -428,6 +445,7 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     }
   }
 
+  /** Called when either socket has been closed completely. The connection ends with the second one. */
   ended(session: TunnelSession, reason: CloseReason, now: Millis): void {
     if (this.ready) this.tunnel.host.ended(session, reason, now);
     else this.tunnel.forget(session);

@@ -1,8 +1,10 @@
-// Ends the earlier connection of a nats-server that has dialed a region again. A nats-server has one
-// connection to each region, so a new one proves that it has given up the earlier one, and has dropped its
-// own backlog. Our backlog must go too, or it would arrive behind newer messages. The socket does not show
-// that in time: while it is paused, its end waits behind unread bytes. And the earlier connection may pass
-// another tunnel of this region, so those are notified. Specification: docs/develop/protocol/tunnel.md §3.
+// Closes the old connection of a nats-server that has dialed a region again. A nats-server has one connection
+// per region, so a new one proves that it has abandoned the old one and dropped its own backlog. The tunnel's
+// backlog must be dropped too, or it would arrive behind newer messages.
+//
+// The old socket does not reveal this in time, because while it is paused, its FIN waits behind unread data.
+// The old connection may also run through another tunnel of this region, so those tunnels are notified.
+// Specification: docs/develop/protocol/tunnel.md §3.
 
 import { loginFor } from "../accounts/passwords.ts";
 import type { Millis } from "../lib/clock.ts";
@@ -18,7 +20,7 @@ import { TUNNEL_FIELD } from "./lines/extensions.ts";
 import { lineOf } from "./lines/known-fields.ts";
 import type { DialedSession } from "./sockets/dialed-session.ts";
 
-/** The field of a CONNECT that announces a new connection. */
+/** The CONNECT field that carries a redial notice. */
 const REDIAL_FIELD = "isthmus_redial";
 
 interface RedialContext extends TunnelContext {
@@ -26,7 +28,8 @@ interface RedialContext extends TunnelContext {
   connectionsOf(region: string, direction: AdmittedConnection["direction"]): AdmittedConnection[];
 }
 
-/** Call it when the dialer of a new connection has sent its INFO. */
+/** Closes the older connections that the new `connection` replaces, here and at the region's other tunnels.
+ *  Call it when the dialer has sent its INFO. */
 export function endEarlierConnections(tunnel: RedialContext, connection: AdmittedConnection): void {
   const { accepted, region, direction } = connection;
   const { asked } = accepted.login;
@@ -36,8 +39,9 @@ export function endEarlierConnections(tunnel: RedialContext, connection: Admitte
   notifyTunnels(tunnel, { tunnel: tunnel.options.identity.serverId, region, direction, ...server }, asked);
 }
 
-/** Sends the notice to each tunnel of this region, and waits for no answer. It logs in as the new connection
- *  did, because our own password may be a hash, unless only that connection's region has that login. */
+/** Sends a redial notice to every tunnel of this region, without waiting for an answer. It logs in with the
+ *  new connection's credentials, because our own password may be a hash. If those credentials are valid only
+ *  for that connection's region, it uses our own. */
 function notifyTunnels({ options, cluster }: RedialContext, redial: object, asked: Connect): void {
   if (options.hop !== null || options.ownUrls.length < 2) return;
   const mine = options.logins.has(asked.gateway) ? options : { user: asked.user, password: asked.pass };
@@ -50,20 +54,22 @@ function notifyTunnels({ options, cluster }: RedialContext, redial: object, aske
   }
 }
 
-/** Call it for the CONNECT of each notice, once its login is accepted. */
+/** Closes the connections that another tunnel's redial notice replaces. Call it once the notice's login has
+ *  been accepted. */
 export function redialAnnounced(tunnel: RedialContext, connect: Fields, login: Connect, now: Millis): void {
   const redial = membersOf(connect.get(REDIAL_FIELD));
   if (redial === null || text(redial, "tunnel") === tunnel.options.identity.serverId) return;
   const direction = text(redial, "direction") === "outbound" ? "outbound" : "inbound";
   const server = { server: text(redial, "server"), name: text(redial, "name") };
   for (const other of tunnel.connectionsOf(text(redial, "region"), direction)) {
-    // A nats-server pauses before it dials again, so a younger connection is newer than this notice.
+    // A nats-server waits before it redials, so a connection younger than that is newer than the notice.
     if (now - other.accepted.startedAt >= REDIAL_MILLIS && isOf(server, other)) endIfProven(other, login);
   }
 }
 
-/** A restart changes a server's id, but not its name. Two running servers may have one name by mistake, so
- *  the name counts only for a connection that is closing. */
+/** Whether a connection belongs to the server with this ID or name. A restart changes a server's ID but not
+ *  its name. Two running servers may share a name by mistake, so the name is matched only for a connection
+ *  that is already closing. */
 function isOf({ server, name }: { server: string; name: string }, { accepted }: AdmittedConnection): boolean {
   return (
     accepted.login.asked.name === server ||
@@ -71,8 +77,8 @@ function isOf({ server, name }: { server: string; name: string }, { accepted }: 
   );
 }
 
-/** The id of a server is no secret. So a tunnel that leaves the check of logins to the nats-servers demands
- *  the password of the earlier connection. */
+/** Aborts the old connection if the redial is authentic. Server IDs are not secret, so a tunnel that does not
+ *  check logins itself requires the same password as the old connection used. */
 function endIfProven(earlier: AdmittedConnection, { pass }: Connect): void {
   const isChecked = earlier.tunnel.options.user !== null;
   if (isChecked || isSameSecret(earlier.accepted.login.asked.pass, pass))

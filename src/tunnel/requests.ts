@@ -1,5 +1,6 @@
-// The sockets on which other tunnels ask this one about its state. src/estate makes the responses.
-// Specification: docs/develop/protocol/estate.md.
+// Serves the sockets on which other tunnels query this tunnel's state, so that any tunnel can report on the
+// whole super-cluster. This file authenticates and limits those sockets, and monitoring supplies the
+// responses. Specification: docs/develop/protocol/estate.md.
 
 import { isSameSecret } from "../lib/digest.ts";
 import type { Fields } from "../protocol/documents.ts";
@@ -10,15 +11,15 @@ import type { AcceptedSession, LoggedInSession } from "./sockets/accepted-sessio
 
 export const REQUEST_FIELD = "isthmus_request";
 
-/** Each tunnel of the estate needs one socket. Beyond this number, the oldest is closed. */
+/** Each tunnel in the super-cluster needs one socket. Beyond this number, the oldest socket is closed. */
 const SOCKETS_MAX = 512;
-/** A socket is closed instead of a response while more bytes than this wait on all these sockets, and some on
- *  its own. */
+/** A limit on the unsent responses of all sockets together. Above it, a socket that has unsent output is
+ *  closed instead of getting another response. */
 const UNREAD_BYTES_MAX = 16 * 1024 * 1024;
-/** So is one with more unanswered requests than this. */
+/** A socket is closed if it sends a request while this many are unanswered. */
 const OPEN_REQUESTS_MAX = 32;
 
-/** Responds to a request of a tunnel that has logged in for `region`. It must not reject. */
+/** Answers a request from a tunnel that has logged in as `region`. The promise must not reject. */
 export type Responder = (request: unknown, region: string) => Promise<Uint8Array>;
 
 interface RequestsContext extends TunnelContext {
@@ -27,16 +28,17 @@ interface RequestsContext extends TunnelContext {
 }
 
 export class EstateRequests {
-  /** null: no request is answered. */
+  /** While this is null, any request closes its socket. */
   responder: Responder | null = null;
-  /** Must send what was written to the sockets. */
+  /** Called after a response has been written, to send it without waiting for the next turn of the driver. */
   flush = (): void => {};
-  /** The open sockets, each with the number of its unanswered requests. */
+  /** The open sockets, oldest first, each with its peer's region and the number of unanswered requests. */
   readonly #sockets = new Map<AcceptedSession, { readonly region: string; unanswered: number }>();
 
   constructor(private readonly tunnel: RequestsContext) {}
 
-  /** Call it once the login of a socket with the purpose "ask" is accepted. */
+  /** Registers a socket that has logged in with the purpose "ask". It is refused if its credentials cannot be
+   *  verified. */
   opened(session: LoggedInSession): void {
     if (!this.#isProven(session)) {
       const why = "a request needs the login that this cluster has last accepted, or gateway.authorization";
@@ -46,8 +48,9 @@ export class EstateRequests {
     if (this.#sockets.size > SOCKETS_MAX) this.#sockets.keys().next().value!.close("Client Closed");
   }
 
-  /** A tunnel on a host of its own may leave the check of logins to its nats-servers, which see no
-   *  request. */
+  /** Whether the peer's credentials have really been verified. A tunnel on a dedicated host may leave that to
+   *  its nats-servers, but they never see these sockets. The password must then match the last one that the
+   *  cluster accepted. */
   #isProven({ login }: LoggedInSession): boolean {
     const { options, localRegion, cluster } = this.tunnel;
     const isChecked =
@@ -60,12 +63,14 @@ export class EstateRequests {
     this.#sockets.delete(session);
   }
 
-  /** The tunnels must log in again, because a reload may have withdrawn their logins. */
+  /** Closes all sockets, so that the other tunnels log in again. A reload may have revoked their
+   *  credentials. */
   closeAll(): void {
     for (const session of this.#sockets.keys()) session.close("Configuration Changed");
   }
 
-  /** Handles an INFO on such a socket. */
+  /** Handles a request, which arrives as an INFO. The response is sent as an RMSG with the request's ID as
+   *  its subject. */
   heard(session: AcceptedSession, info: Fields): void {
     const socket = this.#sockets.get(session);
     if (socket === undefined) return session.closeForFault("verb-unknown");

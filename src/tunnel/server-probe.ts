@@ -1,10 +1,12 @@
-// Keeps a tunnel and the nats-server of its host in agreement about the regions. Both directions use a
-// *visit*: the tunnel logs in as an inbound gateway, and closes again.
+// Keeps a tunnel and its co-located nats-server in agreement about which regions exist. To do that, the
+// tunnel probes the server: it logs in as an inbound gateway, reads the answer, and disconnects. A probe has
+// two uses:
 //
-// - The INFO of a visit gives the server a region's loopback URLs. The server's own file can have only a few,
-//   because a new JetStream counts each as a server. So a new server is visited before its first dial.
-// - The server answers each visit with all regions that it knows. That is the only way to learn that a route
-//   has announced a region, or that the server has given one up.
+// - Its INFO gives the server a region's loopback URLs. The server's configuration can list only a few,
+//   because a new JetStream cluster counts each URL as a server. So a server that has just started is probed
+//   before its first dial.
+// - The server answers with gossip about every region that it knows. That is the only way to learn that it
+//   has discovered a region over a route, or has given up on one.
 //
 // Source: gateway.md §5.2. Specification: docs/develop/protocol/tunnel.md §5.
 
@@ -23,24 +25,27 @@ import { realUrlsIn } from "./lines/addresses.ts";
 import { lineOf } from "./lines/known-fields.ts";
 import type { DialedSession } from "./sockets/dialed-session.ts";
 
-/** The gateway name of a visit that only asks. Its INFO has no URL, so the server does not dial back. */
+/** The gateway name of a probe that only asks for the regions. Its INFO has no URL, so the server does not
+ *  dial back. */
 const PROBE_GATEWAY = "isthmus-tunnel";
 
-/** A visit leaves three lines in the server's log, and makes it list its interest. So the tunnel asks when
- *  the super-cluster has grown or a region has failed: twice, since the server needs some dials to react. */
+/** The delays of the two probes that follow a change, such as a new server or a failed region. The second is
+ *  needed because the server takes several dials to react. Probes are otherwise rare, since each one adds
+ *  three lines to the server's log and makes it send its interest. */
 const AFTER_CHANGE_MILLIS = { first: 1_000, second: 5_000 } as const;
 
-/** It also asks at these intervals: seldom, or often while the server's statistics may not show growth. */
+/** The intervals of routine probes. The shorter one applies while the server's statistics cannot be relied on
+ *  to reveal a new server. */
 const ASK_MILLIS = { sure: 300_000, unsure: 10_000 } as const;
 
-/** A server publishes its statistics at least twice in this time. */
+/** A server publishes its STATSZ message at least twice within this time. */
 const STATSZ_MILLIS: Millis = 60_000;
 
 const PROBE_TIMEOUT_MILLIS: Millis = 5_000;
 
 const GOSSIP_COMMAND = 1;
 const STATSZ = /^\$SYS\.SERVER\.\w+\.STATSZ$/;
-/** Longer statistics are not kept. Those of a server with 100 routes have 15 kB. */
+/** A longer STATSZ message is truncated. That of a server with 100 routes has 15 kB. */
 const STATSZ_BYTES_MAX = 256 * 1024;
 const LAST_OF_STATSZ = "Z".charCodeAt(0);
 
@@ -53,19 +58,20 @@ interface ProbeContext extends TunnelContext {
 
 export class ServerProbe {
   #serverId = "";
-  /** For each region: its `reconnects` when the running server was given its URLs. */
+  /** For each region, its `reconnects` count at the time when the running server was given its URLs. */
   #introduced = new WeakMap<Destination, number>();
-  /** The number of servers in the last statistics, and their time. */
+  /** The number of active servers in the last STATSZ message, and when that message arrived. */
   #servers = 0;
   countedAt: Millis = Number.NEGATIVE_INFINITY;
-  /** The last statistics of the running server; "" before the first. They are parsed only on demand. */
+  /** The running server's last STATSZ message, or "" before the first. It is parsed only on demand. */
   #statsz = "";
-  /** How many regions are down, and when one last was. A new server can hide behind one that has left. */
+  /** How many regions are down, and when one was last down. While servers are leaving, the server count may
+   *  not reveal a new one. */
   #regionsDown = 0;
   #downAt: Millis = Number.NEGATIVE_INFINITY;
   #askedAt: Millis;
   #asksAt: Millis[] = [];
-  /** The open visits, each with the time at which it is given up. */
+  /** The probes in progress, each with the time at which it times out. */
   readonly #sessions = new Map<DialedSession, Millis>();
 
   constructor(
@@ -75,7 +81,8 @@ export class ServerProbe {
     this.#askedAt = tunnel.host.now();
   }
 
-  /** The server has greeted a socket with this id, which is new after each of its starts. */
+  /** Called with the server ID in the first INFO of each socket. A new ID means that the server has
+   *  restarted, and must be given the loopback URLs again. */
   reached(serverId: string, now: Millis): void {
     if (serverId === this.#serverId) return;
     this.#serverId = serverId;
@@ -86,27 +93,28 @@ export class ServerProbe {
     this.tick(now);
   }
 
-  /** The routes of the nats-server, by its last statistics. */
+  /** The nats-server's routes, according to its last STATSZ message. */
   get routes(): RouteStatistics[] {
     return routesIn(this.#statsz);
   }
 
-  /** The names of the servers to which those lead, sorted. */
+  /** The sorted names of the servers to which the nats-server has routes. */
   get clusterPeers(): readonly string[] {
     return [...new Set(this.routes.map(({ peer }) => peer))].sort();
   }
 
-  /** @hot Call it for each message of the system account that the server sends. */
+  /** @hot Call it for each message that the server sends in the system account. */
   observe(frame: Frame, now: Millis): void {
     if (frame.buf[frame.subjectTo - 1] === LAST_OF_STATSZ) this.#readStatsz(frame, now);
   }
 
-  /** A server publishes its statistics as soon as it hears of a new server. */
+  /** Schedules probes if the number of active servers has grown. A server publishes STATSZ as soon as it
+   *  hears of a new server. */
   #readStatsz({ buf, subjectFrom, subjectTo, payloadFrom, size }: Frame, now: Millis): void {
     const subject = latin1TextOf(buf, subjectFrom, subjectTo);
     if (!STATSZ.test(subject)) return;
     const statsz = textOf(buf, payloadFrom, payloadFrom + Math.min(size, STATSZ_BYTES_MAX));
-    // Those of a leaf node in the system account pass too.
+    // The STATSZ messages of leaf nodes in the system account pass through here too.
     if (subject === `$SYS.SERVER.${this.#serverId}.STATSZ`) this.#statsz = statsz;
     const found = /"active_servers": ?(\d+)/.exec(statsz);
     const servers = Number(found?.[1] ?? 0);
@@ -115,13 +123,14 @@ export class ServerProbe {
     this.countedAt = now;
   }
 
-  /** Keeps the time of the next question, so that steady growth cannot postpone it. */
+  /** Schedules the two probes that follow a change. An earlier probe keeps its time, so that a series of
+   *  changes cannot postpone it. */
   #askSoon(now: Millis): void {
     const { first, second } = AFTER_CHANGE_MILLIS;
     this.#asksAt = [Math.min(now + first, this.deadline), now + second];
   }
 
-  /** The time of the next question after growth. */
+  /** The time of the next probe that a change has scheduled, or NEVER. */
   get deadline(): Millis {
     return this.#asksAt[0] ?? NEVER;
   }
@@ -139,7 +148,7 @@ export class ServerProbe {
       const isUnused = isDue && this.tunnel.connectionsOf(region.name, "outbound").length === 0;
       region.unusedSince = isUnused ? Math.min(region.unusedSince, now) : NEVER;
       if (!isUp) down++;
-      // The server may have given up a region of gossip during an outage, so it is introduced again.
+      // The server may have dropped a discovered region during an outage, so it is given the URLs again.
       if (isUnused && this.#introduced.get(region) !== region.reconnects) this.#introduce(region);
     }
     if (cluster.state !== "connected") return;
@@ -176,8 +185,9 @@ export class ServerProbe {
     new Dial(cluster, cluster.urls[0]!, { greeted, failed: () => cluster.probeSoon() }, lines.join(""));
   }
 
-  /** The gossip ends with the first INFO of another kind, which begins the interest, or else with the PONG.
-   *  `known` collects its regions; null if it leaves out the region that is introduced. */
+  /** Handles one line of the server's answer. The gossip ends at the PONG, or at the first INFO that starts
+   *  an interest snapshot. `known` collects the regions in the gossip. It is null for a probe that introduces
+   *  a region, because the server leaves that region out of its answer. */
   #answered(session: DialedSession, op: Op, known: Set<string> | null, now: Millis): void {
     const { directory } = this.tunnel;
     const info = op === Op.Info ? session.readInfo("later") : null;
@@ -192,17 +202,19 @@ export class ServerProbe {
   }
 }
 
-/** More than a cluster has: each other server takes a pool of routes, and one for each pinned account. */
+/** The most routes that are read. It is more than any cluster has, even with a pool of routes per server and
+ *  one route per pinned account. */
 const ROUTES_MAX = 1_024;
 
 export interface RouteStatistics {
-  /** The name of the server at its other end. */
+  /** The name of the server at the other end of the route. */
   readonly peer: string;
   /** Bytes that the nats-server has not yet written to the socket. */
   readonly pendingBytes: number;
 }
 
-/** Never fails: what is unreadable counts as no route. */
+/** Reads the routes from the JSON of a `$SYS.SERVER.<id>.STATSZ` message. It never throws, and skips whatever
+ *  is malformed. */
 export function routesIn(statsz: string): RouteStatistics[] {
   let routes: unknown;
   try {

@@ -1,8 +1,10 @@
-// The tunnel: Isthmus in the path of a super-cluster's own gateways. Each gateway connection of a nats-server
-// passes, one to one, through a tunnel at each end of the WAN. Names, interest and PINGs stay those of the
-// nats-servers, so a tunnel needs no accounts, no routing and no election. Between two tunnels a connection
-// gets a fair queue, compression and a resumable link. README.md in this folder follows a connection through
-// the files.
+// The tunnel is a proxy for the gateway connections of an existing super-cluster. Each connection passes
+// through one tunnel at each end of the WAN, and gains fair queueing, compression and a resumable link
+// between the two. Names, interest and PINGs remain those of the nats-servers, so a tunnel needs no accounts,
+// routing or election.
+//
+// This class owns the connections and the destinations, runs their timers, and applies reloads. Start with
+// README.md in this folder, which follows a connection through the files.
 
 import { isDeepStrictEqual } from "node:util";
 import { configuredRules } from "../border/rules.ts";
@@ -34,30 +36,32 @@ import { EstateRequests } from "./requests.ts";
 import { refusalAt, type TunnelLogin } from "./sockets/admission.ts";
 import { DialedSession } from "./sockets/dialed-session.ts";
 
-/** An estimate of the memory of two idle sessions. */
+/** An estimate of the memory that a connection's two idle sessions use. */
 const CONNECTION_BYTES = 64 * 1024;
 
-/** More pending sockets than this make an extra tick too expensive. */
+/** With more pending sockets than this, extra ticks would cost too much, and none are scheduled. */
 const FLOOD_SOCKETS = 1_000;
 
 type Direction = TunnelConnection["direction"];
 type ConnectionIn<D extends Direction> = Extract<AdmittedConnection, { direction: D }>;
 
 export class Tunnel {
+  /** The local cluster's nats-servers, which inbound connections are dialed to. */
   readonly cluster: Destination;
   readonly localRegion: LocalRegion;
   readonly directory: Directory = new Directory(this);
-  /** The other regions, by name. */
+  /** The remote regions, by name. */
   readonly regions: ReadonlyMap<string, Destination> = this.directory.all;
-  /** null for a tunnel on a host of its own. */
+  /** Probes the co-located nats-server. It is null on a dedicated host. */
   readonly serverProbe: ServerProbe | null;
-  /** The gateway connections, from their login until both of their sockets have ended. */
+  /** The gateway connections, from their admission until both of their sockets have closed. */
   readonly connections = new Set<AdmittedConnection>();
-  /** The other accepted sockets: those that have not logged in, and those of tunnels that need no
-   *  nats-server. They are kept apart because anyone can open thousands, and `connections` is searched
+  /** All other accepted sockets: peers that have not logged in yet, and tunnels that need no nats-server.
+   *  They are kept separately because anyone can open thousands of them, and `connections` is searched
    *  often. */
   readonly pending = new Set<TunnelConnection>();
-  /** What the tunnel has left out of INFO and CONNECT. The detail names the socket that received it. */
+  /** The unknown parts of INFO and CONNECT lines that the tunnel has dropped. Each detail names the socket on
+   *  which the part arrived. */
   readonly unknown: SeenNames = new SeenNames((part, peer) =>
     this.host.world.log.warn(`${peer} - This version does not know ${part}, and leaves it out (logged once)`),
   );
@@ -67,11 +71,11 @@ export class Tunnel {
   readonly load = new LoadMonitor();
   readonly requests: EstateRequests = new EstateRequests(this);
   readonly rateShares = new RateShares();
-  /** Called for each connection that was ready and has ended, while it still has its counts. */
+  /** Called when a connection that completed its handshake has ended, before its counters are freed. */
   onEnded: (connection: AdmittedConnection, now: Millis) => void = () => {};
-  /** Sockets that we have dialed, and that belong to no connection yet. */
+  /** The dialed sockets that do not belong to a connection yet. */
   readonly #dialed = new Set<DialedSession>();
-  /** The regions whose listener on the loopback hop could not be opened. */
+  /** The regions whose loopback listener could not be opened. The error is logged only once. */
   readonly #unopened = new WeakSet<Destination>();
   #isStarted = false;
   #wakesAt: Millis = Number.NEGATIVE_INFINITY;
@@ -94,8 +98,8 @@ export class Tunnel {
 
   // ---- called by the network driver ----
 
-  /** A peer has connected to `port`. `leadsTo` is the region of that listener; absent for
-   *  `gateway.listen`. */
+  /** Creates the session for a peer that has connected to `port`. `leadsTo` names the region that this
+   *  listener serves, and is omitted for `gateway.listen`. */
   acceptGateway(
     remote: Address,
     now: Millis,
@@ -111,7 +115,7 @@ export class Tunnel {
     const connection = new TunnelConnection(this, direction, region ?? this.cluster, socket, port);
     this.pending.add(connection);
     this.#planTick(now);
-    // A reload has removed the port during the TLS handshake.
+    // A reload removed the region while the TLS handshake was in progress.
     if (isTunnelPort && region === undefined) connection.accepted.close("Configuration Changed");
     return host.opened(connection.accepted);
   }
@@ -125,7 +129,7 @@ export class Tunnel {
     this.host.world.wakeIn?.(DIAL_DELAY_MILLIS + 1);
   }
 
-  /** A socket that a Dial has asked for is open. `local` is our end of it. */
+  /** Creates the session for a socket that a Dial has opened. `local` is the address of our end. */
   dialed(request: DialRequest, remote: Address, now: Millis, local: Address): Session {
     const dial = request as Dial;
     const { name, side } = dial.destination;
@@ -145,13 +149,13 @@ export class Tunnel {
 
   // ---- called by the core ----
 
-  /** Begins to probe the cluster and the regions. The listeners must accept connections already. */
+  /** Starts probing the local cluster and the remote regions. The listeners must already be open. */
   start(): void {
     this.#isStarted = true;
     for (const region of this.regions.values()) this.updateListener(region);
   }
 
-  /** Closes all sockets. Those of a connection that moves close a round trip later. */
+  /** Closes all sockets. Connections whose dialing tunnel fails over close one round trip later. */
   stop(): void {
     this.#isStarted = false;
     for (const destination of this.#destinations) destination.stop();
@@ -177,7 +181,8 @@ export class Tunnel {
     return earliest;
   }
 
-  /** Call it at `deadline`, and several times a second; at rest, once a second. */
+  /** Runs the timers. Call it at `deadline` and several times per second, or once per second while the tunnel
+   *  is idle. */
   tick(now: Millis): void {
     if (!this.#isStarted) return;
     this.load.tick(now, this.host.world.busyMillis?.() ?? 0);
@@ -207,12 +212,12 @@ export class Tunnel {
     return this.connectionsOf(region, "outbound").map(({ dialed }) => dialed.egress);
   }
 
-  /** What each connection to the region would like to send. */
+  /** Returns the bandwidth demand of each outbound connection to the region, for sharing `max_rate`. */
   demandsOf(region: string): Demand[] {
     return this.#outputsTo(region).map((output) => this.rateShares.demandOf(output, this.host.now()));
   }
 
-  /** Whether a connection is near its share of `max_rate`. */
+  /** Whether any connection is close to its share of `max_rate`. */
   get isRateLimited(): boolean {
     const outputs = [...this.regions.keys()].flatMap((region) => this.#outputsTo(region));
     return outputs.some((output) => this.rateShares.isLimited(output, this.host.now()));
@@ -222,7 +227,8 @@ export class Tunnel {
     return this.regions.keys().some((region) => configuredRules(this.options.rules, region) !== null);
   }
 
-  /** The connections that are ready, including those that are closing and still send their last messages. */
+  /** Returns the region's connections in one direction that have completed their handshake. This includes
+   *  connections that are closing but still flushing their last messages. */
   connectionsOf<D extends Direction>(region: string, direction: D): ConnectionIn<D>[] {
     return [...this.connections].filter(
       (each): each is ConnectionIn<D> => each.ready && each.region === region && each.direction === direction,
@@ -291,8 +297,8 @@ export class Tunnel {
 
   // ---- called by connections and destinations ----
 
-  /** Opens or closes the listeners that lead to a region, depending on whether it is reachable. A refused
-   *  connection is the only thing that makes a nats-server try its next URL at once. */
+  /** Opens or closes the listener that leads to a destination, depending on whether the destination is
+   *  reachable. Only a refused connection makes a nats-server try its next URL at once. */
   updateListener(region: Destination): void {
     const { name, side, outage } = region;
     const { ports, hop, identity } = this.options;
@@ -305,8 +311,9 @@ export class Tunnel {
     const port = ports.get(name);
     if (port !== undefined) world.setAccepting?.(port, outage.attempts === 0);
     if (hop === null || !this.#isStarted) return;
-    // The server of this host has no other way to the region, so its dials pass early in an outage. Only
-    // refused dials make it back off, or give up a region that it has learned by gossip.
+    // The co-located server has no other path to the region, so the listener stays open early in an outage.
+    // Later it is closed, because only refused dials make the server back off, or drop a region that it
+    // discovered by gossip.
     const isWorthTrying = outage.attempts === 0 || (region.isOutageRecent && region.isConfigured);
     const isOpen = isWorthTrying && this.regions.get(name) === region && !this.#isInUse(name);
     const listener = isOpen
@@ -320,17 +327,17 @@ export class Tunnel {
     }
   }
 
-  /** Whether our nats-server has its one connection to the region. The listener is closed meanwhile, since
-   *  the other servers of this machine learn its URLs, and each dial would cost them a second. A paused
-   *  socket does not count, because its end may wait behind unread bytes. */
+  /** Whether the co-located nats-server already has its connection to the region. The listener is closed
+   *  meanwhile, because other servers on this machine learn its URLs, and each dial to it would cost them a
+   *  second. A paused socket does not count, because its FIN may be waiting behind unread data. */
   #isInUse(region: string): boolean {
     const sockets = this.connectionsOf(region, "outbound").map(({ accepted }) => accepted);
     return sockets.length > 0 && sockets.every(({ closing, awaitsRoom }) => closing === null && !awaitsRoom);
   }
 
-  /** Whether we have dialed from this address to this port, which means that the tunnel has dialed itself.
-   *  The address alone is not enough, because the system gives it to several sockets with different
-   *  destinations. A redial notice or a request does not count, because it may go to this tunnel too. */
+  /** Whether an accepted socket is one that this tunnel dialed itself, which means that the configuration has
+   *  a loop. The source address alone is not enough, because the kernel reuses it for sockets with different
+   *  destinations. Redial notices and queries do not count, since a tunnel may send those to itself. */
   hasDialed(from: Address, toPort: number): boolean {
     const own = this.#dialed
       .values()
@@ -345,8 +352,8 @@ export class Tunnel {
     this.connections.add(connection);
   }
 
-  /** Ends the earlier connections of the same nats-server, and enforces the limit on a region's
-   *  connections. */
+  /** Called when a connection has completed its handshake. It closes the older connections of the same
+   *  nats-server, and enforces the limit on connections per region. */
   identified(connection: AdmittedConnection): void {
     const { accepted, region, direction } = connection;
     endEarlierConnections(this, connection);
@@ -355,17 +362,19 @@ export class Tunnel {
     accepted.refuse("Maximum Connections Exceeded", `maximum connections exceeded for "${region}"`);
   }
 
-  /** Another tunnel of this region has got a new connection. Only tunnels on hosts of their own say so. */
+  /** Handles another tunnel's redial notice. Only tunnels on dedicated hosts exchange these; see
+   *  redial.ts. */
   redialAnnounced({ fields, asked }: TunnelLogin, now: Millis): void {
     if (this.serverProbe === null) redialAnnounced(this, fields, asked, now);
   }
 
-  /** Removes an ended session that never passed messages, without counting it in the statistics. */
+  /** Removes a closed session that never carried messages, without counting it in the statistics. */
   forget(session: Session): void {
     this.host.sessions.delete(session.id);
     if (session instanceof DialedSession) this.#dialed.delete(session);
   }
 
+  /** Called when both sockets of a connection have closed. */
   ended(connection: TunnelConnection, now: Millis): void {
     this.pending.delete(connection);
     if (connection.dialed !== null) connection.destination.release(connection.dialed.dial);

@@ -196,8 +196,8 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     what: "a tunnel loses the end of a plain subscription",
     file: "src/tunnel/relay/advertised-interest.ts",
-    from: "    return isAdvertised;\n  }\n\n  /** The start",
-    to: "    return isAdvertised && frame.queuesTo > frame.queuesFrom;\n  }\n\n  /** The start",
+    from: "this.#remove(row);\n    return isAdvertised;",
+    to: "this.#remove(row);\n    return isAdvertised && frame.queuesTo > frame.queuesFrom;",
     tests: [SAME_BYTES, "odd subjects"],
   },
   {

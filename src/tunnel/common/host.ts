@@ -1,4 +1,5 @@
-// What a tunnel uses of its server: buffers, tables, password checks and sockets.
+// The services that a tunnel needs from the process in which it runs: sockets, buffers, name tables and
+// password checks. TunnelCore implements them.
 
 import type { Clock, Millis } from "../../lib/clock.ts";
 import type { Log } from "../../lib/log.ts";
@@ -11,21 +12,24 @@ import type { PasswordCheck } from "../../sessions/gateway-common/admission.ts";
 import type { DialRequest } from "../../sessions/gateway-common/dial-request.ts";
 import type { TunnelOptions } from "./options.ts";
 
-/** Where the nats-server of this host dials a region. */
+/** The loopback address at which the co-located nats-server dials one region. */
 export interface LoopbackListener {
   readonly host: string;
   readonly port: number;
-  /** The region's host names. The listener's certificate needs them, because a nats-server verifies an
-   *  address against the first name that it has learned. Source: gateway.md §6. */
+  /** The region's host names, which the listener's certificate must include. A nats-server that dials an IP
+   *  address verifies the certificate against the first host name that it learned for the region. Source:
+   *  gateway.md §6. */
   readonly names: readonly string[];
-  /** The name of our cluster, under which the TLS of the hop is configured. */
+  /** The name of the local cluster, which selects the TLS settings for the loopback hop. */
   readonly cluster: string;
 }
 
+/** What the co-located nats-server says about itself in its INFO. */
 export interface LocalServerInfo {
-  /** It is new after each start. */
+  /** The server ID, which changes with every start. */
   readonly id: string;
-  /** The advertised gateway addresses of the server and of its whole cluster, as `host:port`. */
+  /** The gateway addresses that the server advertises for itself and for its whole cluster, as
+   *  `host:port`. */
   readonly address: string;
   readonly clusterAddresses: readonly string[];
 }
@@ -36,43 +40,47 @@ export interface TunnelHost extends SessionBase {
     readonly log: Log;
     /** Opens a socket, then calls either the tunnel's dialed() or its dialFailed(). */
     dial(request: DialRequest): void;
-    /** Makes one more call of tick() after this time. */
+    /** Schedules one extra call of tick() after this delay. */
     wakeIn?(millis: Millis): void;
-    /** See Ticker.busyMillis. */
+    /** Returns the total time for which the event loop has been busy; see Ticker.busyMillis. */
     busyMillis?(): Millis;
-    /** Opens or closes the listener on a `tunnel_port`, or that of `gateway.listen`. Open connections
-     *  stay. */
+    /** Opens or closes the listener on a `tunnel_port` or on `gateway.listen`. Existing connections are not
+     *  affected. */
     setAccepting?(port: number | "listen", isAccepting: boolean): void;
-    /** Opens a region's listener on the loopback hop, or closes it for null. Returns the error, or null. */
+    /** Opens a region's listener on the loopback hop, or closes it if `listener` is null. Returns an error
+     *  message, or null on success. */
     readonly setLoopbackListener?: ((region: string, listener: LoopbackListener | null) => string | null) | undefined;
-    /** Is called for each INFO in which the nats-server of this host describes itself. */
+    /** Called for each INFO in which the co-located nats-server describes itself. */
     readonly onServerInfo?: ((info: LocalServerInfo) => void) | undefined;
   };
   readonly logins: {
     readonly passwords: {
-      /** After "waits", the session is resumed when the result is known. */
+      /** Returns a password check for the session. If the check returns "waits", the session is resumed once
+       *  the result is known. */
       checkForGateway(session: Session): PasswordCheck;
-      /** Checks a login again after a reload: calls `decide`, and calls it again when a password check that
-       *  it waits for has finished. `known` is the password that the session has already matched, so it is
-       *  not checked again. */
+      /** Checks a login again after a reload. It calls `decide` at once, and a second time if `decide` had to
+       *  wait for a password check. `known` is the password that the session matched before, which is not
+       *  verified again. */
       repeat(session: Session, known: string | null, decide: (check: PasswordCheck) => void): void;
     };
   };
-  /** Creates the Connection for a new session. With `link`, its output has a queue. */
+  /** Creates the Connection for a new session. If `link` is given, the session's output gets a WAN queue with
+   *  those options. */
   connection(
     socket: Pick<Connection, "remote" | "now"> & { readonly transport?: SessionTransport },
     pendingMax: number,
     link?: LinkOptions,
     namesAccounts?: boolean,
   ): Connection;
-  /** All open sockets by id. */
+  /** All open sessions, by ID. */
   readonly sessions: Map<number, Session>;
   opened<S extends Session>(session: S): S;
   ended(session: Session, reason: CloseReason, now: Millis): void;
 }
 
+/** The view of the Tunnel that all of its parts share. A part that needs more extends this interface. */
 export interface TunnelContext {
   readonly host: TunnelHost;
-  /** The current options; a reload replaces them. */
+  /** The current options. A reload replaces the whole object. */
   readonly options: TunnelOptions;
 }

@@ -1,35 +1,39 @@
-// The addresses of the loopback hop, on which a tunnel and the nats-server of its host dial each other. Linux
-// has all of 127/8, so each region gets an address of its own from its name, and all share one port.
+// Assigns the addresses of the loopback hop, which is the connection between a tunnel and the nats-server on
+// the same host. Linux treats all of 127.0.0.0/8 as local, so each region gets its own address, derived from
+// its name, and all regions share one port.
 
 import { digest } from "../../lib/digest.ts";
 import type { ServerUrl } from "../../sessions/dialing/server-url.ts";
 
-/** The default port of the tunnel's listeners. It is privileged, because servers without a tunnel learn
- *  these addresses too, and dial them on their own hosts, where no user must be able to listen. */
+/** The default port of the tunnel's loopback listeners. Servers without a tunnel learn these addresses too,
+ *  and dial them on their own hosts. The port is privileged so that no ordinary user can listen there. */
 export const LOOPBACK_PORT = 722;
 
-/** A nats-server may lack the right to a privileged port. It tells nobody of its own address. */
+/** A nats-server may not be allowed to bind a privileged port, so it listens on SERVER_PORT instead. That is
+ *  safe because it never advertises its loopback address. */
 const PRIVILEGED_PORTS = 1_024;
 const SERVER_PORT = 7219;
 
 export interface LoopbackHop {
-  /** Differs between the nats-servers of one machine, so that their addresses do not collide. */
+  /** A value that differs between the nats-servers on one machine, so that their addresses do not collide. */
   readonly salt: string;
   readonly port: number;
   /** The name of the nats-server's own region. */
   readonly own: string;
 }
 
-/** The addresses are those of 127.192.0.0/10, except the last, which is the broadcast address of 127/8. */
+/** Addresses are taken from 127.192.0.0/10. The last one is left out, because it is the broadcast address of
+ *  127.0.0.0/8. */
 const ADDRESS_COUNT = 2 ** 22 - 1;
 const IN_RANGE = /^127\.(?:19[2-9]|2\d\d)\.\d+\.\d+(?::\d+)?$/;
 
-/** A nats-server picks one of a region's URLs at random. It also knows the region's real URLs, from which it
- *  gets no further than the TLS handshake, and then waits a second. This many URLs of the tunnel make that
- *  rare. They take 1.2 kB of each INFO. */
+/** The number of URLs under which each loopback address is advertised. A nats-server picks one of a region's
+ *  URLs at random. If it picks a real URL, the TLS handshake fails and it waits for a second. Listing the
+ *  loopback address many times makes that unlikely, and adds 1.2 kB to each INFO. */
 const SPELLINGS = 32;
 
-/** Returns where the nats-server dials `region`. For its own region, returns where it listens. */
+/** Returns the address at which the nats-server dials `region`. For the server's own region, it returns the
+ *  address on which the server listens. */
 export function hopAddress(
   { salt, port, own }: LoopbackHop,
   region: string,
@@ -39,14 +43,15 @@ export function hopAddress(
   return { host, port: region === own && port < PRIVILEGED_PORTS ? SERVER_PORT : port };
 }
 
-/** Returns the region's address as `count` different texts `host:port`. They differ in the leading zeros of
- *  the port, because a nats-server compares URLs as texts. */
+/** Returns `count` different spellings of the region's `host:port`. They differ only in the port's leading
+ *  zeros, which is enough because a nats-server compares URLs as strings. */
 export function hopUrls(hop: LoopbackHop, region: string, count = SPELLINGS): string[] {
   const { host, port } = hopAddress(hop, region);
   return Array.from({ length: count }, (_, zeros) => `${host}:${"0".repeat(zeros)}${port}`);
 }
 
-/** Whether `host` or `host:port` is on the loopback hop of this or of another host. */
+/** Whether an address, given as `host` or `host:port`, is in the range that any host uses for its loopback
+ *  hop. */
 export function isOnHop(address: string): boolean {
   return IN_RANGE.test(address);
 }

@@ -1,4 +1,4 @@
-// Options of a tunnel, as plain values: those of gateways, and the keys that only a tunnel has.
+// The options of a tunnel: the ordinary gateway options, plus the settings that only a tunnel has.
 
 import type { Millis } from "../../lib/clock.ts";
 import type { ServerUrl } from "../../sessions/dialing/server-url.ts";
@@ -6,20 +6,22 @@ import type { GatewayOptions } from "../../sessions/gateway-common/options.ts";
 import type { LoopbackHop } from "./loopback.ts";
 
 export interface TunnelOptions extends GatewayOptions {
-  /** The addresses between the tunnel and the nats-server of its host; null for a tunnel on a host of its
-   *  own. Only such a tunnel needs `hosts` and `ports`. */
+  /** The loopback hop to the co-located nats-server, or null if the tunnel runs on a dedicated host. `hosts`
+   *  and `ports` are used only on a dedicated host. */
   readonly hop: LoopbackHop | null;
-  /** The gateway listeners of the nats-servers of our cluster. */
+  /** The gateway URLs of the local cluster's nats-servers. */
   readonly clusterUrls: readonly ServerUrl[];
-  /** Where other regions reach the tunnels of this region. On a host of its own there is at least one. */
+  /** The URLs at which other regions reach this region's tunnels. On a dedicated host there is at least
+   *  one. */
   readonly ownUrls: readonly ServerUrl[];
-  /** The hosts at which our nats-servers reach those tunnels. */
+  /** The hosts at which the local nats-servers reach this region's tunnels. */
   readonly hosts: readonly string[];
-  /** By region: the port on which our nats-servers dial it. Each entry of `remotes` has one. */
+  /** The port on which the local nats-servers dial each region, by region name. Every entry of `remotes` has
+   *  one. */
   readonly ports: ReadonlyMap<string, number>;
   /** The name of the system account, as it appears in the gateway protocol. */
   readonly systemAccount: string;
-  /** The accounts of nats.conf; null with an operator, and on a host of its own. */
+  /** The account names in nats.conf. It is null in operator mode and on a dedicated host. */
   readonly accountNames: readonly string[] | null;
   /** Maximum time a write may block before the connection is closed. */
   readonly writeDeadlineMillis: Millis;

@@ -1,29 +1,30 @@
-// The round trips of the PINGs to one socket. One PING is timed at a time, so that a single hiccup delays
-// only one sample.
+// Measures the round-trip times of the PINGs on one socket, from which monitoring judges whether messages are
+// late. Only one PING is timed at a time, so a single stall affects only one sample.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 
-/** How long a sample, or another sign of a delay, is remembered. */
+/** How long a slow sample, or any other evidence of a delay, is remembered. */
 export const WINDOW_MILLIS: Millis = 15_000;
 
-/** A silence of this length is more than the hiccup of a loaded machine. */
+/** A peer that is silent for this long has a real problem, rather than the brief stall of a busy machine. */
 export const SILENT_MILLIS: Millis = 5_000;
 
-/** Shorter samples are not kept, which also bounds their number. */
+/** Only samples of at least this length are kept, which also limits their number. */
 const KEPT_MILLIS: Millis = 500;
 
+/** How long a slow sample still counts as the current delay. */
 const FRESH_MILLIS: Millis = 3_500;
 
 export class RoundTrips {
-  /** The last sample and the shortest one; NEVER before the first. */
+  /** The latest and the shortest round-trip time. Both are NEVER until the first sample. */
   lastMillis: Millis = NEVER;
   shortestMillis: Millis = NEVER;
-  /** When the last PONG came; null before the first. */
+  /** When the last PONG arrived, or null if none has. */
   answeredAt: Millis | null = null;
   #timed: { readonly number: number; readonly at: Millis } | null = null;
   #long: { readonly millis: Millis; readonly endedAt: Millis }[] = [];
 
-  /** `number` counts the PINGs of the socket. */
+  /** Records that a PING was sent. `number` is its sequence number on this socket. */
   sent(number: number, now: Millis): void {
     this.#timed ??= { number, at: now };
   }
@@ -38,13 +39,14 @@ export class RoundTrips {
     if (millis >= KEPT_MILLIS) this.#long = [...this.#recent(now), { millis, endedAt: now }];
   }
 
-  /** How long the timed PING has been unanswered; 0 without one. */
+  /** Returns how long the PING that is being timed has been unanswered, or 0 if there is none. */
   pendingMillis(now: Millis): Millis {
     return now - (this.#timed?.at ?? now);
   }
 
-  /** The same, or the time of a PING that has just been answered. While a delay grows, the next one needs
-   *  some seconds to show it again. */
+  /** Returns the current delay: the age of the unanswered PING, or the latest sample if that was slow and is
+   *  still fresh. The sample is included because the next PING needs several seconds to reveal the same
+   *  delay. */
   latestMillis(now: Millis): Millis {
     const last = this.#long.at(-1);
     const isFresh =
@@ -52,7 +54,8 @@ export class RoundTrips {
     return Math.max(this.pendingMillis(now), isFresh ? last.millis : 0);
   }
 
-  /** The longest time that two PINGs of the window have taken, the pending one included; 0 if it is short. */
+  /** Returns the second longest delay within WINDOW_MILLIS, counting the unanswered PING. A delay must thus
+   *  occur twice to show here. Returns 0 if there is no slow sample. */
   repeatedMillis(now: Millis): Millis {
     const all = [...this.#recent(now).map(({ millis }) => millis), this.pendingMillis(now)];
     return all.sort((a, b) => b - a)[1] ?? 0;

@@ -1,15 +1,16 @@
-// Unexpected names that a tunnel has seen, such as regions without an entry. They are kept for the list of
-// problems.
+// A bounded list of unexpected names that a tunnel has seen, such as unconfigured regions or unknown INFO
+// fields. Each name is logged once, and monitoring lists it as a problem.
 
 import type { Millis } from "../../lib/clock.ts";
 import { printableName } from "../../lib/printable.ts";
 
-/** Peers choose the names. Beyond this number, the oldest is forgotten. */
+/** Peers choose the names, so the list must be bounded. When it is full, the least recently seen name is
+ *  dropped. */
 const NAMES_MAX = 32;
 
 export interface SeenName {
   readonly name: string;
-  /** Further information about the name; "" for none. */
+  /** Further information about the name, or "" if there is none. */
   readonly detail: string;
   readonly since: Millis;
   readonly lastAt: Millis;
@@ -18,7 +19,7 @@ export interface SeenName {
 export class SeenNames {
   readonly #all = new Map<string, SeenName>();
 
-  /** `isNew` is called for each name that is not in the list. */
+  /** `isNew` is called when a name is added, unless the list is full. */
   constructor(private readonly isNew: (name: string, detail: string) => void) {}
 
   note(text: string, detail: string, now: Millis): void {

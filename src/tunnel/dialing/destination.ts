@@ -1,5 +1,5 @@
-// Where a tunnel dials: another region, or its own cluster. Chooses the URL for each connection, tracks
-// whether the destination is reachable, and probes it while it is not.
+// A place that a tunnel dials: either a remote region or the local cluster. A destination chooses the URL for
+// each new connection, tracks whether any of its URLs is reachable, and probes them during an outage.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { REDIAL_MILLIS, REGION_URL_MAX } from "../../lib/limits.ts";
@@ -18,37 +18,40 @@ import type { DialedSession, GreetedSession, SocketDial } from "../sockets/diale
 import { Dial, type DialEvents } from "./dial.ts";
 import { DialLimiter } from "./dial-limiter.ts";
 
-/** A URL that has failed is tried last for this long. */
+/** After a URL has failed, it is tried last for this long. */
 const AVOIDED_MILLIS: Millis = 30_000;
 
-/** Ranks such a URL behind any number of uses of another one. */
+/** The sort rank of a failed URL. It is higher than any possible number of connections to a working URL. */
 const AVOIDED_RANK = 2 ** 32;
 
-/** A dial that fails within this time was refused, and costs little to repeat. Its URL is not tried last.
- *  During a rolling restart, the server at that URL is back soon. Avoiding it would move the connections to
+/** A dial that fails within this time was refused, which is cheap to repeat, so its URL is not avoided.
+ *  During a rolling restart, the server at that URL is back soon. Avoiding it would send the connections to
  *  the servers that restart next, where they would break again. */
 const REFUSED_MILLIS: Millis = 500;
 
-/** The nats-server of this host is probed at this interval while it is down, so that it is found in the
- *  second before its first dial; see visits.ts. So is a region, early in its outage: if only gossip names
- *  it, the dials of that nats-server are refused until the tunnel knows that it is back. */
+/** The interval of fast probing. While the co-located nats-server is down, the tunnel must find it within the
+ *  second between its start and its first dial; see server-probe.ts. A region is also probed this often early
+ *  in an outage, because the server's dials to a discovered region are refused until the tunnel knows that
+ *  the region is back. */
 const PROBE_MILLIS: Millis = 200;
 
 /** An outage counts as recent until this many attempts have failed. */
 const RECENT_OUTAGE_ATTEMPTS = 300;
 
-/** The absence of our nats-server is logged at every this many probes, which is once a minute. */
+/** While the co-located nats-server is down, only one failed probe per minute is logged. */
 const PROBES_PER_LOG_LINE = 60_000 / PROBE_MILLIS;
 
-/** The failures in which no peer has answered. Behind a proxy or a service mesh, the socket opens first. */
+/** The failures that mean that no peer answered. Behind a proxy or a service mesh, the socket opens even
+ *  then, and is closed later. */
 const UNANSWERED: readonly DownReason[] = ["Dial Failed", "Client Closed", "Read Error", "Stale Connection"];
 
 const HOST_NAME = /^[\w.-]{1,253}$/;
 
-/** The cause of a silence. mtu: new connections are greeted, and then fall silent too. */
+/** The part of the path that is suspected when a peer is silent. "mtu" means that new connections complete
+ *  their handshake and then stall too, which suggests that large packets are being dropped. */
 export type SuspectedHop = "network" | "mtu" | "far tunnel" | "far server";
 
-/** A connection has left a peer that failed. Its messages waited from `since` to `endedAt`. */
+/** Describes a failover away from a failed peer. Messages were held from `since` until `endedAt`. */
 export interface LastFailover {
   readonly server: string;
   readonly suspect: "far tunnel" | "far server";
@@ -64,34 +67,35 @@ export interface DestinationContext extends TunnelContext {
     readonly dialed: DialedSession;
   }>;
   readonly pending: Iterable<{ readonly destination: Destination }>;
-  /** Is told the first INFO of each server of another region. */
+  /** Receives the first INFO of each server in a remote region. */
   readonly directory: { heard(info: Fields, dialed: Destination, now: Millis): void };
-  /** Is told when the nats-server of this host has answered; null on a host of its own. */
+  /** Notified when the co-located nats-server answers a dial. It is null on a dedicated host. */
   readonly serverProbe: { reached(serverId: string, now: Millis): void } | null;
   /** Opens or closes the listener that leads to the destination. */
   updateListener(destination: Destination): void;
 }
 
-/** `state` is "connected" if the last dial reached the destination, even if no connection is open now. */
+/** The inherited `state` is "connected" if the last dial succeeded, even if no connection is open now. */
 export class Destination extends ResumableRemote<never> {
-  /** Whether it is our own region, as other regions see it. */
+  /** Whether this is the local region, reached at its public addresses; see local-region.ts. */
   readonly isLocalRegion: boolean = false;
-  /** Why the last login at the destination was refused; null if it was accepted. */
+  /** Why the destination refused the last login, or null if it accepted it. */
   refusal: (Omit<DialFailure, "kind"> & { readonly since: Millis; readonly lastAt: Millis }) | null = null;
-  /** Since when the nats-server of this host runs without a connection to the region; otherwise NEVER. */
+  /** Since when the co-located nats-server has had no connection to this region, although both are up. It is
+   *  NEVER otherwise. */
   unusedSince: Millis = NEVER;
-  /** Of the last connection that has closed: when its server was last known to read, and the cause of its
-   *  silence, if it was silent. */
+  /** These two fields describe the last connection that closed: when its remote server last answered a PING,
+   *  and which hop was suspected if that server had gone silent. */
   lastArrivalAt: Millis | null = null;
   suspect: SuspectedHop | null = null;
   lastFailover: LastFailover | null = null;
-  /** Whether a tunnel has answered the last dial that was answered. */
+  /** Whether the last peer that answered a dial was a tunnel, rather than a nats-server. */
   hasTunnel = false;
   /** The host names in the URLs, sorted. */
   hostNames: readonly string[] = [];
-  /** The login of the last connection that the destination has accepted. */
+  /** The credentials that the destination most recently accepted. */
   provenLogin: Pick<Connect, "user" | "pass"> | null = null;
-  /** The URLs that gossip has named. */
+  /** The URLs that were learned from gossip. */
   announced: readonly ServerUrl[] = [];
   readonly limiter: DialLimiter = new DialLimiter(this);
   #configured: readonly ServerUrl[] = [];
@@ -99,11 +103,12 @@ export class Destination extends ResumableRemote<never> {
   #urls: readonly ServerUrl[] = [];
   /** When each URL last failed, by `urlKey`. */
   readonly #failedAt = new Map<string, Millis>();
-  /** The sockets that are being opened, or belong to a connection, by `urlKey`. */
+  /** The dials that are in progress or in use by a connection, by `urlKey`. New connections go to the URL
+   *  with the fewest. */
   readonly #uses = new Map<string, Set<SocketDial>>();
   #cancelProbe: (() => void) | null = null;
 
-  /** `name`: the gateway name that must answer. */
+  /** `name` is the gateway name that a peer's INFO must contain. */
   constructor(
     readonly tunnel: DestinationContext,
     readonly name: string,
@@ -116,27 +121,28 @@ export class Destination extends ResumableRemote<never> {
     return this.#urls;
   }
 
-  /** false: only gossip names this region. */
+  /** Whether the destination is in the configuration, rather than only discovered by gossip. */
   get isConfigured(): boolean {
     return this.#configured.length > 0;
   }
 
-  /** Whether the outage is still young, as measured in failed attempts. Those take about a minute if the
-   *  dials are refused, and several minutes if they time out. */
+  /** Whether a co-located tunnel still expects the destination back soon: no peer has answered, and the
+   *  outage is recent. That lasts about a minute if dials are refused, and several minutes if they time
+   *  out. */
   get isOutageRecent(): boolean {
     const { tunnel, reason, outage } = this;
     return tunnel.serverProbe !== null && UNANSWERED.includes(reason) && outage.attempts < RECENT_OUTAGE_ATTEMPTS;
   }
 
-  /** If the URLs have changed, they are probed at the next tick. */
+  /** Sets the configured URLs. If they have changed, they are probed at the next tick. */
   configure(urls: readonly ServerUrl[]): void {
     if (urls.map(urlKey).join() !== this.#configured.map(urlKey).join()) this.nextAt = 0;
     this.#configured = urls;
     this.#setUrls(this.announced);
   }
 
-  /** Adds announced URLs, as `host:port`. `isComplete`: the region itself has listed all its servers, so the
-   *  URLs that were learned before are forgotten. Source: gateway.md §5.2. */
+  /** Adds URLs from gossip, given as `host:port`. If `isComplete` is true, the region itself has listed all
+   *  of its servers, and the list replaces the URLs learned so far. Source: gateway.md §5.2. */
   learn(texts: readonly string[], isComplete: boolean): void {
     const urls = texts.slice(0, REGION_URL_MAX).flatMap((text) => parseGatewayUrl(text) ?? []);
     if (urls.length === 0) return;
@@ -144,7 +150,8 @@ export class Destination extends ResumableRemote<never> {
     this.#setUrls([...(isComplete ? [] : this.announced), ...urls]);
   }
 
-  /** A configured URL is preferred to the same learned one, because it may have a login. */
+  /** Merges the configured and the learned URLs. If a URL is in both lists, the configured one wins, because
+   *  it may include credentials. */
   #setUrls(learned: readonly ServerUrl[]): void {
     this.announced = [...new Map(learned.map((url) => [urlKey(url), url])).values()].slice(0, REGION_URL_MAX);
     const byKey = new Map<string, ServerUrl>();
@@ -169,8 +176,8 @@ export class Destination extends ResumableRemote<never> {
     return `${this.side === "cluster" ? "cluster" : "gateway"} "${this.name}"`;
   }
 
-  /** Tries all URLs, the least used first. If none answers, the destination counts as down. Returns a
-   *  function that ends the attempts. */
+  /** Dials the URLs in the order of inOrder() until one answers, and marks the destination as down if none
+   *  does. Returns a function that cancels the attempt. */
   reach(events: DialEvents, now: Millis): () => void {
     const failed = (failure: DialFailure, at: Millis): void => {
       this.#unreached(failure, at);
@@ -179,7 +186,8 @@ export class Destination extends ResumableRemote<never> {
     return this.tryUrls(this.inOrder(now), { ...events, failed }, now);
   }
 
-  /** Tries these URLs one after the other. Returns a function that ends the attempts. */
+  /** Dials the given URLs, of which there must be at least one, until one answers. Returns a function that
+   *  cancels the attempt. */
   tryUrls(urls: readonly ServerUrl[], events: DialEvents, now: Millis): () => void {
     const left = [...urls];
     let dial: Dial;
@@ -210,14 +218,15 @@ export class Destination extends ResumableRemote<never> {
     };
   }
 
-  /** Returns the URLs, the least used first, and those that have failed last. */
+  /** Returns the URLs in the order in which to dial them: those with the fewest connections first, and those
+   *  that failed recently last. */
   inOrder(now: Millis): ServerUrl[] {
     const hasLogin = this.#configured.some(({ user }) => user !== null);
     const rank = (url: ServerUrl): number => {
       const failedAt = this.#failedAt.get(urlKey(url)) ?? Number.NEGATIVE_INFINITY;
       const isAvoided = now - failedAt < AVOIDED_MILLIS;
       if (isAvoided) return AVOIDED_RANK + failedAt;
-      // A learned URL has no login, and ours may be a hash.
+      // A learned URL has no credentials, and our own password may be a hash, which cannot be used to log in.
       const mayBeRefused = hasLogin && !this.#configured.includes(url);
       return (mayBeRefused ? AVOIDED_RANK / 2 : 0) + (this.#uses.get(urlKey(url))?.size ?? 0);
     };
@@ -228,20 +237,22 @@ export class Destination extends ResumableRemote<never> {
     this.#uses.getOrInsertComputed(urlKey(dial.url), () => new Set()).add(dial);
   }
 
-  /** A connection has left the socket of `earlier` for that of `next`. */
+  /** Records that a connection has failed over from the socket of `earlier` to that of `next`. */
   failedOver(earlier: SocketDial, next: GreetedSession, now: Millis): void {
     this.release(earlier);
     this.#use(next.dial);
     this.#reached(next, now);
   }
 
-  /** Messages of a connection have begun to wait. `isPlanned`: the far tunnel is asked to release it. */
+  /** Records that a connection has started to hold its messages. `isPlanned` is true for an orderly failover,
+   *  which is not logged as a lost connection. */
   interrupted(session: DialedSession, why: string, isPlanned: boolean, now: Millis): void {
     if (isPlanned) this.history.pushOver({ at: now, what: "paused", why });
     else this.paused(session, this.#linkWords, why, now);
   }
 
-  /** They pass again. `movedFor`: why the connection has moved; null if it has kept its peer. */
+  /** Records that a connection delivers messages again. `failoverCause` says why it failed over, and is null
+   *  if it kept its peer. */
   recovered(session: DialedSession, failoverCause: string | null, faultSince: Millis, now: Millis): void {
     if (failoverCause === null) return this.resumed(session, this.#linkWords, now, faultSince);
     const seconds = ((now - faultSince) / 1_000).toFixed(1);
@@ -254,11 +265,12 @@ export class Destination extends ResumableRemote<never> {
     return { connection: `Connection to ${this.words}`, peer: this.name };
   }
 
-  /** The socket of this dial no longer counts as a use of its URL. */
+  /** Stops counting this dial as a use of its URL. */
   release(dial: SocketDial): void {
     this.#uses.get(urlKey(dial.url))?.delete(dial);
   }
 
+  /** Makes this URL the last choice for the next AVOIDED_MILLIS. */
   avoid(url: ServerUrl, now: Millis): void {
     this.#failedAt.set(urlKey(url), now);
   }
@@ -278,12 +290,13 @@ export class Destination extends ResumableRemote<never> {
     this.#cancelProbe = this.reach({ greeted, failed: () => this.stop() }, now);
   }
 
-  /** The destination may have stopped. */
+  /** Schedules a probe for the next tick, because there is reason to think that the destination has gone
+   *  down. */
   probeSoon(): void {
     if (this.state === "connected") this.nextAt = 0;
   }
 
-  /** Ends a probe that is under way. */
+  /** Cancels the probe in progress, if there is one. */
   stop(): void {
     this.#cancelProbe?.();
     this.#cancelProbe = null;
@@ -313,7 +326,7 @@ export class Destination extends ResumableRemote<never> {
       : `no URL in ${this.key} works: ${why}`;
     if (isOnHop && !isAbsent) this.lastError += `: ${why}`;
     const fields = { kind: "gateway", peer: this.name } as const;
-    // The nats-server starts after its tunnel, so its absence is no error at first.
+    // The nats-server starts after its tunnel, so its absence is not logged as an error at first.
     if (isAbsent && (this.outage.attempts + 1) % PROBES_PER_LOG_LINE !== 0) this.outage.failed(reason, now);
     else if (this.failed(this.tunnel.host.world.log, `Error connecting to ${this.words}`, fields, now))
       this.history.pushOver({ at: now, what: "dial failed", why: this.lastError });
@@ -323,7 +336,7 @@ export class Destination extends ResumableRemote<never> {
     this.tunnel.updateListener(this);
   }
 
-  /** A connection has ended before the peer accepted its login. */
+  /** Records that the peer closed a connection instead of accepting its login. */
   refused({ lastError, dial }: DialedSession, reason: CloseReason, now: Millis): void {
     const hint = reason === "Authentication Failure" ? ` (see gateway.authorization and ${this.key})` : "";
     const why = `${urlKey(dial.url)} refuses the connection: ${lastError}${hint}`;

@@ -1,9 +1,9 @@
-// Gets the first INFO for peers that have not logged in yet. The acceptor of a gateway connection speaks
-// first, so the destination must be dialed before anything is known about the peer, and anyone who reaches
-// the port can cause such dials. Their rate is therefore limited. No peer is refused for that, because an
-// attacker could then keep a region out: peers over the limit share the INFO of one dial instead.
+// Limits the dials that unauthenticated peers can cause. In the gateway protocol the acceptor speaks first,
+// so a tunnel must dial its destination to get an INFO before it knows who the peer is. Peers over the limit
+// are not refused, because an attacker could then lock a region out. Instead, they share the INFO of one
+// dial, and get a socket of their own after they have logged in.
 //
-// An INFO is never kept for later peers, because remote tunnels take it as proof that the server responds.
+// An INFO is never cached for later peers, because remote tunnels take it as proof that the server responds.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { DialFailure } from "../../sessions/common/close.ts";
@@ -11,8 +11,8 @@ import type { ServerUrl } from "../../sessions/dialing/server-url.ts";
 import type { GreetedSession } from "../sockets/dialed-session.ts";
 import type { DialEvents } from "./dial.ts";
 
-/** This many peers per window get a dial of their own. Each holds a file descriptor until its login timeout,
- *  so together they must fit into the reserve of net/descriptors.ts. */
+/** This many peers per window get a dedicated dial. Each dial holds a file descriptor until the login
+ *  timeout, so together they must fit into the reserve in net/descriptors.ts. */
 const DEDICATED_DIALS_MAX = 10;
 const WINDOW_MILLIS: Millis = 1_000;
 
@@ -20,11 +20,11 @@ const WINDOW_MILLIS: Millis = 1_000;
 const SHARED_DIAL_MILLIS: Millis = 100;
 
 export interface GreetingEvents extends DialEvents {
-  /** Called instead of greeted() with a session that serves several peers. It is closed after the call. */
+  /** Called instead of greeted() when the dial serves several peers. The session is closed after the call. */
   shared(session: GreetedSession, now: Millis): void;
 }
 
-/** What a greeter uses of its Destination. */
+/** What the limiter needs from its Destination. */
 interface LimitedDestination {
   inOrder(now: Millis): ServerUrl[];
   tryUrls(urls: readonly ServerUrl[], events: DialEvents, now: Millis): () => void;
@@ -34,14 +34,15 @@ interface LimitedDestination {
 export class DialLimiter {
   #dedicatedDials = 0;
   #windowEndsAt: Millis = Number.NEGATIVE_INFINITY;
-  /** The peers that get the result of the next shared dial. */
+  /** The peers that are waiting for the next shared dial. */
   readonly #waiting = new Set<GreetingEvents>();
-  /** The earliest time for that dial; NEVER while it is under way. */
+  /** The earliest time for the next shared dial. It is NEVER while one is in progress. */
   #sharedDialAt: Millis = 0;
 
   constructor(private readonly destination: LimitedDestination) {}
 
-  /** Calls exactly one of `events`, unless the returned function is called first. */
+  /** Obtains an INFO for one peer, and calls exactly one of the callbacks in `events`. Returns a function
+   *  that cancels the request. */
   request(events: GreetingEvents, now: Millis): () => void {
     if (now >= this.#windowEndsAt) [this.#dedicatedDials, this.#windowEndsAt] = [0, now + WINDOW_MILLIS];
     if (++this.#dedicatedDials <= DEDICATED_DIALS_MAX) return this.dial(this.destination.inOrder(now), events, now);
@@ -49,8 +50,9 @@ export class DialLimiter {
     return () => this.#waiting.delete(events);
   }
 
-  /** A failure does not mark the destination as down, because a flood of peers may be its cause. It only
-   *  asks for a probe. Returns a function that ends the attempts. */
+  /** Dials these URLs until one answers, and returns a function that cancels the attempt. A failure may be
+   *  the result of a connection flood, so it only triggers a probe and does not mark the destination as
+   *  down. */
   dial(urls: readonly ServerUrl[], events: DialEvents, now: Millis): () => void {
     const failed = (failure: DialFailure, at: Millis): void => {
       this.destination.probeSoon();

@@ -1,5 +1,5 @@
-// One attempt to reach a URL of a region or of our cluster. It reports exactly one result: the peer's first
-// INFO, if that comes from the expected gateway, or else the reason for the failure.
+// One attempt to reach one URL of a destination. It succeeds when the peer's first INFO arrives and names the
+// expected gateway. Otherwise it reports why it failed.
 
 import type { Millis } from "../../lib/clock.ts";
 import { text } from "../../protocol/documents.ts";
@@ -14,12 +14,12 @@ import type { DialedSession, GreetedSession, SocketDial } from "../sockets/diale
 import type { TunnelSession } from "../sockets/session.ts";
 
 export interface DialEvents {
-  /** The receiver owns the session from now on, and must close it. */
+  /** Called on success. The callee now owns the session, and must close it eventually. */
   greeted(session: GreetedSession, now: Millis): void;
   failed(failure: DialFailure, now: Millis): void;
 }
 
-/** What a dial uses of its Destination. */
+/** What a dial needs from its Destination. */
 interface DialTarget {
   readonly tunnel: TunnelContext;
   readonly name: string;
@@ -36,15 +36,15 @@ export class Dial implements SocketDial {
   #session: DialedSession | null = null;
   #isOver = false;
 
-  /** Dials at once. `firstLine` is a CONNECT to send before the peer's INFO. A tunnel that gets it sends its
-   *  INFO without dialing its own cluster. */
+  /** Starts dialing at once. `firstLine` is a CONNECT to send without waiting for the peer's INFO. A tunnel
+   *  that receives it answers by itself, without dialing its cluster. */
   constructor(
     readonly destination: DialTarget,
     readonly url: ServerUrl,
     private readonly events: DialEvents,
     readonly firstLine: string | null = null,
   ) {
-    // The name selects the TLS settings, and that of our region selects those of the loopback hop.
+    // This name selects the TLS settings. The local region's name would select those of the loopback hop.
     this.remote = destination.isLocalRegion ? "" : destination.name;
     this.outage = destination.outage;
     this.tlsName = tlsNameOf(url.host, destination.urls);
@@ -58,14 +58,14 @@ export class Dial implements SocketDial {
     this.#session?.reset("Client Closed");
   }
 
-  /** The socket is open, TLS handshake included. */
+  /** Called when the socket is open and its TLS handshake is complete. */
   opened(session: DialedSession): void {
     this.#session = session;
     if (this.#isOver) session.reset("Client Closed");
     else if (this.firstLine !== null) session.egress.text(this.firstLine);
   }
 
-  /** The socket could not be opened. */
+  /** Called when the socket could not be opened. */
   notOpened(failure: DialFailure, now: Millis): void {
     const { reason, why } = failure;
     const hint = reason === "TLS Handshake Failure" ? `${urlKey(this.url)}: ${why} (see gateway.tls)` : why;
@@ -83,6 +83,7 @@ export class Dial implements SocketDial {
     this.events.greeted(session, now);
   }
 
+  /** Returns why the peer is not the one that was meant to be dialed, or null if it is. */
   #faultOf({ greeting, peerTunnel }: GreetedSession): string | null {
     const gateway = text(greeting, "gateway");
     if (gateway === "") return "it is no gateway port";

@@ -1,5 +1,6 @@
-// The other regions that a tunnel leads to. Beside its nats-server, it also has those that the server would
-// learn by gossip, and their announced URLs. Source: gateway.md §5.2.
+// The list of remote regions that a tunnel can reach. On a dedicated host, these are the configured regions.
+// A co-located tunnel also discovers regions and URLs by gossip, just as its nats-server would. Source:
+// gateway.md §5.2.
 
 import type { Millis } from "../../lib/clock.ts";
 import { IMPLICIT_REMOTE_MAX, KEPT_TEXT_MAX } from "../../lib/limits.ts";
@@ -9,8 +10,8 @@ import { SeenNames } from "../common/seen-names.ts";
 import { realUrlsIn } from "../lines/addresses.ts";
 import { Destination, type DestinationContext } from "./destination.ts";
 
-/** How long an unlisted region is remembered. A refused region dials again each second, but gossip names a
- *  region again only with each new connection. */
+/** How long an unlisted region is remembered. A refused region redials every second, but gossip mentions a
+ *  region again only when a new connection is made. */
 const UNLISTED_MILLIS = { refused: 30_000, gossip: 3_600_000 } as const;
 
 interface DirectoryContext extends DestinationContext {
@@ -19,11 +20,11 @@ interface DirectoryContext extends DestinationContext {
 
 export class Directory {
   readonly all = new Map<string, Destination>();
-  /** Regions that the tunnel does not lead to. The detail is "refused" if the region tried to connect, and ""
-   *  if only gossip named it. */
+  /** Regions that the tunnel has heard of but does not serve. The detail is "refused" if the region tried to
+   *  connect, and "" if it only appeared in gossip. */
   readonly unlisted: SeenNames;
-  /** The regions of gossip that should exist, including those that the nats-server has given up. It only
-   *  serves monitoring, and src/estate maintains it. */
+  /** The discovered regions that should exist, including any that the nats-server has given up on. Monitoring
+   *  maintains this set and is its only user. */
   expected: ReadonlySet<string> = new Set();
 
   constructor(private readonly tunnel: DirectoryContext) {
@@ -32,7 +33,8 @@ export class Directory {
     );
   }
 
-  /** Applies the tunnel's options. An entry without a URL holds only the rules for a region of gossip. */
+  /** Applies the tunnel's current options. An entry without URLs is skipped, because it only supplies rules
+   *  for a discovered region. */
   configure(): void {
     const entries = this.tunnel.options.remotes.filter(({ urls }) => urls.length > 0);
     for (const region of this.all.values())
@@ -44,8 +46,9 @@ export class Directory {
     }
   }
 
-  /** Call it for each INFO with addresses that comes from the WAN. `dialed`: the region that we have dialed
-   *  on its socket; null on an accepted socket. Returns whether the INFO may go on to our cluster. */
+  /** Learns from an INFO with addresses that arrived from the WAN. `dialed` is the region that we dialed on
+   *  that socket, or null if the socket was accepted. Returns whether the INFO may be forwarded to the local
+   *  cluster. */
   heard(info: Fields, dialed: Destination | null, now: Millis): boolean {
     const { hop, rejectUnknown, identity } = this.tunnel.options;
     const name = text(info, "gateway");
@@ -57,7 +60,7 @@ export class Directory {
     return this.all.has(name);
   }
 
-  /** Adds URLs, as `host:port`, to a region, which may be new. */
+  /** Adds URLs, given as `host:port`, to a region, and creates the region if it is new. */
   learn(name: string, urls: readonly string[], now: Millis): void {
     const { tunnel, all } = this;
     const region = all.get(name) ?? new Destination(tunnel, name, "wan");
@@ -71,8 +74,8 @@ export class Directory {
     tunnel.updateListener(region);
   }
 
-  /** Forgets the regions of gossip that are down, and that the nats-server has given up by its
-   *  `connect_retries`. `known`: the regions that it still has. */
+  /** Removes the discovered regions that are down and that the nats-server has dropped after its
+   *  `connect_retries`. `known` lists the regions that the server still has. */
   forgetExcept(known: ReadonlySet<string>): void {
     for (const [name, region] of this.all) {
       const isForgotten = !region.isConfigured && region.outage.attempts > 0 && !known.has(name);

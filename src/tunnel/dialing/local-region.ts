@@ -1,5 +1,5 @@
-// Our own region as other regions see it: the gateway addresses of its servers, at which this tunnel asks the
-// region's other tunnels.
+// The local region as a destination. Unlike `Tunnel.cluster`, which leads to the nats-servers, it has the
+// region's public gateway addresses, at which this tunnel can query the region's other tunnels.
 
 import type { Millis } from "../../lib/clock.ts";
 import { printableName } from "../../lib/printable.ts";
@@ -7,28 +7,28 @@ import { type Fields, gatewayInfo, text } from "../../protocol/documents.ts";
 import { realUrlsIn } from "../lines/addresses.ts";
 import { Destination } from "./destination.ts";
 
-/** A nats-server of our cluster, as its last INFO has described it. */
+/** A nats-server of the local cluster, as described by its INFO. */
 export interface LocalServer {
   readonly id: string;
   readonly name: string;
   readonly version: string;
-  /** Its advertised gateway address, as `host:port`. */
+  /** The gateway address that the server advertises, as `host:port`. */
   readonly address: string;
   readonly asksForLogin: boolean;
-  /** When this tunnel first saw its id. */
+  /** When this tunnel first saw this server ID. */
   readonly since: Millis;
 }
 
 export class LocalRegion extends Destination {
   override readonly isLocalRegion = true;
-  /** null until a server has greeted this tunnel. */
+  /** The local server that was heard from most recently, or null before the first INFO. */
   server: LocalServer | null = null;
-  /** The servers of this region at which this tunnel's rules do not hold. */
+  /** The names of this region's servers that do not enforce the same rules as this tunnel. */
   withOtherRules: readonly string[] = [];
-  /** The servers of this region whose nats.conf lists other accounts than ours. */
+  /** The names of this region's servers whose nats.conf has a different list of accounts. */
   withOtherAccounts: readonly string[] = [];
 
-  /** Call it for each INFO from our cluster. */
+  /** Learns from an INFO that a local nats-server has sent. */
   heard(info: Fields, now: Millis): void {
     const { gateway, command, serverId: id, serverName, version } = gatewayInfo(info);
     if (gateway !== this.name || command !== 0) return;

@@ -1,5 +1,5 @@
-// Determines whether a tunnel can connect to another region, or to its own cluster. On a host of its own,
-// a tunnel without connections may be healthy, because the nats-servers may have chosen other tunnels.
+// Tells monitoring whether a destination is reachable, and if not, why. Having no connection is not always an
+// outage: on a dedicated host, the nats-servers may simply have chosen other tunnels.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { type DownReason, reasonOfError } from "../../sessions/common/close.ts";
@@ -14,13 +14,13 @@ const REFUSAL_MILLIS: Millis = 15_000;
 
 export interface RemoteOutage {
   readonly reason: DownReason;
-  /** Details for people; "" if there is nothing to add to `reason`. */
+  /** A human-readable explanation, or "" if there is nothing to add to `reason`. */
   readonly why: string;
-  /** Start of the outage; null while the first dial is still in progress. */
+  /** When the outage began, or null while the first dial is still in progress. */
   readonly since: Millis | null;
 }
 
-/** Returns why messages cannot reach the destination; null if no outage is known. */
+/** Returns why messages cannot reach the destination, or null if no outage is known. */
 export function outageAt(destination: Destination): RemoteOutage | null {
   const { state, reason, lastError, outage, history } = destination;
   const sockets = socketsTo(destination);
@@ -37,8 +37,8 @@ export function outageAt(destination: Destination): RemoteOutage | null {
   return { reason: reasonOfError(cause) ?? "Read Error", why, since };
 }
 
-/** Returns the destination's refusal of a login within the last REFUSAL_MILLIS; null if there was none, or if
- *  it has accepted a login since. */
+/** Returns the destination's last refusal of a login. Returns null if that was more than REFUSAL_MILLIS ago,
+ *  or if a login has been accepted since. */
 export function recentRefusal({ refusal, tunnel }: Destination): RemoteOutage | null {
   return refusal !== null && tunnel.host.now() - refusal.lastAt < REFUSAL_MILLIS ? refusal : null;
 }
@@ -48,7 +48,8 @@ export const UNUSED = {
   why: "the tunnel reaches it, but the nats-server keeps no connection; see that server's log",
 } as const;
 
-/** The nats-server is not at fault while it waits for the region's INFO. */
+/** Returns an outage if the co-located nats-server has long had no connection to a reachable region. The
+ *  server is not blamed while it is waiting for the region's INFO. */
 function disuse(region: Destination): RemoteOutage | null {
   const { unusedSince: since, tunnel } = region;
   if (tunnel.host.now() - since < REFUSAL_MILLIS) return null;
@@ -56,7 +57,7 @@ function disuse(region: Destination): RemoteOutage | null {
   return { reason: "Stale Connection", why: "no INFO has arrived on the new connection", since };
 }
 
-/** The open sockets on which the destination has accepted a login. */
+/** Returns the open sockets on which the destination has accepted a login. */
 export function socketsTo(destination: Destination): DialedSession[] {
   return [...destination.tunnel.connections]
     .filter((connection) => connection.ready && connection.destination === destination)

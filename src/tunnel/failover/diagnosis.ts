@@ -1,4 +1,5 @@
-// Tells whether the network or the far end is the cause when the peer of an outbound connection is silent.
+// Works out which hop is at fault when the peer of an outbound connection goes silent: the network, the
+// remote tunnel or the remote server. The result is shown by monitoring, and does not affect the failover.
 
 import type { SuspectedHop } from "../dialing/destination.ts";
 import { realUrlsIn } from "../lines/addresses.ts";
@@ -6,17 +7,19 @@ import type { Relay } from "../relay/relay.ts";
 import type { GreetedSession } from "../sockets/dialed-session.ts";
 import type { TunnelFailover } from "./failover.ts";
 
-/** TCP ends at a proxy if its round trip is that of a LAN, and that of each heartbeat was not. */
+/** Round-trip times that indicate a local proxy: TCP measures less than `tcp`, while every end-to-end
+ *  heartbeat takes more than `heartbeat`. */
 const LAN_MILLIS = { tcp: 2, heartbeat: 10 } as const;
 
-/** An outbound connection after its login. */
+/** The parts of an outbound connection that the diagnosis examines. */
 interface Evidence {
   readonly dialed: GreetedSession;
   readonly failover: TunnelFailover;
   readonly relay: Relay;
 }
 
-/** The kernel of a frozen process still acknowledges what it is sent. */
+/** Returns the most likely cause of the silence. The main clue is that the kernel of a frozen process still
+ *  acknowledges TCP segments, whereas a failed network or host does not. */
 export function suspectOf(connection: Evidence): SuspectedHop {
   const { dialed, failover, relay } = connection;
   const { progress, greeting, peerTunnel } = dialed;
@@ -26,14 +29,14 @@ export function suspectOf(connection: Evidence): SuspectedHop {
   // If another server answers, the network works. A host that acknowledges nothing is down as a whole.
   if (failover.hasOtherAnswered) return progress.tcp?.isStuck ? "far server" : silentProcess;
   const hasOthers = realUrlsIn(greeting).length > 1;
-  // A frozen process resets no socket, and the host of a dead one refuses the next dial.
+  // A frozen process does not reset its sockets. If the process has died, its host refuses the next dial.
   const isRefused = failover.dialFailure?.kind === "refused";
   if (failover.wasReset) return isRefused ? silentProcess : "network";
   if (progress.tcp?.isStuck !== false || hasOthers || isBehindProxy(connection)) return "network";
   return silentProcess;
 }
 
-/** Whether TCP's statistics describe only a part of the way. */
+/** Whether the TCP connection may end at a proxy, so that its statistics do not cover the whole path. */
 export function isBehindProxy({ dialed, relay }: Evidence): boolean {
   const { progress } = dialed;
   const { shortestMillis } = relay.toAcceptor.roundTrips;

@@ -1,6 +1,10 @@
-// Decides when the WAN socket of an outbound connection is resumed, when the connection continues at another
-// server of the region, and when it is closed. Its nats-server notices only the last. Specification:
-// docs/develop/protocol/tunnel.md §6.
+// Keeps an outbound connection alive when the remote side fails. It decides whether to resume the link with
+// the same peer, fail over to another server in the region, or close the connection. The local nats-server
+// notices only the last of these.
+//
+// The transitions are in the table in states.ts. This file raises the events and acts on each new state. The
+// peer is whatever answers the dialed socket: usually a remote tunnel, but possibly a nats-server.
+// Specification: docs/develop/protocol/tunnel.md §6.
 
 import type { Fields } from "../../protocol/documents.ts";
 import type { FlowQueue } from "../../sending/flow-queue.ts";
@@ -18,23 +22,26 @@ import { replaceSocket, PeerSearch } from "./search.ts";
 import { SentMessages } from "./sent-messages.ts";
 import { FAILOVER, type FailoverEvent, type FailoverState } from "./states.ts";
 
-/** Messages wait in all other states. */
+/** The states in which messages are sent. In all other states they are held in the queue. */
 const PASSING: ReadonlySet<FailoverState> = new Set(["Connected", "Leaving"]);
+/** The states in which no PeerSearch runs. */
 const NOT_SEARCHING: ReadonlySet<FailoverState> = new Set(["Connected", "Joining", "Settling"]);
 
-/** The time limit for finding another server, and again for logging in there. */
+/** The time limit for finding another server, and then again for logging in to it. */
 const STEP_MILLIS: Millis = 5_000;
-/** From a move until the first message. */
+/** After a failover, messages are held for at least this long, so that they do not overtake the messages that
+ *  the old server is still forwarding over its routes. */
 const SETTLING_MILLIS: Millis = 50;
 
-/** The interval of heartbeats while messages pass, and otherwise. */
+/** The interval between heartbeats, depending on whether messages have been sent since the last one. */
 const HEARTBEAT_MILLIS = { busy: 1_000, idle: 5_000 } as const;
 
-/** More moves than this in FLAP_MILLIS close the connection. */
+/** A connection that has failed over this often within FLAP_MILLIS is closed at its next failure. */
 const FAILOVERS_MAX = 10;
 const FLAP_MILLIS: Millis = 30_000;
 
-/** The ends of a socket that say nothing against another server. */
+/** The close reasons after which a failover is attempted. Any other reason would probably recur at the next
+ *  server. */
 const SURVIVED: ReadonlySet<CloseReason> = new Set([
   "Client Closed",
   "Read Error",
@@ -58,36 +65,41 @@ interface FailingConnection extends LoginSource {
 
 export class TunnelFailover implements SocketFailover {
   state: FailoverState = "Connected";
-  /** Since when messages wait for a peer; NEVER while they pass. */
+  /** Since when messages have been held, or NEVER while they are being sent. */
   heldSince: Millis = NEVER;
-  /** While they wait: when the fault began, which is before it was noticed. */
+  /** When the current fault began, which is earlier than it was detected. It is NEVER while messages are
+   *  being sent. */
   faultSince: Millis = NEVER;
-  /** When the peer was last heard again after a silence or a cut. */
+  /** When the peer last recovered from a silence or a disconnect. */
   resumedAt: Millis = Number.NEGATIVE_INFINITY;
-  /** When the far tunnel last said that it, or its server, is slow. */
+  /** When the remote tunnel last reported that it is slow, and that its server is slow. */
   readonly slowAt = { tunnel: Number.NEGATIVE_INFINITY, server: Number.NEGATIVE_INFINITY };
   readonly sent: SentMessages;
   readonly #plainGateway: PlainGateway;
-  /** What the remote tunnel has said of its server. */
+  /** These three flags record the remote tunnel's notices `stopped`, `closed` and `leaving`. */
   #hasPeerStopped = false;
   #hasPeerClosed = false;
   #isPeerLeaving = false;
   #isUnreachable = false;
-  /** The socket has outlasted a long outage, and has neither answered a PING nor been replaced since. */
+  /** Whether the socket has survived a long outage, and has not yet proved that it works; see
+   *  silenceEnded(). */
   #mayBeStalled = false;
-  /** Why the connection has left the state Connected. */
+  /** Why the connection left the Connected state. */
   #cause = "";
-  /** The peer that it is leaving, if that has failed without announcing a stop. */
+  /** The peer that the connection is leaving, if that peer failed without notice. It is kept for
+   *  monitoring. */
   #failedPeer: Pick<LastFailover, "server" | "suspect"> | null = null;
   #search: PeerSearch | null = null;
-  /** The failure of the search with which the connection was given up. */
+  /** The search's dial failure at the time the connection was closed, kept for monitoring. */
   #finalFailure: DialFailure | null = null;
   #enteredAt: Millis = 0;
   #failedAt: Millis = NEVER;
+  /** The times of the last FAILOVERS_MAX failovers, oldest first. */
   readonly #failoverTimes: Millis[] = [];
   #heartbeatAt: Millis;
   #heartbeatMessages = 0;
-  /** The first INFO, by which the nats-server has chosen how it speaks. */
+  /** The INFO of the first remote server. The local nats-server chose its protocol features from it, so every
+   *  later server must support them. */
   readonly #firstGreeting: Fields;
 
   constructor(
@@ -102,7 +114,8 @@ export class TunnelFailover implements SocketFailover {
     this.#heartbeatAt = session.core.now();
   }
 
-  /** `cause` is shown in the log, and in the -ERR if the connection is closed. */
+  /** Handles an event by making the transition in the FAILOVER table. `cause` appears in the log, and in the
+   *  -ERR if the connection is closed. */
   on(event: FailoverEvent, now: Millis, cause = CAUSES[event] ?? ""): void {
     if (event === "Disconnected" || event === "Ended" || this.#hasPeerClosed) this.#plainGateway.disconnected(now);
     if (event === "Recovered") this.#mayBeStalled = false;
@@ -122,9 +135,10 @@ export class TunnelFailover implements SocketFailover {
     if (now >= this.#unreachableAt) this.#stopConsumers();
   }
 
-  /** The peer of a resumable link is heard again on the socket that was silent. After a long outage, each
-   *  direction of a TCP connection waits for its own next retransmission, so ours may stay stalled for as
-   *  long again. The link therefore moves to a new socket, unless the old one answers a PING first. */
+  /** Called when the silent peer of a resumable link is heard again on the same socket. After a long outage,
+   *  each direction of a TCP connection waits for its own retransmission timer, so our direction may stay
+   *  stalled for as long again. The link therefore switches to a new socket, unless the old one answers a
+   *  PING first. */
   silenceEnded(now: Millis): void {
     const { session } = this;
     const silentMillis = now - this.#enteredAt + DOUBT_MILLIS;
@@ -138,7 +152,7 @@ export class TunnelFailover implements SocketFailover {
     replaceSocket(this.connection.destination, session, isNeeded);
   }
 
-  /** Returns why the connection cannot continue at another server; null if it can. */
+  /** Returns why the connection cannot fail over, or null if it can. */
   #obstacle(now: Millis): string | null {
     const failovers = this.#failoverTimes;
     if (!this.connection.ready || (failovers.length === 0 && !this.session.confirmed))
@@ -149,13 +163,15 @@ export class TunnelFailover implements SocketFailover {
     return this.relay.interest.gap;
   }
 
-  /** Only an unreachable peer has failed. One that ends the link after a silence may have given up on us. */
+  /** Records which peer failed. This is done only for an unreachable peer, because a peer that ends the link
+   *  after a silence may be healthy and have given up on us. */
   #blamePeer(): void {
     const { peerTunnel, serverName, serverId } = this.session;
     const suspect = peerTunnel === null || this.isServerAtFault ? "far server" : "far tunnel";
     this.#failedPeer ??= { server: serverName || serverId, suspect };
   }
 
+  /** Enters a state, and performs its entry actions. */
   #enter(state: FailoverState, now: Millis): void {
     const { session } = this;
     const before = this.state;
@@ -179,6 +195,7 @@ export class TunnelFailover implements SocketFailover {
     }
   }
 
+  /** Starts or stops holding messages in the queue, and records the change for monitoring. */
   #hold(isHeld: boolean, before: FailoverState, now: Millis): void {
     if (isHeld === (this.heldSince !== NEVER)) return;
     const { session } = this;
@@ -201,6 +218,7 @@ export class TunnelFailover implements SocketFailover {
     if (isHeld) destination.interrupted(session, this.#cause, this.state === "Draining", now);
   }
 
+  /** Fails over to the peer that the search has found, or keeps searching if there is none yet. */
   #failOverToCandidate(search: PeerSearch, now: Millis): void {
     this.#failedAt = Math.min(this.#failedAt, now);
     const candidate = search.takeCandidate(now);
@@ -213,12 +231,12 @@ export class TunnelFailover implements SocketFailover {
     this.#close(`the connection cannot continue at "${candidate.serverName}", which is older`);
   }
 
-  /** Whether the server understands all that our nats-server sends by the first INFO. */
+  /** Whether this server supports the protocol features that the local nats-server is using. */
   #fits({ greeting }: GreetedSession): boolean {
     return canReplace(greeting, this.#firstGreeting);
   }
 
-  /** Whether the connection would move to this peer, in its current state. */
+  /** Whether the candidate is an acceptable failover target in the current state. */
   accepts(candidate: GreetedSession): boolean {
     const { state, session } = this;
     const isSameServer = candidate.serverId === session.serverId;
@@ -227,7 +245,8 @@ export class TunnelFailover implements SocketFailover {
     return !(isSameServer && state === "Draining" && session.hasPeerOf(candidate));
   }
 
-  /** Whether a peer that does not answer may be given up, because a plain gateway would have left it. */
+  /** Whether an unresponsive peer may be abandoned yet. That is allowed only once a plain gateway would have
+   *  closed the connection. */
   mayLeavePeer(now: Millis): boolean {
     return now >= this.#plainGateway.closesAt;
   }
@@ -237,7 +256,8 @@ export class TunnelFailover implements SocketFailover {
     return this.#search?.hasOtherAnswered === true;
   }
 
-  /** Whether the peer itself is dialed, to resume the link or to see that it is alive. */
+  /** Whether the search also dials the current peer, to resume the link or to check that the peer is
+   *  alive. */
   get isRedialingPeer(): boolean {
     return this.state === "Suspect" || this.state === "Broken";
   }
@@ -246,31 +266,34 @@ export class TunnelFailover implements SocketFailover {
     return this.state === "Suspect";
   }
 
-  /** Whether the session waits for the socket of another peer. */
+  /** Whether the session is waiting to take over a socket to another peer. */
   get takesSocket(): boolean {
     return this.state === "Failed";
   }
 
-  /** Whether a message from the peer is one that it returns. */
+  /** Whether the peer may now send messages back to us. At any other time, a message from it is a protocol
+   *  error. */
   get takesReturned(): boolean {
     return this.#hasPeerStopped || this.state === "Draining" || this.state === "Failed";
   }
 
-  /** Whether the remote tunnel has said that its server has stopped, or keeps saying that it is slow. */
+  /** Whether the remote tunnel has reported that its server has stopped, or has recently reported that it is
+   *  slow. */
   get isServerAtFault(): boolean {
     return this.#hasPeerStopped || this.session.core.now() - this.slowAt.server < SILENT_MILLIS;
   }
 
-  /** Whether the socket has failed, and the link waits to be resumed. */
+  /** Whether the socket has failed, and the link is waiting to be resumed. */
   get wasReset(): boolean {
     return this.state === "Broken";
   }
 
-  /** See Search.failure. */
+  /** Why the search's dials have failed; see PeerSearch.failure. */
   get dialFailure(): DialFailure | null {
     return this.#search?.failure ?? this.#finalFailure;
   }
 
+  /** Handles a notice from the remote tunnel. */
   onNotice(notice: Notice, now: Millis): void {
     if (notice === "slow server" || notice === "slow tunnel") {
       this.slowAt[notice === "slow server" ? "server" : "tunnel"] = now;
@@ -284,7 +307,8 @@ export class TunnelFailover implements SocketFailover {
     this.on(notice, now);
   }
 
-  /** Only now would a plain gateway be disconnected. After `stopped` alone, the server may still read. */
+  /** Handles the notice that the remote server's socket has closed. Only at this point would a plain gateway
+   *  be disconnected: after `stopped` alone, the server may still be reading. */
   #peerClosed(now: Millis): void {
     if (!this.#hasPeerStopped) return;
     this.#hasPeerClosed = true;
@@ -292,7 +316,8 @@ export class TunnelFailover implements SocketFailover {
     this.#stopConsumers();
   }
 
-  /** The transport has closed. Returns whether the session stays, to get another one. */
+  /** Called when the transport has closed. Returns true if the session stays open to wait for a new
+   *  transport. */
   survives(reason: CloseReason, now: Millis): boolean {
     const { session } = this;
     if (!SURVIVED.has(reason)) return false;
@@ -307,7 +332,8 @@ export class TunnelFailover implements SocketFailover {
     return !isExpired;
   }
 
-  /** The session has left the socket of `earlier` for that of another peer, and logs in there. */
+  /** Performs the failover: the session takes over the socket that the search opened as `donor`, and logs in
+   *  to the new peer. */
   failOverTo(donor: GreetedSession, now: Millis): void {
     const { session, connection } = this;
     const earlier = session.dial;
@@ -331,8 +357,9 @@ export class TunnelFailover implements SocketFailover {
     if (isDown) this.on("Down", now);
   }
 
-  /** A plain gateway would have closed the connection, which stops the JetStream consumers that deliver to
-   *  the region. Waiting to see if a reconnect succeeds would cost their messages delivery attempts. */
+  /** Withdraws the interest that JetStream consumers deliver to, which pauses them. A plain gateway would
+   *  have closed the connection by now, with the same effect. Waiting to see whether a reconnect succeeds
+   *  would use up the messages' delivery attempts. */
   #stopConsumers(): void {
     this.#isUnreachable = true;
     if (!this.relay.interest.setUnreachable()) this.giveUp();
@@ -343,7 +370,8 @@ export class TunnelFailover implements SocketFailover {
     if (this.session.closing === null) this.#close(`consumers cannot be paused: ${this.relay.interest.gap}`);
   }
 
-  /** An attempt to resume has failed. `refusal`: the peer's error, if no later attempt can succeed. */
+  /** Called when an attempt to resume the link has failed. `refusal` is the peer's error if retrying is
+   *  pointless, and null otherwise. */
   notResumed(refusal: string | null, now: Millis): void {
     if (refusal === null) this.#search?.retry(now);
     else this.#close(refusal);
@@ -367,17 +395,19 @@ export class TunnelFailover implements SocketFailover {
     this.#search = null;
   }
 
-  // ---- time ----
+  // ---- timers ----
 
   get deadline(): Millis {
     const ownDeadline = Math.min(this.#lateAt, this.#silentAt, this.#nextHeartbeatAt, this.#unreachableAt);
     return Math.min(ownDeadline, this.#search?.deadline ?? NEVER);
   }
 
+  /** When JetStream consumers must be paused, or NEVER if they already are. */
   get #unreachableAt(): Millis {
     return this.#isUnreachable ? NEVER : this.#plainGateway.closesAt;
   }
 
+  /** When the current state's time limit expires, or NEVER if it has none. */
   get #lateAt(): Millis {
     const { state } = this;
     if (state === "Broken") return this.#enteredAt + this.session.resumableOptions.resumeMillisMax;
@@ -386,7 +416,8 @@ export class TunnelFailover implements SocketFailover {
     return state === "Settling" ? this.#enteredAt + SETTLING_MILLIS : NEVER;
   }
 
-  /** A resumable link reports silence by itself, from its acknowledgements. */
+  /** When the peer will count as silent. This applies only without a resumable link, which detects silence
+   *  itself from missing acknowledgements. */
   get #silentAt(): Millis {
     const { session } = this;
     if (!PASSING.has(this.state) || session.resumable !== null) return NEVER;
@@ -409,7 +440,8 @@ export class TunnelFailover implements SocketFailover {
     else if (now >= this.#nextHeartbeatAt) {
       this.#heartbeatAt = now;
       this.relay.toAcceptor.sendHeartbeat(this.sent.mark(), now);
-      // One connection asks for all of its nats-server, unless the queue of another one may hold it up.
+      // One connection pings the local server on behalf of all its connections. A connection with a backlog
+      // pings it too, because backpressure may be holding the server up.
       if (this.connection.isOldestWorking || this.queue.bytes > 0) this.relay.toDialer.sendHeartbeat(() => {}, now);
       this.#heartbeatMessages = this.session.sentMessages;
     }

@@ -1,37 +1,40 @@
-// Works out when a plain gateway would have closed a connection whose peer has failed. Until then the tunnel
-// must not fail over: a silent peer may only be paused, and would deliver its old messages after newer ones.
+// Estimates when a plain gateway would have closed a connection whose peer has failed. The tunnel must not
+// fail over before that time: a silent peer may only be paused, and would then deliver its old messages after
+// newer ones.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { blockedMillisMax } from "../common/options.ts";
 import type { DialedSession } from "../sockets/dialed-session.ts";
 
-/** The most that a sender's and a receiver's socket hold together with the default `tcp_wmem` and `tcp_rmem`
- *  of Linux. */
+/** The most that the sending and the receiving socket can buffer together, with the Linux defaults for
+ *  `tcp_wmem` and `tcp_rmem`. */
 const SOCKET_BYTES_MAX = (4 + 6) * 1024 * 1024;
 
 /** A nats-server closes a gateway connection when its socket fails, when a write blocks for longer than
- *  `write_deadline`, or when its PINGs stay unanswered. It still does the last itself behind a tunnel, so
- *  only the first two are modeled here. Source: handleWriteTimeout in client.go of nats-server. */
+ *  `write_deadline`, or when its PINGs go unanswered. The PINGs still work through a tunnel, so this class
+ *  models only the first two cases. Source: handleWriteTimeout in client.go of nats-server. */
 export class PlainGateway {
-  /** When it closes the connection, or has closed it; NEVER if nothing points to that yet. */
+  /** When a plain gateway would close the connection. It may be in the past, and is NEVER while there is no
+   *  reason to close. */
   closesAt: Millis = NEVER;
 
   constructor(private readonly session: DialedSession) {}
 
-  /** Call it when the socket of the peer, or of its server, was closed or reset. */
+  /** Call it when the socket to the peer, or the peer's socket to its server, has been closed or reset. */
   disconnected(now: Millis): void {
     this.closesAt = Math.min(this.closesAt, now);
   }
 
-  /** Call it regularly while the peer is silent. A write would block once the waiting messages no longer fit
-   *  into the sockets. If the remote host acknowledges nothing, only our own send buffer can take them. */
+  /** Call it regularly while the peer is silent. A gateway's write would block once the backlog no longer
+   *  fits into the socket buffers. If the remote host acknowledges nothing, only our own send buffer
+   *  counts. */
   silent(now: Millis): void {
     const { progress, egress, tunnel } = this.session;
     const roomBytes = progress.tcp?.isStuck ? progress.tcp.sendBufferBytes : SOCKET_BYTES_MAX;
     if (egress.pendingBytes > roomBytes) this.disconnected(now + blockedMillisMax(tunnel.options));
   }
 
-  /** Call it when messages pass again. */
+  /** Call it when messages are being delivered again. */
   connected(): void {
     this.closesAt = NEVER;
   }

@@ -1,6 +1,6 @@
-// The accepting tunnel's part in a failover. It tells the dialing tunnel when its nats-server is slow,
-// leaving or stopped, and returns the messages that it can no longer pass on. The dialing tunnel decides what
-// to do; see failover.ts.
+// The accepting tunnel's side of a failover. It notifies the dialing tunnel when the nats-server behind it is
+// slow, in lame duck mode or stopped, and it returns the messages that it can no longer deliver. The dialing
+// tunnel makes the decisions; see failover.ts.
 
 import { latin1TextOf } from "../../lib/bytes.ts";
 import type { Frame } from "../../protocol/frame.ts";
@@ -13,11 +13,13 @@ import type { Pings } from "../relay/pings.ts";
 import type { AcceptedSession } from "../sockets/accepted-session.ts";
 import type { DialedSession } from "../sockets/dialed-session.ts";
 
-/** The dialing tunnel has this long to release a connection whose server has stopped. */
+/** After the notice `stopped`, the dialing tunnel has this long to answer with `release`. Otherwise the
+ *  connection is aborted. */
 const RELEASE_MILLIS: Millis = 10_000;
 
-/** A server that owes a PONG for this long is slow. The dialing tunnel gets a notice at this interval. */
+/** A server counts as slow when a PING has been unanswered for this long. */
 const SLOW_MILLIS: Millis = 500;
+/** The minimum interval between two notices about a delay. */
 const EXPLAINED_MILLIS: Millis = 2_000;
 
 interface InboundOwner {
@@ -28,6 +30,7 @@ interface InboundOwner {
 export class RemoteEnd {
   #returningSince: Millis = NEVER;
   #isReleased = false;
+  /** Whether the server has answered the last PING, and so has read every message that was not returned. */
   #isDelivered = false;
   #explainedAt: Millis = Number.NEGATIVE_INFINITY;
 
@@ -38,7 +41,8 @@ export class RemoteEnd {
     private readonly pings: Pings,
   ) {}
 
-  /** Whether messages go back to the dialing tunnel, and the server's lines are dropped. */
+  /** Whether incoming messages are sent back to the dialing tunnel. Meanwhile, everything from the server
+   *  except PONGs is dropped. */
   get isReturning(): boolean {
     return this.#returningSince !== NEVER;
   }
@@ -47,7 +51,8 @@ export class RemoteEnd {
     if (this.accepted.closing === null) this.accepted.egress.text(noticeLine(notice));
   }
 
-  /** Tells the dialing tunnel if this end delays its messages, which it would blame on the WAN. */
+  /** Notifies the dialing tunnel if this tunnel or its server is delaying messages. The dialing tunnel would
+   *  otherwise blame the WAN. */
   explainDelay(now: Millis): void {
     if (this.isReturning || now - this.#explainedAt < EXPLAINED_MILLIS) return;
     const isOverloaded = this.connection.tunnel.load.overloadedAt > now - EXPLAINED_MILLIS;
@@ -56,7 +61,8 @@ export class RemoteEnd {
     this.notify(isOverloaded ? "slow tunnel" : "slow server");
   }
 
-  /** The server or this tunnel is stopping. */
+  /** Called when the server or this tunnel is stopping. It starts returning messages, and sends a last PING
+   *  to learn whether the server has read all the earlier ones. */
   stop(now: Millis): void {
     if (!this.#beginReturning(now)) return;
     this.pings.sendHeartbeat(() => {
@@ -65,17 +71,18 @@ export class RemoteEnd {
     }, now);
   }
 
-  /** The server's socket has closed, or is given up. */
+  /** Called when the socket to the server has closed, or has been blocked for too long. */
   serverClosed(now: Millis): void {
     const isFirstReturn = this.#beginReturning(now);
     this.notify("closed");
-    // Messages that were returned before are newer than the unsent ones, which must not follow them.
+    // If messages have already been returned, the unsent ones are older, and returning them now would reorder
+    // them.
     if (isFirstReturn)
       for (const message of takeUnsentMessages(this.dialed.egress)) this.accepted.egress.bytes(message);
     this.#finish();
   }
 
-  /** The dialing tunnel sends no more messages. */
+  /** Called for the notice `release`, which means that the dialing tunnel will send no more messages. */
   released(now: Millis): void {
     this.#isReleased = true;
     this.stop(now);
@@ -89,16 +96,16 @@ export class RemoteEnd {
     return true;
   }
 
-  /** Ends the link, but only when the server has read all messages or can no longer read any. Otherwise the
-   *  messages that go to the next server could overtake them. */
+  /** Ends the link, but only once the server has read all messages or can no longer read any. Otherwise,
+   *  messages sent to the next server could overtake them. */
   #finish(): void {
     if (!this.#isReleased || !(this.#isDelivered || this.dialed.closing !== null)) return;
     if (this.#isDelivered) this.notify("delivered");
     this.accepted.close("Released");
   }
 
-  /** A dialing tunnel does not resume a link that it is draining, but fails over at once. Whatever still
-   *  waits for our server would then arrive behind newer messages. */
+  /** Whether the link broke while messages were being returned. The dialing tunnel then fails over at once
+   *  instead of resuming, so anything still waiting for our server would arrive behind newer messages. */
   get #isAbandoned(): boolean {
     return this.isReturning && this.accepted.disconnectedAt !== NEVER;
   }
@@ -113,10 +120,10 @@ export class RemoteEnd {
   }
 }
 
-/** Both events have a subject of this length, besides the server's id. */
+/** The length of the subject without the server ID. It is the same for LAMEDUCK and SHUTDOWN. */
 const EVENT_BYTES = "$SYS.SERVER..LAMEDUCK".length;
 
-/** More than a cluster has servers in lame duck mode at one time. */
+/** The number of departing servers that are remembered. No cluster has more in lame duck mode at once. */
 const LEAVING_MAX = 32;
 
 interface DepartingConnection {
@@ -124,13 +131,15 @@ interface DepartingConnection {
   readonly dialed: { readonly serverId: string } | null;
 }
 
+/** Watches the local servers' LAMEDUCK and SHUTDOWN events as they pass through the tunnel, and notifies the
+ *  inbound connections that lead to those servers. */
 export class Departures {
-  /** The ids of the servers that have entered lame duck mode. */
+  /** The IDs of the servers that have entered lame duck mode or are shutting down. */
   readonly leaving = new Set<string>();
 
   constructor(private readonly connections: Iterable<DepartingConnection>) {}
 
-  /** @hot Call it for each message of the system account that the server with this id sends. */
+  /** @hot Call it for each message that the given server sends in the system account. */
   observe(frame: Frame, serverId: string, now: Millis): void {
     if (frame.subjectTo - frame.subjectFrom === EVENT_BYTES + serverId.length)
       this.#read(frame, serverId, now);

@@ -1,7 +1,9 @@
-// Dials a region for a connection whose peer is failing: that peer, which alone can resume the link, and the
-// other ones, at which the connection could continue. A peer counts as unreachable only if it fails while
-// another one answers. Otherwise the network may be at fault, and a move would lose what a resumption saves.
-// Even then it is not given up sooner than a plain gateway would give it up; see plain-gateway.ts.
+// Looks for a peer on behalf of a failing connection. It dials both the current peer, which alone can resume
+// the link, and the region's other servers, to which the connection could fail over.
+//
+// The current peer counts as unreachable only if it fails while another one answers. Otherwise the network
+// may be at fault, and failing over would lose messages that resuming would save. Even then, the peer is not
+// abandoned sooner than a plain gateway would abandon it; see plain-gateway.ts.
 
 import { isDeepStrictEqual } from "node:util";
 import { loginFor } from "../../accounts/passwords.ts";
@@ -14,34 +16,36 @@ import { Dial } from "../dialing/dial.ts";
 import type { GreetedSession } from "../sockets/dialed-session.ts";
 import type { FailoverState } from "./states.ts";
 
-/** The interval of the rounds. They overlap, so that a lost SYN or a silent URL delays nothing. A server in
- *  lame duck mode may be the only one for minutes, so that search slows down. */
+/** The interval between rounds of dials. Rounds overlap, so that a lost SYN or a silent URL causes no delay.
+ *  A server in lame duck mode may be the only one for minutes, so that search slows down after
+ *  URGENT_MILLIS. */
 const ROUND_MILLIS = { urgent: 250, slow: 2_000 } as const;
 const URGENT_MILLIS: Millis = 5_000;
 
-/** A URL is dialed again if its last dial has had no result for this long. A connection whose handshake has
- *  lost a packet can be open at our end only, and would hold up the search until its timeout. */
+/** A URL is dialed again if its last dial has had no result for this long. If the TCP handshake loses a
+ *  packet, the socket may be open at our end only, and would otherwise hold up the search until it times
+ *  out. */
 const PENDING_MILLIS: Millis = 1_000;
 
-/** How many other URLs a round dials, and how many dials to the peer may be pending. */
+/** How many other URLs are dialed per round, and how many dials to the current peer may be in progress. */
 const OTHERS_PER_ROUND = 2;
 const PEER_DIALS_MAX = 4;
 
-/** One URL may be that of a load balancer. So a peer is given up only when this many dials have missed it,
- *  and a region with a single URL counts as down only when this many have failed. All but the first are made
- *  at once. */
+/** A URL may lead to a load balancer, so a single dial proves little. The current peer is abandoned only
+ *  after this many dials have missed it, and a region with one URL counts as down only after this many have
+ *  failed. All dials after the first are made in parallel. */
 const BALANCED_DIALS = 8;
 
-/** A silent peer gets this much longer to answer than another one has needed. */
+/** The current peer gets this much more time to answer than another peer needed. */
 const GRACE_MILLIS: Millis = 800;
 
-/** An acceptor waits 2 s for a login, by default. */
+/** How long a candidate's socket remains usable. By default, an acceptor waits 2 s for the CONNECT. */
 const CANDIDATE_MILLIS: Millis = 1_000;
 
-/** If a resumption ends without a result, the rounds begin again after this time. */
+/** If an attempt to resume the link has no result within this time, the search starts again. */
 const RESUMPTION_MILLIS: Millis = 15_000;
 
-/** The failover for which a search runs. */
+/** What a search needs from its TunnelFailover. */
 interface SearchOwner {
   readonly state: FailoverState;
   readonly isRedialingPeer: boolean;
@@ -54,22 +58,26 @@ interface SearchOwner {
 export class PeerSearch {
   /** When the next round begins. */
   deadline: Millis = NEVER;
-  /** The first failure of a dial that needs an operator, or else the last one; null if none has failed. */
+  /** The dial failure to report: the first one that needs an operator's attention, or else the latest. It is
+   *  null if no dial has failed. */
   failure: DialFailure | null = null;
   /** Whether another peer has answered, which shows that the network works. */
   hasOtherAnswered = false;
   readonly #peerDials = new Set<Dial>();
-  /** The pending dials to other URLs, each with the time at which it began. */
+  /** The dials to other URLs that are in progress, with their start times. */
   readonly #otherDials = new Map<Dial, Millis>();
-  /** By `urlKey`: how many dials in a row have failed other than by a timeout, and how the last one
-   *  failed. */
+  /** For each `urlKey`, the number of consecutive failed dials and whether the last one was refused. A
+   *  timeout resets the count. */
   readonly #failedDials = new Map<string, { readonly count: number; readonly isRefused: boolean }>();
-  /** The URLs that the next rounds dial. */
+  /** The URLs that are left for the next rounds. */
   #untried: ServerUrl[] = [];
+  /** The most recent acceptable failover target, and when it answered. */
   #candidate: { readonly session: GreetedSession; readonly at: Millis } | null = null;
-  /** The first and the last answer of other peers, in a series without a gap. */
+  /** The times of the first and the latest answer in an unbroken series of answers from other peers. The
+   *  network is known to have worked in between. */
   #answers: { readonly firstAt: Millis; readonly lastAt: Millis } | null = null;
-  /** The dials that have missed the peer, from the first one that another process has answered. */
+  /** The number of dials to the peer's URL that have missed the peer, counted from the first one that reached
+   *  a different process. */
   #misses = 0;
 
   /** Begins the first round. */
@@ -86,7 +94,7 @@ export class PeerSearch {
     if (now >= this.deadline) this.#beginRound(now);
   }
 
-  /** A resumption has failed, or the peer is given up. */
+  /** Starts another round soon. Call it when resuming has failed, or when the peer has been abandoned. */
   retry(now: Millis): void {
     this.deadline = Math.min(this.deadline, now + ROUND_MILLIS.urgent);
   }
@@ -102,7 +110,8 @@ export class PeerSearch {
     this.deadline = NEVER;
   }
 
-  /** Returns the socket of the peer that has answered last, if it can still take a login. */
+  /** Returns the session of the peer that answered most recently, which the caller then owns. Returns null if
+   *  there is none, or if it is too old to log in on. */
   takeCandidate(now: Millis): GreetedSession | null {
     const candidate = this.#candidate;
     if (candidate === null || candidate.session.closing !== null) return null;
@@ -111,8 +120,8 @@ export class PeerSearch {
     return candidate.session;
   }
 
-  /** How the latest dials to the region have ended. refused: every URL has refused. failed: every URL has
-   *  failed in some way other than a timeout. open: a URL has answered, or may still answer. */
+  /** Summarizes the latest dials. It is "refused" if every URL refused, "failed" if every URL failed in some
+   *  way other than a timeout, and "open" if a URL has answered or may still answer. */
   get outcome(): "refused" | "failed" | "open" {
     const urls = this.#usable(this.destination.urls);
     const countMin = urls.length === 1 ? BALANCED_DIALS : 1;
@@ -142,15 +151,17 @@ export class PeerSearch {
     return this.failover.isRedialingPeer && !this.failover.mayLeavePeer(now);
   }
 
-  /** Once the peer is given up, its URL may lead to its next process, or to another server. */
+  /** Returns the URLs to try for a failover. Once the peer has been abandoned, they include its URL, which
+   *  may now lead to a restarted process or to another server. */
   #otherUrls(now: Millis): ServerUrl[] {
     const { url } = this.session.dial;
     const others = this.#usable(this.destination.inOrder(now)).filter((each) => urlKey(each) !== urlKey(url));
     return this.failover.isRedialingPeer ? others : [...others, url];
   }
 
-  /** A URL that was learned by gossip has no login, so it is dialed with our own. That would be refused if
-   *  the region has a different one, as the URL of the present peer shows. */
+  /** Filters out the URLs at which the login would be refused. A URL from gossip has no credentials, so it is
+   *  dialed with our own. That fails if the region expects different ones, which the current peer's URL
+   *  reveals. */
   #usable(urls: readonly ServerUrl[]): readonly ServerUrl[] {
     const { dial, tunnel } = this.session;
     const accepted = loginFor(dial.url, tunnel.options);
@@ -184,12 +195,12 @@ export class PeerSearch {
     if (session.hasPeerOf(next) && failover.isRedialingPeer) return this.#peerAnswered(next, now);
     next.reset("Client Closed");
     const why = `another process, "${next.peerName}", answers at ${urlKey(next.dial.url)}`;
-    // Behind a load balancer the peer may be well, unless it has restarted.
+    // If the name is the same, the peer has restarted. Otherwise it may be healthy behind a load balancer.
     if (next.peerName === session.peerName) failover.on("Unreachable", now, why);
     else if (failover.isRedialingPeer && failover.mayLeavePeer(now)) this.#missed(now);
   }
 
-  /** A load balancer has not led to the peer. */
+  /** Counts a dial that a load balancer did not route to the current peer. */
   #missed(now: Millis): void {
     const { session, failover } = this;
     if (++this.#misses === 1) for (let i = 1; i < BALANCED_DIALS; i++) this.#dialPeer(now);
@@ -198,6 +209,8 @@ export class PeerSearch {
     if (failover.state === "Failed" && session.closing === null) this.#beginRound(now);
   }
 
+  /** Resumes the link on the new socket. Without a resumable link, the answer only proves that the peer is
+   *  alive. */
   #peerAnswered(next: GreetedSession, now: Millis): void {
     const { session } = this;
     if (session.resumeLine === null) {
@@ -234,14 +247,16 @@ export class PeerSearch {
     if (failure.kind === "timeout") return void this.#failedDials.delete(urlKey(url));
     const count = (this.#failedDials.get(urlKey(url))?.count ?? 0) + 1;
     this.#failedDials.set(urlKey(url), { count, isRefused: failure.kind === "refused" });
-    // Once the peer is lost, the nats-server must learn soon if the whole region is down, so this does not
-    // wait for the next round.
+    // Once the peer is lost, the nats-server must learn quickly whether the whole region is down, so the next
+    // dials do not wait for the next round.
     if (count === 1 && this.#usable(this.destination.urls).length === 1 && this.failover.mayLeavePeer(now))
       for (let i = 1; i < BALANCED_DIALS; i++) this.#dialOther(url, now);
     else if (count === 1) this.#dialUntried(OTHERS_PER_ROUND, now);
     this.failover.dialFailed(now);
   }
 
+  /** Keeps another peer as the candidate. If the current peer stays silent while others keep answering, it is
+   *  declared unreachable. */
   #found(session: GreetedSession, dialMillis: Millis, now: Millis): void {
     this.#candidate?.session.reset("Client Closed");
     this.#candidate = { session, at: now };
@@ -262,7 +277,8 @@ export class PeerSearch {
   }
 }
 
-/** Dials the session's peer once, and resumes the link on the new socket if that is still needed by then. */
+/** Dials the session's peer once, and resumes the link on the new socket if `isNeeded` still returns true. It
+ *  replaces a socket that may be stalled while messages continue to be sent. */
 export function replaceSocket(destination: Destination, session: GreetedSession, isNeeded: () => boolean): void {
   const greeted = (next: GreetedSession): void => {
     if (isNeeded() && session.hasPeerOf(next)) next.continueLink(session);

@@ -1,5 +1,6 @@
-// What has become of the messages that a connection has sent to its far server. When it moves, those that
-// certainly were not delivered go back into the queue, and the others are counted as unconfirmed.
+// Accounts for the messages that an outbound connection has sent. A PONG confirms all messages before its
+// PING. In a failover, messages that were certainly not delivered go back into the queue. The remaining
+// unconfirmed messages are counted as possibly lost, and are never sent twice.
 
 import type { FlowQueue } from "../../sending/flow-queue.ts";
 import type { Frame } from "../../protocol/frame.ts";
@@ -7,27 +8,30 @@ import { memoryOf } from "../../sending/backlog-bound.ts";
 import { copyOfMessage, takeUnsentMessages } from "../lines/copy.ts";
 import type { DialedSession } from "../sockets/dialed-session.ts";
 
-/** Far more than a link has under way. Further returned messages count as unconfirmed. */
+/** The memory limit for returned messages, which is far more than a link can have in flight. Messages over
+ *  the limit are dropped and counted as unconfirmed. */
 const RETURNED_BYTES_MAX = 128 * 1024 * 1024;
 
 export class SentMessages {
-  /** The far tunnel has said that its server has read each message that was not returned. */
+  /** Whether the remote tunnel has reported that its server read every message that was not returned. */
   isDelivered = false;
-  /** The number of messages that a far server is known to have read. */
+  /** The number of sent messages that have been confirmed, or settled by an earlier failover. */
   #confirmed = 0;
-  /** The bytes that had been sent before the others. */
+  /** The position in the output at which the unconfirmed messages begin. */
   #confirmedBytes = 0;
   #returnedMessages = 0;
   #returnedBytes = 0;
-  /** False once a returned message was not kept. */
+  /** It becomes false when a returned message is dropped for lack of memory. */
   #hasRoom = true;
 
   constructor(private readonly session: DialedSession, private readonly queue: FlowQueue) {}
 
-  /** Call it before a PING is written. Returns the function to call at its PONG. */
+  /** Call it just before a PING is written. Returns a function to call when the PONG arrives, which confirms
+   *  the messages sent so far. */
   mark(): () => void {
     const { egress } = this.session;
-    // The PING overtakes what moves to the queue later.
+    // Queue the pending output first. Otherwise it would be counted as sent, although the PING may overtake
+    // it.
     if (egress.pendingBytes > 0) egress.sort(this.queue);
     const [count, bytes] = [this.session.sentMessages, this.#bytesBeforeBegun];
     return () => {
@@ -36,13 +40,15 @@ export class SentMessages {
     };
   }
 
-  /** The first parts of a large message belong to the bytes after a PING, as the message does. */
+  /** The number of bytes sent, without the fragments of messages that are still in flight. A PING does not
+   *  confirm such a message, so its fragments count as coming after the PING. */
   get #bytesBeforeBegun(): number {
     const { sentBytes } = this.session.egress;
     return this.queue.begun.all.values().reduce((rest, begun) => rest - begun.sentBytes, sentBytes);
   }
 
-  /** Keeps the message in the frame. Returns false if we cannot have sent it. */
+  /** Keeps the returned message in `frame`, so that it can be sent to the next peer. Returns false if the
+   *  peer has returned more than it can have received. */
   returned(frame: Frame): boolean {
     const { sentMessages, egress } = this.session;
     this.#returnedBytes += frame.end - frame.lineFrom;
@@ -56,7 +62,8 @@ export class SentMessages {
     return true;
   }
 
-  /** Call it when the transport is given up. */
+  /** Call it when the transport is abandoned. It puts the unsent and returned messages back into the queue,
+   *  and counts the unconfirmed ones. */
   settle(): void {
     const { session, queue } = this;
     const { egress } = session;

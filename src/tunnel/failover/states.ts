@@ -1,15 +1,17 @@
-// The states of an outbound connection whose remote end may fail, and the table of their transitions.
-// failover.ts raises the events and acts on the states. Specification: docs/develop/protocol/tunnel.md §6.
+// The failover state machine of an outbound connection, as a table. failover.ts raises the events and acts on
+// the states. Specification: docs/develop/protocol/tunnel.md §6.
 
 /**
- * Connected: messages pass.
- * Leaving: they still do, but the remote server is in lame duck mode.
- * Doubted: the peer has been silent for seconds.
- * Broken: the socket of the resumable link was closed or reset.
- * Draining: the remote tunnel finishes, and returns the messages that it has not passed on.
- * Gone: the peer is given up, and there is no other one yet.
- * Joining: the login at another peer is under way.
- * Settling: the earlier server may still be passing messages on by its routes.
+ * Messages are sent only in the first two states, and are held in the queue in all others.
+ *
+ * - Connected: the connection is healthy.
+ * - Leaving: the remote server is in lame duck mode, and the tunnel is looking for another one.
+ * - Suspect: the peer has been silent for several seconds.
+ * - Broken: the socket of the resumable link was closed or reset, and the link may still be resumed.
+ * - Draining: the remote tunnel is finishing, and returns the messages that it has not delivered.
+ * - Failed: the peer has been abandoned, and no other one has been found yet.
+ * - Joining: the tunnel is logging in to another peer.
+ * - Settling: the login has succeeded, but the old server may still be forwarding messages over its routes.
  */
 export type FailoverState =
   | "Connected"
@@ -22,13 +24,20 @@ export type FailoverState =
   | "Settling";
 
 /**
- * leaving, stopped: the remote tunnel's notices.
- * Silent: the peer owes an answer. Heard: it answers again, on this socket or a new one.
- * Cut: the socket of a resumable link has failed. Ended: the link is over, or a plain socket is closed.
- * Unreachable: the peer does not answer although another one does, and a plain gateway would have left it.
- * Found: another peer has sent its INFO. Moved: the session has that peer's socket.
- * Confirmed: the login is accepted. Down: no server of the region accepts a connection.
- * Late: the state's time is up.
+ * The lower-case events are notices from the remote tunnel.
+ *
+ * - leaving: the remote server has entered lame duck mode.
+ * - stopped: the remote server or tunnel is stopping.
+ * - Silent: the peer has not answered in time.
+ * - Recovered: the peer answers again, on the same socket or on a new one.
+ * - Disconnected: the socket of a resumable link has failed.
+ * - Ended: the resumable link is over, or a socket without such a link has closed.
+ * - Unreachable: another peer answers while this one does not, and a plain gateway would have closed by now.
+ * - Found: another peer has sent its INFO.
+ * - FailedOver: the session has taken over the socket to that peer.
+ * - Confirmed: the new peer has accepted the login.
+ * - Down: no server in the region accepts connections.
+ * - Late: the state's time limit has expired.
  */
 export type FailoverEvent =
   | ("leaving" | "stopped")
@@ -38,12 +47,13 @@ export type FailoverEvent =
 const WORKING = { Silent: "Suspect", Disconnected: "Broken", Ended: "Failed", stopped: "Draining" } as const;
 
 /**
- * The next state for each event; an event without a cell changes nothing. A connection that cannot continue
- * elsewhere is closed instead of Draining or Gone, and stays Connected instead of Leaving.
+ * The next state for each state and event. An event without an entry is ignored. A connection that cannot
+ * fail over is closed instead of entering Draining or Failed, and stays Connected instead of entering
+ * Leaving.
  *
- * Doubted and Draining have no time limit, because the remote server may only be paused and may still deliver
- * what it was sent. The local nats-server ends such a wait when its PINGs stay unanswered. For the same
- * reason, silence ends Draining only if the remote server's socket has closed.
+ * Suspect and Draining have no time limit, because the remote server may only be paused and may still deliver
+ * what it was sent. The local nats-server ends such a wait when its PINGs go unanswered. For the same reason,
+ * silence ends Draining only if the remote server's socket has closed.
  */
 export const FAILOVER: Readonly<
   Record<FailoverState, Partial<Record<FailoverEvent, FailoverState | "Closed">>>

@@ -1,5 +1,6 @@
-// Rewrites the addresses in each INFO that passes. A nats-server dials whatever URL it learns, and spreads it
-// in its cluster. Source: gateway.md §5.2.
+// Rewrites the addresses in each forwarded INFO, so that nats-servers keep dialing through their tunnels. A
+// nats-server dials any URL that it learns, and gossips it to the rest of its cluster. Source: gateway.md
+// §5.2.
 
 import { authority } from "../../lib/system-error.ts";
 import { type Fields, gatewayInfo, text } from "../../protocol/documents.ts";
@@ -7,19 +8,19 @@ import { urlKey } from "../../sessions/gateway-common/options.ts";
 import { hopUrls, isOnHop, type LoopbackHop } from "../common/loopback.ts";
 import type { TunnelOptions } from "../common/options.ts";
 
-/** The side of the tunnel that a line goes to. */
+/** The two sides of a tunnel: towards the local cluster, and towards the other regions. */
 export type Side = "cluster" | "wan";
 
 export function hasAddresses(info: Fields): boolean {
   return info.has("gateway_urls") || info.has("gateway_url");
 }
 
-/** Returns the URLs in the INFO, as `host:port`, without those of any host's loopback hop. */
+/** Returns the URLs in the INFO as `host:port`, except for loopback hop addresses. */
 export function realUrlsIn(info: Fields): string[] {
   return gatewayInfo(info).urls.filter((url) => !isOnHop(url));
 }
 
-/** Returns the fields to replace in an INFO that goes to this side. Returns null if the tunnel cannot lead to
+/** Returns the fields to replace in an INFO that is sent to `side`. Returns null if the tunnel does not serve
  *  the region that the INFO names. */
 export function addressesTowards(side: Side, info: Fields, options: TunnelOptions): object | null {
   if (options.hop !== null) return besideServer(side, info, options.hop, options);
@@ -31,8 +32,9 @@ export function addressesTowards(side: Side, info: Fields, options: TunnelOption
   );
 }
 
-/** The real URLs stay in the list, because the nats-server passes it on to its cluster, whose other servers
- *  may have no tunnel. The WAN sees the INFO that the nats-server would send without a tunnel. */
+/** Rewrites the addresses for a co-located tunnel. Towards the cluster, the real URLs stay in the list,
+ *  because the nats-server gossips it to other servers, which may have no tunnel. Towards the WAN, the INFO
+ *  looks as it would without a tunnel. */
 function besideServer(side: Side, info: Fields, hop: LoopbackHop, { identity }: TunnelOptions): object {
   const [region, real] = [text(info, "gateway"), realUrlsIn(info)];
   if (side === "cluster") return { gateway_urls: [...hopUrls(hop, region), ...real] };
@@ -41,8 +43,8 @@ function besideServer(side: Side, info: Fields, hop: LoopbackHop, { identity }: 
   return { gateway_urls: real, auth_required: auth, tls_required: tls, tls_verify: tls };
 }
 
-/** On a host of its own, a tunnel cannot keep the nats-servers from dialing, so they must never learn a URL
- *  that leads around the tunnels. */
+/** Returns the URLs that a tunnel on a dedicated host advertises for a region. Such a tunnel cannot stop the
+ *  nats-servers from dialing, so they must never learn a URL that bypasses the tunnels. */
 function configuredUrls(side: Side, region: string, options: TunnelOptions): string[] | null {
   const { ports, hosts, identity, ownUrls, remotes } = options;
   const port = ports.get(region);

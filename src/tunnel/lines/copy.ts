@@ -1,6 +1,6 @@
-// Copies the line in the frame to the other side. Lines in nats-server's format are copied unchanged. Other
-// lines are normalized to single spaces and an upper-case verb, because the queue parses the output again and
-// expects that format.
+// Copies a parsed message or protocol line to the output of the other socket. Input in nats-server's own
+// format is copied unchanged. Anything else is normalized to an upper-case verb and single spaces, because
+// the WAN queue parses the output again and expects that format.
 
 import { CR, LF, SP } from "../../lib/ascii.ts";
 import { bytesOf, copyBytes } from "../../lib/bytes.ts";
@@ -11,7 +11,7 @@ import { WrittenLine } from "../../sending/written-line.ts";
 
 const RMSG = bytesOf("RMSG");
 const HMSG = bytesOf("HMSG");
-/** Bytes for the space after the verb and for two CRLFs. */
+/** Room for the space after the verb and for two CRLFs. */
 const SEPARATOR_BYTES = 5;
 
 const VERBS: Readonly<Partial<Record<Op, Uint8Array>>> = {
@@ -22,7 +22,7 @@ const VERBS: Readonly<Partial<Record<Op, Uint8Array>>> = {
   [Op.AccountRemove]: bytesOf("A-"),
 };
 
-/** @hot Writes the message in the frame, and returns the number of bytes written. */
+/** @hot Appends the message in `frame` to `egress`, and returns the number of bytes written. */
 export function copyMessage(frame: Frame, egress: Egress): number {
   const from = egress.reserve(messageBytesMax(frame));
   const to = writeMessage(frame, egress.buf, from);
@@ -31,7 +31,7 @@ export function copyMessage(frame: Frame, egress: Egress): number {
   return to - from;
 }
 
-/** Returns the message in the frame, in a buffer of its own. */
+/** Returns a copy of the message in `frame`, in a new buffer. */
 export function copyOfMessage(frame: Frame): Uint8Array {
   const copy = Buffer.allocUnsafe(messageBytesMax(frame));
   return copy.subarray(0, writeMessage(frame, copy, 0));
@@ -42,7 +42,7 @@ function messageBytesMax({ lineFrom, end }: Frame): number {
   return RMSG.length + SEPARATOR_BYTES + end - lineFrom;
 }
 
-/** @hot Writes the message in the frame at `from` of `target`, and returns its end. */
+/** @hot Writes the message in `frame` to `target` at offset `from`, and returns the offset of its end. */
 function writeMessage(frame: Frame, target: Uint8Array, from: number): number {
   const { buf, lineFrom, end, tokens, tokenCount } = frame;
   const verb = frame.headerBytes < 0 ? RMSG : HMSG;
@@ -55,7 +55,8 @@ function writeMessage(frame: Frame, target: Uint8Array, from: number): number {
   return copyBytes(buf, frame.payloadFrom, end, target, endLine(target, at));
 }
 
-/** Removes the output that is not in the queue, and returns its messages of which no byte was sent. */
+/** Removes the pending output that is not in the WAN queue. Returns the messages in it that have not been
+ *  sent even in part. */
 export function takeUnsentMessages(egress: Egress): Uint8Array[] {
   const { lines, begunBytes } = egress.takeUnsorted();
   const messages: Uint8Array[] = [];
@@ -67,7 +68,7 @@ export function takeUnsentMessages(egress: Egress): Uint8Array[] {
   return messages;
 }
 
-/** @hot Writes the protocol line in the frame. `op` is +OK or a line of interest. */
+/** @hot Appends the protocol line in `frame` to `egress`. `op` must be +OK, RS+, RS-, A+ or A-. */
 export function copyLine(op: Op, { buf, lineFrom, lineTo }: Frame, egress: Egress): void {
   const verb = VERBS[op]!;
   const from = egress.reserve(verb.length + SEPARATOR_BYTES + lineTo - lineFrom);

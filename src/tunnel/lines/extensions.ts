@@ -1,6 +1,6 @@
-// The field `isthmus_tunnel`, by which tunnels recognize each other. It is in a tunnel's first INFO and in
-// its CONNECT, and is removed from the lines that a tunnel passes to its own cluster. Specification:
-// docs/develop/protocol/tunnel.md.
+// The fields that tunnels add to the gateway protocol. Tunnels recognize each other by `isthmus_tunnel` in
+// the first INFO and in the CONNECT, and coordinate a failover with `isthmus_notice` in later INFOs. Neither
+// field is forwarded to the local cluster. Specification: docs/develop/protocol/tunnel.md.
 
 import { KEPT_TEXT_MAX } from "../../lib/limits.ts";
 import { printable } from "../../lib/printable.ts";
@@ -9,23 +9,28 @@ import type { TunnelOptions } from "../common/options.ts";
 
 export const TUNNEL_FIELD = "isthmus_tunnel";
 
-/** The field's value in a CONNECT, which says why the tunnel has dialed. connect: to pass a nats-server's
- *  connection. resume: to continue a resumable link on this socket. redial: to bring a redial notice. ask: to
- *  ask about the tunnel's state. */
+/**
+ * The values of `isthmus_tunnel` in a CONNECT, which say why the tunnel has dialed.
+ *
+ * - connect: to carry a nats-server's gateway connection.
+ * - resume: to resume an existing link on this socket.
+ * - redial: to announce that a nats-server has reconnected; see redial.ts.
+ * - ask: to query the tunnel's state; see requests.ts.
+ */
 const PURPOSES = ["connect", "resume", "redial", "ask"] as const;
 export type Purpose = (typeof PURPOSES)[number];
 
-/** What another tunnel says of itself. */
+/** What another tunnel says about itself in its first INFO. */
 export interface PeerTunnel {
-  /** A random id, new with each start of the tunnel. */
+  /** A random ID, which changes with every start of the tunnel. */
   readonly id: string;
   readonly name: string;
-  /** The nats-server behind it is in lame duck mode. */
+  /** Whether the nats-server behind the tunnel is in lame duck mode. */
   readonly isLeaving: boolean;
 }
 
-/** The field of an INFO by which two tunnels prepare a failover, or explain a delay. Only `release` comes
- *  from the dialer. */
+/** The INFO field that carries a notice, which prepares a failover or explains a delay. The dialing tunnel
+ *  sends `release`, and the accepting tunnel sends all the others. Source: tunnel.md §6. */
 export const NOTICE_FIELD = "isthmus_notice";
 const NOTICES = [
   "leaving",
@@ -42,32 +47,34 @@ export function noticeLine(notice: Notice): string {
   return `INFO ${JSON.stringify({ [NOTICE_FIELD]: notice })}\r\n`;
 }
 
-/** Returns null for an INFO without a notice that this version knows. */
+/** Returns the notice in an INFO, or null if it has none that this version knows. */
 export function readNotice(info: Fields): Notice | null {
   return NOTICES.find((notice) => notice === info.get(NOTICE_FIELD)) ?? null;
 }
 
-/** Returns the field for our INFO. */
+/** Returns the `isthmus_tunnel` field for this tunnel's first INFO. */
 export function tunnelField({ identity }: TunnelOptions, isLeaving = false): object {
   const leaving = isLeaving || undefined;
   return { [TUNNEL_FIELD]: { id: identity.serverId, name: identity.serverName, leaving } };
 }
 
-/** Returns null if the INFO is not from a tunnel. A part of the wrong type counts as empty. */
+/** Reads `isthmus_tunnel` from an INFO. Returns null if the sender is not a tunnel. A member of the wrong
+ *  type is read as empty. */
 export function readPeerTunnel(info: Fields): PeerTunnel | null {
   if (!info.has(TUNNEL_FIELD)) return null;
   const { id, name, leaving } = Object(info.get(TUNNEL_FIELD));
   return { id: textOf(id), name: textOf(name), isLeaving: leaving === true };
 }
 
-/** Whether the server that sent `info` understands all that a nats-server sends after the INFO `told`. */
+/** Whether the server that sent `info` can replace the one that sent `original`. It must support the same
+ *  protocol features, because the dialing nats-server has already chosen which ones to use. */
 export function canReplace(info: Fields, original: Fields): boolean {
   const isAlike = (name: string): boolean => flag(info, name) === flag(original, name);
   const features = ["headers", "gateway_nrp", "gateway_iom"];
   return features.every(isAlike) && number(info, "proto") >= number(original, "proto");
 }
 
-/** Returns null if the CONNECT is not from a tunnel. */
+/** Reads `isthmus_tunnel` from a CONNECT. Returns null if the sender is not a tunnel. */
 export function readPurpose(connect: Fields): Purpose | null {
   return PURPOSES.find((purpose) => purpose === connect.get(TUNNEL_FIELD)) ?? null;
 }

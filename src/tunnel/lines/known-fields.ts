@@ -1,24 +1,24 @@
-// The fields of INFO and CONNECT that pass a tunnel: those that nats-server 2.8 to 2.15 sends on a gateway
-// connection. Source: gateway.md §1.3, §1.4.
+// The INFO and CONNECT fields that a tunnel forwards, which are those that nats-server 2.8 to 2.15 sends on a
+// gateway connection. Source: gateway.md §1.3, §1.4.
 //
-// Go reads JSON in its own way. It takes `gateway_urlſ` for `gateway_urls`, and of repeated names it takes
-// the last that is not null. So a tunnel never passes the bytes that it has received: it writes each known
-// field once, with the value on which it has based its own decisions. A field of a newer server does not pass
-// either, because it may make the other server use verbs that a tunnel cannot read.
+// A tunnel never forwards the JSON that it received, because Go could read it differently: Go accepts
+// `gateway_urlſ` for `gateway_urls`, and takes the last non-null value of a repeated name. Instead, the
+// tunnel writes each known field once, with the value that it used for its own checks. Fields of newer
+// servers are dropped too, because they could enable protocol operations that a tunnel cannot parse.
 
 import { readConnect } from "../../protocol/connect.ts";
 import { commandAccount, type Fields, number, readObject } from "../../protocol/documents.ts";
 
 export type JsonVerb = "INFO" | "CONNECT";
 
-/** Fields with this prefix apply to one hop only, and are never passed on. */
+/** Fields with this prefix apply to one hop only, and are never forwarded. */
 const OWN_PREFIX = "isthmus_";
 
 /** The highest known `proto`, which announces message traces, and the highest known `gateway_cmd`. */
 const PROTO_MAX = 3;
 const COMMAND_MAX = 3;
 
-/** Whether Go reads a value into a field of this type, and gets the same value as we do. */
+/** For each Go type, a check that Go would accept the JSON value and read it as we do. */
 const TYPES = {
   bool: (value) => typeof value === "boolean",
   string: isText,
@@ -45,25 +45,27 @@ const KNOWN: Readonly<Record<JsonVerb, ReadonlyMap<string, Type>>> = {
   }),
 };
 
-/** Each returns the members of the JSON; null if it is no object, or a known field has a wrong type. */
+/** The parser for each verb's JSON. It returns the fields, or null if the JSON is not an object or a known
+ *  field has the wrong type. */
 export const READERS: Readonly<Record<JsonVerb, typeof readObject>> = {
   INFO: (buf, from, to) => checked("INFO", readObject(buf, from, to)),
   CONNECT: (buf, from, to) => checked("CONNECT", readConnect(buf, from, to)),
 };
 
-/** Returns the INFO or CONNECT with the known ones of `fields`, and with those of `changes`. */
+/** Returns a complete INFO or CONNECT line. It contains the known fields of `fields`, overridden by
+ *  `changes`. */
 export function lineOf(verb: JsonVerb, fields: Fields, changes: object = {}): string {
   const kept = new Map([...fields].filter(([name, value]) => KNOWN[verb].has(name) && value !== null));
   if (number(kept, "proto") > PROTO_MAX) kept.set("proto", PROTO_MAX);
   return `${verb} ${JSON.stringify({ ...Object.fromEntries(kept), ...changes })}\r\n`;
 }
 
-/** Whether the INFO is a command that we do not know. Its other fields may then have another meaning. */
+/** Whether the INFO has an unknown `gateway_cmd`. Its other fields may then mean something different. */
 export function isUnknownCommand(info: Fields): boolean {
   return number(info, "gateway_cmd") > COMMAND_MAX;
 }
 
-/** Returns a description, for the log, of each part of the line that a tunnel does not know. */
+/** Describes, for the log, each part of the line that this version does not know. */
 export function unknownParts(verb: JsonVerb, fields: Fields): string[] {
   const names = [...fields.keys()].filter((name) => !KNOWN[verb].has(name) && !name.startsWith(OWN_PREFIX));
   const parts = names.map((name) => `the field "${name}" of ${verb}`);
@@ -81,7 +83,7 @@ function checked(verb: JsonVerb, fields: Fields | null): Fields | null {
   return fields;
 }
 
-/** Go would replace half a surrogate pair with another character. */
+/** Rejects strings with an unpaired surrogate, which Go would replace with a different character. */
 function isText(value: unknown): boolean {
   return typeof value === "string" && value.isWellFormed();
 }

@@ -1,5 +1,6 @@
-// The accounts of one tunneled connection: their rules, their counts, and their interest modes. The modes
-// are those of the dialing nats-server, by the state table of an outbound gateway connection.
+// Tracks the accounts that appear on one connection: their rules, traffic counters and interest modes. The
+// modes mirror those in the dialing nats-server, and follow the state table of an outbound gateway
+// connection.
 
 import type { Charge } from "../../border/budgets/allowance.ts";
 import type { SubjectRules } from "../../border/rules.ts";
@@ -23,27 +24,29 @@ export class TunnelAccount {
   changed: ModeChange | null = null;
   readonly transitions = new Transitions();
   messages = 0;
-  /** Payload bytes, including headers. */
+  /** The payload bytes forwarded, including headers. */
   bytes = 0;
-  /** Bytes including protocol lines, before compression and TLS. */
+  /** The bytes forwarded, including protocol lines, before compression and TLS. */
   wireBytes = 0;
-  /** Messages by the name of the rule that denied them; null if none was denied. */
+  /** The number of denied messages by rule name, or null if none has been denied. */
   denied: Map<string, number> | null = null;
-  /** Number of denied messages that were for a queue group. Such a message is lost: the sending nats-server
-   *  has already chosen this region for it, so no other member of the group gets it. */
+  /** The number of denied messages that were addressed to a queue group. Such a message is lost: the sending
+   *  nats-server has already chosen this region for it, so no other member of the group receives it. */
   deniedQueueMessages = 0;
   queueMessageDeniedAt: Millis = Number.NEGATIVE_INFINITY;
-  /** Subscriptions that were ever withheld from the dialer, because a rule denies their subjects. */
+  /** The total number of subscriptions withheld from the dialer because a rule denies their subjects. */
   deniedInterest = 0;
 
   constructor(
-    /** The account's id; 0 stands for all accounts that had no room in the region's budget. */
+    /** The account's ID. The ID 0 stands for all accounts that did not fit into the region's memory
+     *  budget. */
     readonly account: number,
     /** The rules that apply to the account's messages on this connection. */
     public rules: SubjectRules,
   ) {}
 
-  /** Whether the dialer has been sent the start of a snapshot, and so stores plain interest. */
+  /** Whether the dialer has been told to switch the account to interest-only mode. From then on it stores
+   *  every subscription, and not only queue groups. */
   get hasSnapshot(): boolean {
     return this.mode === "Transitioning" || this.mode === "InterestOnly";
   }
@@ -58,7 +61,7 @@ export class TunnelAccount {
   }
 }
 
-/** The rules of one region and direction. */
+/** The rules for one region and direction, by account. */
 export interface AccountRules {
   of(account: number): SubjectRules;
   /** Whether the configuration names the account, so that its rules differ from those of unlisted
@@ -71,7 +74,7 @@ export class TunnelAccounts {
   readonly modes = new ModeHistory();
   #last: TunnelAccount | null = null;
 
-  /** `owner`: the id of the region whose share of the name table is charged for new names. */
+  /** `owner` is the ID of the region whose share of the name table is charged for new account names. */
   constructor(
     private readonly names: NameTable,
     private readonly owner: number,
@@ -79,7 +82,8 @@ export class TunnelAccounts {
     private rules: AccountRules,
   ) {}
 
-  /** @hot Returns the account with the name buf[from, to). `id` is its id, or 0 if it has none yet. */
+  /** @hot Returns the account named buf[from, to), and adds it if it is new. `id` is the name's ID, or 0 if
+   *  the name has not been interned. */
   of(id: number, buf: Uint8Array, from: number, to: number): TunnelAccount {
     if (id !== 0 && this.#last?.account === id) return this.#last;
     this.#last = (id === 0 ? undefined : this.all.get(id)) ?? this.#add(id, buf, from, to);
@@ -101,7 +105,7 @@ export class TunnelAccounts {
     return account;
   }
 
-  /** Advances the account's interest mode for a line that the accepting nats-server has sent. */
+  /** Advances the account's interest mode for a protocol line from the accepting nats-server. */
   heard(state: TunnelAccount, event: OutboundEvent, now: Millis): void {
     const [mode, action] = nextOutbound(state.mode, event) ?? [state.mode, "none"];
     if (action === "snapshot") state.transitions.began(causeOfStart(state.mode), now);

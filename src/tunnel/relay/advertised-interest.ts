@@ -1,15 +1,18 @@
-// The interest that the accepting nats-server has announced on one connection, and which of it the dialing
-// one was told. A gateway sends its interest only once, so the tunnel must remember what it may have to
-// correct:
+// Remembers the subscriptions that the accepting nats-server has sent on one connection, and which of them
+// have been advertised to the dialing nats-server. A gateway sends its interest only once, so the tunnel
+// needs its own copy in order to correct the dialer later. It does that in four cases:
 //
-// - Denied interest is withheld, until a reload allows it. Otherwise a queue group in a denied region would
-//   be chosen for messages that the tunnel drops. Plain interest that has passed stays, whatever the rules.
-// - While a region is away or congested, its queue groups are withdrawn if a healthier region has them too.
-// - While it is unreachable, the interest that JetStream consumers deliver to is withdrawn. Otherwise they
-//   would use up their delivery attempts, and the messages would be skipped if the link is not resumed.
-// - After a move, the new server announces all its interest again. Only the difference passes.
+// - Interest that a rule denies is withheld until a reload allows it. Otherwise the dialer could choose a
+//   queue group in a denied region, and the tunnel would drop those messages. A non-queue subscription that
+//   has already been advertised stays, whatever the rules.
+// - While a region is down or congested, its queue groups are withdrawn if a healthier region has them too.
+// - While a region is unreachable, the subscriptions that JetStream consumers deliver to are withdrawn.
+//   Otherwise the consumers would use up their delivery attempts, and skip those messages if the link is not
+//   resumed.
+// - After a failover, the new server sends all of its interest again, and only the difference is forwarded.
 //
-// Only the last two need the plain interest that has passed, so inbound connections do not remember that.
+// Each subscription is a row in the shared store of interest-cache.ts. Only the last two cases need rows for
+// allowed non-queue subscriptions, so inbound connections do not store those.
 
 import { Charge } from "../../border/budgets/allowance.ts";
 import { MEMORY_KEY, type RegionBudget } from "../../border/budgets/region-budget.ts";
@@ -24,19 +27,24 @@ import type { TunnelAccount } from "./accounts.ts";
 import { DeliverySubjects } from "./delivery-subjects.ts";
 import { ConnectionHealth, type InterestOwner, type TunnelInterestCache } from "./interest-cache.ts";
 
-/** An upper bound of the memory for one row, without its subject and queue group. */
+/** An upper bound on the memory for one row, without its subject and queue group name. */
 const ROW_BYTES = 100;
 
-/** The classes of rows, and their bits in a mask. */
+/** The two classes of rows are non-queue and queue subscriptions. ALL and GROUPS are bit masks of classes. */
 const [PLAIN, GROUP] = [0, 1];
 const [ALL, GROUPS] = [0b11, 0b10];
 
-/** The flags in a row's weight. PASSED: it is charged as plain interest that has passed. SUSPENDED: a
- *  consumer delivers to it, and the region is unreachable. A row's tag is the number of moves before it was
- *  last announced. */
+/**
+ * Flags that are stored in a row's weight. Its tag holds the number of failovers at the time when the
+ * acceptor last sent the subscription.
+ *
+ * - ADVERTISED: the dialer currently knows the subscription.
+ * - PASSED: it is an allowed non-queue subscription, which is charged to a separate memory budget.
+ * - SUSPENDED: a consumer delivers to it, and the region is unreachable.
+ */
 const [ADVERTISED, PASSED, SUSPENDED] = [1, 2, 4];
 
-/** How many subjects one step of a walk may skip. */
+/** The most subjects that a review may skip in one step, which keeps each step short. */
 const SKIPPED_MAX = 4;
 
 const NOTHING = new Uint8Array(0);
@@ -44,13 +52,14 @@ const NOTHING = new Uint8Array(0);
 export interface InterestScope {
   readonly region: string;
   readonly budget: RegionBudget;
-  /** The socket of the dialing nats-server. */
+  /** The socket to the dialing nats-server. */
   readonly dialer: TunnelSession;
   readonly names: NameTable;
 }
 
 export class AdvertisedInterest implements InterestOwner {
-  /** The accounts with a denied line or a queue group that could not be remembered. */
+  /** The accounts with a denied subscription or a queue group that there was no room to store. A change of
+   *  their rules requires a new connection. */
   readonly forgotten = new Set<TunnelAccount>();
   readonly region: string;
   #health: ConnectionHealth = ConnectionHealth.Good;
@@ -58,21 +67,24 @@ export class AdvertisedInterest implements InterestOwner {
   #isSuspending = false;
   readonly #deliveries: DeliverySubjects;
   #failovers = 0;
-  /** After a move: whether the new server has begun all its snapshots, and which are not complete. */
+  /** These two fields track a failover: whether the new server has started to send every account's interest,
+   *  and which accounts it has not finished. */
   #haveSnapshotsStarted = true;
   readonly #incomplete = new Set<TunnelAccount>();
-  /** The accounts that have had a row, by id. */
+  /** The accounts that have ever had a row, by ID. */
   readonly #accounts = new Map<number, TunnelAccount>();
   readonly #charges: readonly [correctable: Charge, passed: Charge];
-  /** The classes that wait for a review. */
+  /** A bit mask of the row classes that still need to be reviewed. */
   #dueMask = 0;
   #isReviewing = false;
   #isClosed = false;
-  /** The line in the frame. Reused, because a snapshot may have a million lines. */
+  /** The lookup key for the current RS+ or RS-. It is reused, because a snapshot may have a million
+   *  subscriptions. */
   readonly #line: InterestRow;
   readonly #untracked: UntrackedInterest;
 
-  /** `lastingGap`: a `gap` that ends only with the connection, or null. */
+  /** `permanentGap` is a reason why the stored interest will be incomplete for the whole life of the
+   *  connection, or null. */
   constructor(
     private readonly cache: TunnelInterestCache,
     private readonly scope: InterestScope,
@@ -88,24 +100,25 @@ export class AdvertisedInterest implements InterestOwner {
     cache.owners.set(owner, this);
   }
 
-  /** Why the rows are not all that the dialer was told, so that it cannot fail over; null if they are. */
+  /** Why the stored interest is incomplete, or null if it is complete. With incomplete interest, the
+   *  connection can neither fail over nor pause consumers. */
   get gap(): string | null {
     if (this.permanentGap !== null) return this.permanentGap;
     return this.#untracked.isEmpty ? null : `its interest does not fit into ${MEMORY_KEY}`;
   }
 
-  // ---- lines of the acceptor; each method returns whether its line passes ----
+  // ---- input from the acceptor; each method returns whether to forward it to the dialer ----
 
-  /** An RS+ is in the frame. */
+  /** Handles the RS+ in `frame`. */
   added(account: TunnelAccount, frame: Frame): boolean {
     const isGroup = frame.queuesTo > frame.queuesFrom;
     const isAllowed = account.rules.allowsInterest(frame.buf, frame.subjectFrom, frame.subjectTo);
-    // The dialer ignores such a line, so there is nothing to correct later.
+    // The dialer ignores an invalid subject, so there is nothing to correct later.
     if (!isSubscribable(frame.buf, frame.subjectFrom, frame.subjectTo)) return isAllowed;
     const known = this.#find(account, frame);
     if (known !== 0) return this.#announcedAgain(account, known);
     const isCorrectable = isGroup || !isAllowed;
-    // Outside a snapshot's modes, a nats-server does not store plain interest.
+    // In optimistic mode, a nats-server does not store non-queue subscriptions.
     if (!isCorrectable && (this.permanentGap !== null || !account.hasSnapshot)) return true;
     const row = this.#add(account, frame, isCorrectable ? 0 : PASSED | ADVERTISED);
     if (row === 0) {
@@ -123,7 +136,7 @@ export class AdvertisedInterest implements InterestOwner {
     return this.isAdvertised(row) ? this.#failovers === 0 : this.#setAdvertised(row, true);
   }
 
-  /** An RS- is in the frame. */
+  /** Handles the RS- in `frame`. */
   removed(account: TunnelAccount, frame: Frame): boolean {
     const row = this.#find(account, frame);
     if (row === 0) {
@@ -139,7 +152,9 @@ export class AdvertisedInterest implements InterestOwner {
     return isAdvertised;
   }
 
-  /** The start or the end of a snapshot. A second start would stop the account's messages until its end. */
+  /** Handles the start or the end of a snapshot, in which the acceptor lists all of an account's interest. A
+   *  repeated start is not forwarded, because the dialer would stop sending the account's messages until the
+   *  snapshot ends. */
   snapshot(account: TunnelAccount, event: "Start" | "Complete"): boolean {
     if (account.account === 0) this.permanentGap ??= `its accounts do not fit into ${MEMORY_KEY}`;
     if (this.#failovers === 0 || account.account === 0) return true;
@@ -151,34 +166,38 @@ export class AdvertisedInterest implements InterestOwner {
     return account.mode !== "InterestOnly";
   }
 
-  /** An A+ or A-. After a move it says only that the new server has not loaded the account. */
+  /** Handles an A+ or A-. After a failover it is ignored for an interest-only account, because it only means
+   *  that the new server has not loaded the account. */
   accountChanged(account: TunnelAccount): boolean {
     if (account.hasSnapshot && this.#failovers > 0) return false;
     if (account.hasSnapshot) this.permanentGap ??= "an account has left the interest-only mode";
     return true;
   }
 
-  // ---- events of the connection ----
+  // ---- events on the connection ----
 
-  /** The connection has moved. What the new server does not announce is withdrawn after begunAll(). */
+  /** Called after a failover. Subscriptions that the new server does not send again are withdrawn once its
+   *  snapshots are complete. */
   restart(): void {
     this.#failovers++;
     this.#haveSnapshotsStarted = false;
     this.#incomplete.clear();
   }
 
-  /** The new server has answered a PING, so it has begun the snapshot of each account that it has. */
+  /** Called when the new server answers its first PING. By then it has started the snapshot of every account
+   *  that it has. */
   snapshotsStarted(): void {
     this.#haveSnapshotsStarted = true;
     if (this.#isCurrent) this.#review(ALL);
   }
 
+  /** Whether the current server has sent all of its interest, so that rows from earlier servers are stale. */
   get #isCurrent(): boolean {
     return this.#haveSnapshotsStarted && this.#incomplete.size === 0;
   }
 
-  /** A queue group is withdrawn while another region has it too, and that region's link is in better
-   *  health. */
+  /** Sets the connection's health. A queue group is withdrawn while a region with a healthier connection has
+   *  it too. */
   setHealth(health: ConnectionHealth): void {
     if (health === this.#health) return;
     this.#health = health;
@@ -186,8 +205,8 @@ export class AdvertisedInterest implements InterestOwner {
     this.#review(GROUPS);
   }
 
-  /** Withdraws the interest that consumers deliver to, until setReachable(). Returns false if the rows are
-   *  not complete enough for that, so that only closing the connection can stop the consumers. */
+  /** Withdraws the subscriptions that consumers deliver to, until setReachable() is called. Returns false if
+   *  the stored interest is incomplete. Only closing the connection can then stop the consumers. */
   setUnreachable(): boolean {
     this.#isUnreachable = true;
     return this.#deliveries.isEmpty || this.#suspendDeliveries();
@@ -199,7 +218,8 @@ export class AdvertisedInterest implements InterestOwner {
     this.#review(ALL);
   }
 
-  /** @hot Call it for each message that is passed on. Returns false in the same case as setUnreachable(). */
+  /** @hot Call it for each forwarded message. Returns false if the connection must be closed; see
+   *  setUnreachable(). */
   passed(account: TunnelAccount, frame: Frame): boolean {
     this.#deliveries.note(account, frame);
     return !this.#isUnreachable || this.setUnreachable();
@@ -222,7 +242,7 @@ export class AdvertisedInterest implements InterestOwner {
     return side === "cluster" && closing === null ? this.#health : ConnectionHealth.Down;
   }
 
-  /** Frees the rows. Call it when the connection has ended. */
+  /** Frees all rows. Call it when the connection has ended. */
   clear(): void {
     this.#isClosed = true;
     this.cache.owners.delete(this.#line.owner);
@@ -243,7 +263,7 @@ export class AdvertisedInterest implements InterestOwner {
     return isAdvertised;
   }
 
-  /** Whether the dialer should know the row now. */
+  /** Whether the subscription should currently be advertised to the dialer. */
   #isWanted({ rules }: TunnelAccount, row: number): boolean {
     const { cache } = this;
     const { store } = cache;
@@ -276,7 +296,7 @@ export class AdvertisedInterest implements InterestOwner {
     return line;
   }
 
-  /** Returns the row of the line in the frame; 0 if it has none. */
+  /** Returns the row for the subscription in `frame`, or 0 if there is none. */
   #find(account: TunnelAccount, frame: Frame): number {
     if (!this.#accounts.has(account.account)) return 0;
     const { buf, queuesFrom, queuesTo } = frame;
@@ -285,7 +305,7 @@ export class AdvertisedInterest implements InterestOwner {
     return this.cache.store.find(this.#lineOf(account, frame, queue));
   }
 
-  /** Returns 0 if there is no room for the line in the frame. */
+  /** Stores the subscription in `frame`. Returns its row, or 0 if there is no room. */
   #add(account: TunnelAccount, frame: Frame, flags: number): number {
     const { store, queues } = this.cache;
     const { buf, subjectFrom, subjectTo, queuesFrom, queuesTo } = frame;
@@ -342,7 +362,8 @@ export class AdvertisedInterest implements InterestOwner {
     this.#isSuspending = false;
   }
 
-  /** Tells the dialer what it should know of the rows in these classes, and does not. */
+  /** Reviews all rows of the given classes, and sends an RS+ or RS- wherever the dialer's view is wrong. A
+   *  large review continues in later ticks. */
   #review(classMask: number): void {
     this.#dueMask |= classMask;
     if (this.#isReviewing) return;
@@ -378,6 +399,7 @@ export class AdvertisedInterest implements InterestOwner {
     return rows;
   }
 
+  /** Brings the dialer's view of one row up to date, and removes the row if it is stale. */
   #correct(account: TunnelAccount, row: number): void {
     if (this.#isClosed) return this.#remove(row);
     const { store } = this.cache;
@@ -405,7 +427,9 @@ export class AdvertisedInterest implements InterestOwner {
   }
 }
 
-/** The subscriptions for which there was no room, as a fingerprint of fixed size. */
+/** A fixed-size fingerprint of the subscriptions that there was no room to store. It is enough to detect when
+ *  the remote server has removed them all, so that the connection can fail over again. A repeated RS+ or an
+ *  unmatched RS- can only prevent the set from becoming empty, which errs on the safe side. */
 class UntrackedInterest {
   #count = 0;
   /** The sum of the subscriptions' hashes, modulo 2^32. */
@@ -417,13 +441,13 @@ class UntrackedInterest {
     return this.#count === 0 && this.#sum === 0;
   }
 
-  /** The RS+ in the frame could not be stored. */
+  /** Records an RS+ that could not be stored. */
   add(frame: Frame): void {
     this.#count++;
     this.#sum = (this.#sum + this.#hashOf(frame)) | 0;
   }
 
-  /** The RS- in the frame matches no stored subscription. */
+  /** Records an RS- that matches no stored subscription. */
   remove(frame: Frame): void {
     if (this.isEmpty) return;
     this.#count--;

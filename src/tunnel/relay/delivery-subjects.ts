@@ -1,13 +1,14 @@
-// The subjects to which JetStream consumers have recently delivered messages on one connection. A consumer
-// stops when its subject has no interest, so these subjects tell which interest to withdraw in an outage.
+// Remembers the subjects to which JetStream consumers have recently delivered messages on one connection. A
+// consumer pauses when its delivery subject has no interest, so these subjects tell advertised-interest.ts
+// what to withdraw during an outage.
 
 import { hashBytes, hashStart } from "../../lib/hash.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { behindPrefixes, isJetStreamAck, serverReplyAt } from "../../protocol/subject/reserved.ts";
 import type { TunnelAccount } from "./accounts.ts";
 
-/** Above this size the table starts again. That is harmless, because a consumer whose subject is missing
- *  adds it with its next delivery. */
+/** The table is cleared when it grows beyond this size. That is harmless, because each consumer adds its
+ *  subject again with its next delivery. */
 const TABLE_BYTES_MAX = 256 * 1024;
 /** An estimate of the memory for one entry, without its subject. */
 const ENTRY_BYTES = 150;
@@ -18,7 +19,8 @@ export interface DeliverySubject {
 }
 
 export class DeliverySubjects {
-  /** By a hash of account and subject. Of two subjects that collide, the second waits for the first to go. */
+  /** The entries, by a hash of account and subject. After a collision, the second subject is not stored until
+   *  the first has been removed. */
   readonly #entries = new Map<number, DeliverySubject>();
   #bytes = 0;
 
@@ -28,8 +30,8 @@ export class DeliverySubjects {
     return this.#entries.size === 0;
   }
 
-  /** @hot Notes the subject of the message in the frame if that is a consumer's delivery. Only those have an
-   *  acknowledgement subject as their reply, since servers refuse such a reply from clients. */
+  /** @hot Records the message's subject if the message is a consumer's delivery. Only deliveries have a
+   *  JetStream acknowledgement subject as their reply, because servers reject such a reply from clients. */
   note(account: TunnelAccount, { buf, subjectFrom, subjectTo, replyFrom, replyTo }: Frame): void {
     if (replyTo === replyFrom || !isJetStreamAck(buf, serverReplyAt(buf, replyFrom, replyTo), replyTo))
       return;
@@ -47,7 +49,7 @@ export class DeliverySubjects {
     this.#bytes += ENTRY_BYTES + to - from;
   }
 
-  /** Removes and yields each subject, including those that are noted meanwhile. */
+  /** Removes and yields each subject, including any that are recorded during the iteration. */
   *take(): Iterable<DeliverySubject> {
     for (const [key, entry] of this.#entries) {
       this.#entries.delete(key);

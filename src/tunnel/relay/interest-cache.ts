@@ -1,5 +1,6 @@
-// The interest that the connections of a tunnel remember, in one store. told-interest.ts has the rows of one
-// connection. Work on many rows runs in slices, so that messages pass in between.
+// The interest store that all connections of a tunnel share. Sharing it lets a connection find out whether
+// another region has the same queue group. Each connection manages its own rows; see advertised-interest.ts.
+// Work on many rows runs in slices, so that messages are forwarded in between.
 
 import { InterestStore } from "../../interest/store.ts";
 import type { Millis } from "../../lib/clock.ts";
@@ -12,27 +13,28 @@ import type { TunnelHost } from "../common/host.ts";
 const SLICE_STEPS = 4_096;
 const SLICE_MILLIS: Millis = 5;
 
-/** How well a connection passes messages now. A higher number is better. */
+/** How well a connection is delivering messages. A higher number is better. */
 export const ConnectionHealth = { Down: 0, Congested: 1, Good: 2 } as const;
 export type ConnectionHealth = (typeof ConnectionHealth)[keyof typeof ConnectionHealth];
 
-/** What the cache needs of a connection. */
+/** What the cache needs from each connection's AdvertisedInterest. */
 export interface InterestOwner {
   readonly region: string;
-  /** Down unless our nats-server can send messages there. */
+  /** It is Down for any connection on which the local nats-server cannot send messages. */
   readonly health: ConnectionHealth;
   isAdvertised(row: number): boolean;
   /** Called when the queue groups of other connections have changed. */
   groupsChanged(): void;
-  /** Tells the nats-server at once what it should know of this row. */
+  /** Immediately advertises or withdraws this row, if the nats-server's view of it is wrong. */
   reviewRow(account: number, row: number): void;
 }
 
 export class TunnelInterestCache {
   readonly queues: NameTable;
-  /** The open connections, by the owner id of their rows. */
+  /** The open connections, by the owner ID in their rows. */
   readonly owners = new Map<number, InterestOwner>();
-  /** Set when a connection has gained or lost a queue group, or has changed its health. */
+  /** Set when a connection has gained or lost a queue group, or its health has changed. The next tick then
+   *  reviews the queue groups. */
   haveGroupsChanged = false;
   #store: InterestStore | null = null;
   readonly #tasks = new Set<Iterator<void>>();
@@ -50,7 +52,8 @@ export class TunnelInterestCache {
     return this.#store?.rows() ?? 0;
   }
 
-  /** Whether a region with a healthier link than this one has the row's queue group and subject. */
+  /** Whether a different region with better health advertises the same subject and queue group as this
+   *  row. */
   isServedBetter(row: number, region: string, health: ConnectionHealth): boolean {
     if (health === ConnectionHealth.Good) return false;
     const { store } = this;
@@ -62,8 +65,9 @@ export class TunnelInterestCache {
     return false;
   }
 
-  /** Restores the row's queue group on the connections that had withdrawn it in favor of this row. That
-   *  cannot wait for the next tick, because a nats-server drops messages for a group that no region has. */
+  /** Advertises the row's queue group again on the connections that had withdrawn it in favor of this row.
+   *  This cannot wait for the next tick, because a nats-server drops messages for a group that no region
+   *  has. */
   restoreOthers(account: number, row: number): void {
     const { store } = this;
     const others: number[] = [];
@@ -72,14 +76,16 @@ export class TunnelInterestCache {
     for (const other of others) this.owners.get(store.rowOwner(other))?.reviewRow(account, other);
   }
 
-  /** Reviews the queue groups of all connections without waiting for the regular tick. A connection that has
-   *  failed may close before that tick, and no region would then have the groups that it has replaced. */
+  /** Schedules an immediate review of all queue groups. A failed connection may close before the next regular
+   *  tick. If other connections had withdrawn groups in its favor, no region would have those groups until
+   *  then. */
   healthChanged(): void {
     this.haveGroupsChanged = true;
     this.host.world.wakeIn?.(1);
   }
 
-  /** Runs the first slice at once, and the others in later ticks. The task yields after each subject. */
+  /** Runs a task in slices: the first one at once, and the rest in later ticks. The task must yield after
+   *  each subject. */
   run(task: Iterator<void>): void {
     this.#tasks.add(task);
     this.#runSlice(task);

@@ -1,25 +1,26 @@
-// The PINGs that go to one socket of a connection, and who waits for each PONG: the nats-server behind the
-// other socket, or this tunnel. The tunnel never answers in a peer's place, so the ping settings of a
-// nats-server detect an outage just as they do with plain gateways.
+// Tracks the PINGs that are sent on one socket of a connection. Some are forwarded from the nats-server on
+// the other socket, and some are the tunnel's own heartbeats, so each PONG must be matched to its origin. The
+// tunnel never answers a PING itself. A nats-server's ping settings therefore detect an outage just as they
+// do with plain gateways.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { RoundTrips } from "../common/round-trips.ts";
 import type { TunnelSession } from "../sockets/session.ts";
 
-/** The tunnel sends no further heartbeat while this many are unanswered. */
+/** The tunnel sends no more heartbeats while this many are unanswered. */
 const OWN_PINGS_MAX = 64;
 
 export class Pings {
-  /** Since when a PONG is owed, and none has come; NEVER if none is owed. */
+  /** Since when a PONG has been outstanding, or NEVER if none is. Each PONG restarts the clock. */
   unansweredSince: Millis = NEVER;
   roundTrips = new RoundTrips();
-  /** When we last sent a PING of our own. */
+  /** When the tunnel last tried to send a heartbeat. */
   heartbeatSentAt: Millis = Number.NEGATIVE_INFINITY;
   #sent = 0;
   #received = 0;
-  /** Our own unanswered PINGs, each with its value of `#sent`. */
+  /** The unanswered heartbeats, oldest first, with their sequence numbers. */
   #own: { readonly number: number; readonly answered: () => void }[] = [];
-  /** How many PONGs the asker still expects. */
+  /** The number of PONGs that the sender is still waiting for. */
   #expected = 0;
 
   constructor(
@@ -27,13 +28,14 @@ export class Pings {
     private readonly receiver: TunnelSession,
   ) {}
 
-  /** Passes a PING of the asker. */
+  /** Forwards a PING from the sender to the receiver. */
   passPing(now: Millis): void {
     this.#expected++;
     this.#send(now);
   }
 
-  /** Sends a PING of our own. `answered` is called at its PONG, unless restart() comes first. */
+  /** Sends a PING of the tunnel's own. `answered` is called when its PONG arrives, unless restart() is called
+   *  first. */
   sendHeartbeat(answered: () => void, now: Millis): void {
     this.heartbeatSentAt = now;
     if (this.#own.length < OWN_PINGS_MAX && this.#send(now)) this.#own.push({ number: this.#sent, answered });
@@ -49,7 +51,7 @@ export class Pings {
     return true;
   }
 
-  /** Handles a PONG of the answerer. */
+  /** Handles a PONG from the receiver. It is forwarded to the sender unless it answers a heartbeat. */
   passPong(now: Millis): void {
     this.receiver.keepalive.pong(now);
     if (this.#received < this.#sent) this.roundTrips.answered(++this.#received, now);
@@ -59,7 +61,7 @@ export class Pings {
     this.#expected = Math.max(0, this.#expected - 1);
   }
 
-  /** The answerer has a new peer, which is sent the PINGs that the asker still waits for. */
+  /** Called after a failover. It repeats the sender's unanswered PINGs for the new peer. */
   restart(now: Millis): void {
     const { keepalive } = this.receiver;
     keepalive.pongs = keepalive.pings;

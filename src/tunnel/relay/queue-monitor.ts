@@ -1,5 +1,6 @@
-// Remembers what the queue of an outbound connection has done to its messages. Even under a steady overload
-// the backlog comes and goes, so one look would not tell.
+// Watches the WAN queue of an outbound connection for congestion and overdue messages. It keeps a short
+// history, because the backlog comes and goes even under a steady overload, and a single sample could miss
+// it.
 
 import type { Millis } from "../../lib/clock.ts";
 import type { FlowQueue } from "../../sending/flow-queue.ts";
@@ -8,28 +9,33 @@ import type { RoundTrips } from "../common/round-trips.ts";
 
 const CHECK_MILLIS: Millis = 500;
 
-/** Messages must be overdue for this long, with no gap longer than KEPT_MILLIS. One burst is no overload. */
+/** Overdue messages are reported once they have been seen for this long, with no gap longer than KEPT_MILLIS.
+ *  A single burst is not an overload. */
 const LASTING_MILLIS: Millis = 3_000;
 const KEPT_MILLIS: Millis = 5_000;
 
-/** The socket of the nats-server is paused and resumed while the link holds about its bound. */
+/** The queue counts as full at this fraction of its limit. Under backpressure the backlog hovers around the
+ *  limit, as the nats-server's socket is paused and resumed. */
 const FULL_SHARE = 0.9;
 
-/** A region is congested if messages wait this much longer than the network requires, and stays so for a
- *  while, or queue messages would move back and forth. A nats-server reconsiders its choice every 15 s. */
+/** A region is congested if messages wait this much longer than the network requires. It stays congested for
+ *  CONGESTED_FOR_MILLIS, so that queue messages do not flap between regions. For comparison, a nats-server
+ *  reconsiders its choice every 15 s. */
 const CONGESTED_DELAY_MILLIS: Millis = 500;
 const CONGESTED_FOR_MILLIS: Millis = 5_000;
 
 export class QueueMonitor {
-  /** When the link last held all that `max_backlog` allows it, and so paused its nats-server. */
+  /** When the queue was last at its share of `max_backlog`, which pauses the nats-server's socket. */
   fullAt: Millis = Number.NEGATIVE_INFINITY;
   #overdue: (Overdue & { readonly since: Millis; readonly lastAt: Millis }) | null = null;
   #checksAt: Millis = 0;
   #congestedAt: Millis = Number.NEGATIVE_INFINITY;
-  /** A wait for a peer is not the fault of the queue. */
+  /** When the failover last held the messages. Time spent waiting for a peer does not make a message
+   *  overdue. */
   #heldAt: Millis = 0;
 
-  /** The messages that have been overdue for a while; null if there are none. */
+  /** Describes the messages that have been overdue for at least LASTING_MILLIS, or is null if there are
+   *  none. */
   get overdue(): (Overdue & { readonly since: Millis }) | null {
     const overdue = this.#overdue;
     return overdue !== null && overdue.lastAt - overdue.since >= LASTING_MILLIS ? overdue : null;
@@ -39,7 +45,8 @@ export class QueueMonitor {
     return now - this.#congestedAt < CONGESTED_FOR_MILLIS;
   }
 
-  /** `roundTrips`: those of the heartbeats to the remote server, which show a backlog beyond our queue. */
+  /** Samples the queue. `roundTrips` measures the heartbeats to the remote server, which reveal a backlog
+   *  further along the path. */
   tick(queue: FlowQueue, roundTrips: RoundTrips, now: Millis): void {
     if (queue.isHeld) this.#heldAt = now;
     const extraMillis = roundTrips.latestMillis(now) - roundTrips.shortestMillis;

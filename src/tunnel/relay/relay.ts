@@ -1,5 +1,6 @@
-// Passes the lines of a connection whose dialer has logged in: messages from the accepted socket to the
-// dialed one, and interest the other way. Rules filter both, and the addresses in each INFO are rewritten.
+// The data path of a tunnel. Once the dialer has logged in, the relay forwards messages from the accepted
+// socket to the dialed socket, and interest in the opposite direction. It applies the rules to both, and
+// rewrites the addresses in each INFO.
 
 import { Charge } from "../../border/budgets/allowance.ts";
 import type { RegionBudget } from "../../border/budgets/region-budget.ts";
@@ -34,7 +35,7 @@ const CROSSINGS = {
 export interface RelayContext extends TunnelContext {
   readonly interestCache: TunnelInterestCache;
   readonly directory: Pick<Directory, "heard" | "unlisted">;
-  /** These two read the messages that our nats-servers send in the system account. */
+  /** These two observe the messages that the local nats-servers send in the system account. */
   readonly serverProbe: { observe(frame: Frame, now: Millis): void } | null;
   readonly departures: { observe(frame: Frame, serverId: string, now: Millis): void };
 }
@@ -51,11 +52,13 @@ interface RelayedConnection {
 export class Relay {
   readonly accounts: TunnelAccounts;
   readonly interest: AdvertisedInterest;
+  /** The PINGs that are sent to the accepting nats-server, and those that are sent to the dialing one. */
   readonly toAcceptor: Pings;
   readonly toDialer: Pings;
   readonly #host: TunnelHost;
   readonly #tables: Charge;
-  /** The id of the system account if the messages come from our cluster; otherwise -1. */
+  /** The ID of the account whose messages are observed: the system account on an outbound connection, and -1
+   *  on an inbound one. */
   readonly #observed: number;
   readonly #crossings: (typeof CROSSINGS)[keyof typeof CROSSINGS];
 
@@ -98,8 +101,8 @@ export class Relay {
     };
   }
 
-  /** Applies the current rules, also to the messages that wait for the region. Returns false if only a new
-   *  connection can correct the dialer's interest. */
+  /** Applies the current rules, including to messages that are already queued. Returns false if the dialer's
+   *  interest can only be corrected by a new connection. */
   reviewRules(now: Millis): boolean {
     const { accounts } = this;
     const changes = accounts.setRules(this.#rules());
@@ -114,7 +117,7 @@ export class Relay {
     return this.interest.forgotten.isDisjointFrom(changes);
   }
 
-  /** @hot */
+  /** @hot Forwards the message in `frame`, or counts it as denied if a rule forbids it. */
   passMessage(frame: Frame, now: Millis): void {
     const { dialed } = this;
     const { buf, subjectFrom, subjectTo, size } = frame;
@@ -143,7 +146,7 @@ export class Relay {
     departures.observe(frame, this.accepted.serverId, now);
   }
 
-  /** Passes the line in the frame as it is. */
+  /** Forwards the PING, PONG, +OK or interest line that was just parsed to the other socket. */
   passLine(op: Op, from: TunnelSession, now: Millis): void {
     const isFromDialer = from === this.accepted;
     const to = isFromDialer ? this.dialed : this.accepted;
@@ -152,8 +155,8 @@ export class Relay {
     else if (to.takesLines) copyLine(op, this.#host.frame, to.egress);
   }
 
-  /** Passes a line from the accepting nats-server to the dialing one. An INFO goes through passInfo()
-   *  instead. */
+  /** Handles a protocol line other than INFO from the accepting nats-server, and forwards it unless it is
+   *  interest that must be withheld. */
   passFromAcceptor(op: Op, now: Millis): void {
     const { accounts } = this;
     const { frame } = this.#host;
@@ -171,8 +174,8 @@ export class Relay {
     this.passLine(op, this.dialed, now);
   }
 
-  /** Passes on the known fields of an INFO. Gossip about a region that the tunnel does not lead to is left
-   *  out: the nats-server would dial that region directly. */
+  /** Forwards the known fields of an INFO. Gossip about a region that the tunnel does not serve is dropped,
+   *  because the nats-server would dial that region directly. */
   passInfo(fields: Fields, to: TunnelSession, now: Millis): void {
     if (!to.takesLines || isUnknownCommand(fields)) return;
     const { tunnel } = this.connection;
@@ -190,7 +193,7 @@ export class Relay {
     const addresses = isPassed ? addressesTowards(to.side, fields, tunnel.options) : null;
     if (addresses !== null) to.egress.text(lineOf("INFO", fields, addresses));
     else if (to.side === "wan") tunnel.directory.unlisted.note(gateway, "", now);
-    // The first INFO of a dialer names its server, so only its URLs are left out.
+    // The dialer's first INFO identifies its server, so it is forwarded without its URLs instead of dropped.
     else if (to === this.dialed)
       to.egress.text(lineOf("INFO", fields, { gateway_urls: undefined, gateway_url: undefined }));
   }

@@ -1,6 +1,9 @@
-// The socket of a tunneled connection that leads to the dialing nats-server: it receives messages, and is
-// sent interest. On a `tunnel_port` the peer is a server of our cluster. On `listen` it is a tunnel or a
-// nats-server of another region. Source: gateway.md §1.2, §1.4.
+// The socket that leads to the dialing nats-server. The tunnel receives messages on it, and sends interest.
+// On a `tunnel_port`, the peer is a local server. On `listen`, it is a tunnel or a nats-server in another
+// region.
+//
+// The handshake has two halves, which are at the end of this file: LoginHandshake checks the CONNECT, and
+// AdmittedHandshake takes over once the connection has both of its sockets. Source: gateway.md §1.2, §1.4.
 
 import type { RegionBudget } from "../../border/budgets/region-budget.ts";
 import type { Frame } from "../../protocol/frame.ts";
@@ -31,7 +34,7 @@ import { type SocketContext, type SocketPair, TunnelSession } from "./session.ts
 
 export interface AcceptedContext extends SocketContext {
   readonly regions: ReadonlyMap<string, unknown>;
-  /** Serves the sockets of tunnels that ask about our state. */
+  /** Serves the sockets on which other tunnels query this one; see requests.ts. */
   readonly requests: {
     opened(session: LoggedInSession): void;
     heard(session: AcceptedSession, info: Fields): void;
@@ -40,7 +43,7 @@ export interface AcceptedContext extends SocketContext {
   redialAnnounced(login: TunnelLogin, now: Millis): void;
 }
 
-/** What an accepted socket uses of its connection. */
+/** What an accepted socket needs from its connection. TunnelConnection documents the members. */
 export interface AcceptedOwner extends SocketPair {
   readonly relay: {
     passMessage(frame: Frame, now: Millis): void;
@@ -50,7 +53,7 @@ export interface AcceptedOwner extends SocketPair {
   dropOpposite(): void;
 }
 
-/** What it also uses once the peer has been admitted. */
+/** What an accepted socket also needs from its connection after admission. */
 interface AdmittedOwner {
   readonly accepted: LoggedInSession;
   readonly dialed: TunnelSession;
@@ -67,16 +70,17 @@ export interface LoggedInSession extends AcceptedSession {
   login: TunnelLogin;
 }
 
-/** Called when a peer that has been greeted logs in for a gateway connection. */
+/** Called when a peer that has received its INFO logs in to open a gateway connection. */
 export type LoginListener = (session: LoggedInSession, now: Millis) => void;
 
 export class AcceptedSession extends TunnelSession {
   readonly kind = Kind.GatewayInbound;
-  /** null until a login is accepted. */
+  /** The peer's login, or null until it has been accepted. */
   login: TunnelLogin | null = null;
-  /** Reserves the region's memory for a large message; null on the cluster's side. */
+  /** Reserves memory from the region's budget while a large message arrives. It is null on the cluster
+   *  side. */
   arriving: UnfinishedMessage | null = null;
-  /** The peer of the resumable link has owed an acknowledgement for seconds. */
+  /** Whether the peer of the resumable link has acknowledged nothing for several seconds. */
   isOverdue = false;
   readonly #loginHandshake: LoginHandshake = new LoginHandshake(this, LOGIN_STEPS, "AwaitingConnect", NEVER);
   #handshake: LoginHandshake | AdmittedHandshake = this.#loginHandshake;
@@ -97,8 +101,8 @@ export class AcceptedSession extends TunnelSession {
   }
 
   /** This socket may buffer up to its full `pendingMax`, so that interest can wait here while the resumable
-   *  link is disconnected. A lower limit would pause the opposite socket, and the nats-server on that socket
-   *  closes a connection that we do not read. */
+   *  link is disconnected. A lower limit would pause the opposite socket, and a nats-server closes a
+   *  connection that is not being read. */
   get unsortedBytesMax(): number {
     return this.egress.pendingMax;
   }
@@ -112,21 +116,22 @@ export class AcceptedSession extends TunnelSession {
     else if (now >= this.silentAt) this.close("Stale Connection", "Stale Connection");
   }
 
-  /** Also pauses while the link holds its part of `max_backlog`, and while a login is being decided: a
-   *  nats-server sends messages right after its INFO. */
+  /** Reading also pauses while the WAN queue is at its share of `max_backlog`, while a large message waits
+   *  for memory, and while the login is being decided. The last is needed because a nats-server sends
+   *  messages right after its INFO. */
   override get awaitsRoom(): boolean {
     const isFull = this.opposite?.egress.queue?.isOverBound === true;
     const isWaiting = this.held?.decide != null || this.arriving?.awaitsRoom === true || isFull;
     return (this.closing === null && isWaiting) || super.awaitsRoom;
   }
 
-  /** Stops reading until resume(). A socket read that is already under way may still deliver input, which is
-   *  buffered. */
+  /** Stops reading until resume(), which calls `decide` first. A read that is already in progress may still
+   *  deliver input, which is buffered. */
   waitFor(decide: (now: Millis) => void): void {
     this.postpone(decide, this.opposite === null && this.login === null ? HELD_BYTES_MAX : 2 * INPUT_BYTES);
   }
 
-  /** The other side's INFO has been passed to the peer. */
+  /** Called when the destination's INFO has been forwarded to the peer. It starts the login timeout. */
   greeted(onLogin: LoginListener, now: Millis): void {
     this.#loginHandshake.onLogin = onLogin;
     this.#loginHandshake.startTimer(now);
@@ -147,7 +152,7 @@ export class AcceptedSession extends TunnelSession {
     this.read(input, now);
   }
 
-  /** Begins the second half of the handshake. */
+  /** Starts the second half of the handshake, with a resumable link if both tunnels want one. */
   admitted(connection: AdmittedOwner, now: Millis): void {
     const { accepted, relay } = connection;
     const isOffered = this.side === "wan" && offersResumable(this.tunnel.options.resumable);
@@ -209,6 +214,8 @@ export class AcceptedSession extends TunnelSession {
 
 type LoginStep = "AwaitingConnect" | "Opening" | "Responding";
 
+/** After a valid CONNECT, the step is Responding for a tunnel that sends queries, and Opening for any other
+ *  peer. */
 const LOGIN_STEPS: HandshakeTable<LoginStep, "Open", ActionOf<LoginHandshake>> = {
   AwaitingConnect: { ...BEFORE_LOGIN, CONNECT: ["AwaitingConnect", "checkLogin"] },
   Opening: { Late: ["Closed", "timeOut"] },
@@ -216,7 +223,8 @@ const LOGIN_STEPS: HandshakeTable<LoginStep, "Open", ActionOf<LoginHandshake>> =
 };
 
 class LoginHandshake extends Handshake<AcceptedSession, LoginStep, "Open"> {
-  /** null until the peer has been greeted. */
+  /** It is null until the peer has been sent an INFO. Only a tunnel that needs no nats-server may log in
+   *  before that. */
   onLogin: LoginListener | null = null;
 
   startTimer(now: Millis): void {
@@ -255,7 +263,8 @@ class LoginHandshake extends Handshake<AcceptedSession, LoginStep, "Open"> {
     else acceptLink(session, null);
   }
 
-  /** A tunnel that needs no nats-server may send its CONNECT without waiting for our INFO. */
+  /** Drops the dialed socket, and sends an INFO of the tunnel's own unless the peer already has one. A tunnel
+   *  that needs no nats-server may send its CONNECT without waiting for an INFO. */
   #greetAlone(): void {
     const { connection, egress } = this.session;
     const { options } = this.session.tunnel;
@@ -278,7 +287,8 @@ class LoginHandshake extends Handshake<AcceptedSession, LoginStep, "Open"> {
   }
 }
 
-/** Switches the socket to resumable framing. Without a budget it can only resume an existing link. */
+/** Switches the socket to resumable framing. If `budget` is null, the peer can only resume an existing link,
+ *  and cannot start a new one. */
 function acceptLink(session: LoggedInSession, budget: RegionBudget | null): void {
   const { login, core } = session;
   const { gateway } = login.asked;
@@ -298,7 +308,7 @@ function acceptLink(session: LoggedInSession, budget: RegionBudget | null): void
 
 type AdmittedStep = "Opening" | "AwaitingInfo" | "Done";
 
-/** Open: the resumable link has begun, if there is one. */
+/** The event Open means that the resumable link has started, or that none is used. */
 const ADMITTED_STEPS: HandshakeTable<AdmittedStep, "Open", ActionOf<AdmittedHandshake>> = {
   Opening: { Open: ["AwaitingInfo", "passLogin"], Late: ["Closed", "timeOut"] },
   AwaitingInfo: {

@@ -1,5 +1,5 @@
-// Decides whether a peer may use a tunnel. The login is checked as at any gateway; in addition, the peer's
-// region must fit the port.
+// Decides whether a peer may connect to a tunnel. The login is checked as on any gateway. In addition, the
+// peer's region must be allowed on the port that it dialed.
 
 import type { Fields } from "../../protocol/documents.ts";
 import { isAddress } from "../../sessions/dialing/tls-name.ts";
@@ -13,25 +13,26 @@ import type { TunnelOptions } from "../common/options.ts";
 import type { Purpose } from "../lines/extensions.ts";
 
 export interface TunnelLogin extends GatewayLogin {
-  /** The fields of its CONNECT. */
+  /** All fields of the peer's CONNECT. */
   readonly fields: Fields;
-  /** null: the peer is no tunnel. */
+  /** Why the peer has dialed, or null if it is not a tunnel. */
   readonly purpose: Purpose | null;
 }
 
 export interface TunnelRefusal extends GatewayRefusal {
-  /** The login is right, but the region has no entry in `gateway.gateways`. */
+  /** Whether the credentials are valid, but the region has no entry in `gateway.gateways`. */
   readonly isUnlisted?: boolean;
 }
 
-/** Where the peer has connected. */
+/** The port on which the peer has connected. */
 interface Port {
-  /** outbound: on the `tunnel_port` of `region`. inbound: on `listen`. */
+  /** It is "outbound" for the `tunnel_port` of `region`, and "inbound" for `listen`. */
   readonly direction: "outbound" | "inbound";
   readonly region: string;
 }
 
-/** Returns why the peer may not connect; null if it may; "waits" while its password is being checked. */
+/** Returns why the peer is refused, or null if it may connect. Returns "waits" while its password is still
+ *  being checked. */
 export function refusalAt(
   { options, regions }: { readonly options: TunnelOptions; readonly regions: ReadonlyMap<string, unknown> },
   { direction, region }: Port,
@@ -46,7 +47,7 @@ export function refusalAt(
   };
   if (gateway === "") return wrong("only gateways may connect to this port");
   const { hop } = options;
-  // On the loopback hop, the certificate is the login.
+  // On the loopback hop, the TLS certificate has already authenticated the peer.
   const isProven = hop !== null && direction === "outbound";
   const refusal = isProven ? null : (hop === null ? loginRefusal : serverRefusal)(options, login, matches);
   if (refusal === "waits") return refusal;
@@ -67,8 +68,9 @@ export function refusalAt(
   return { ...wrong(`"${gateway}" has no entry in gateway.gateways of its tunnels`), isUnlisted: true };
 }
 
-/** Checks a login as a nats-server does. With verify_cert_and_check_known_urls it accepts a DNS name of any
- *  entry, whichever region the peer claims to be, and then asks for no password. Source: gateway.md §6. */
+/** Checks a login exactly as a nats-server does. With `verify_cert_and_check_known_urls`, it accepts a
+ *  certificate for any configured gateway's DNS name, whichever region the peer claims to be, and then
+ *  requires no password. Source: gateway.md §6. */
 const serverRefusal: typeof loginRefusal = (options, login, matches) => {
   const { knownHosts, verifyAndMap } = options;
   if (knownHosts === null) return loginRefusal(options, login, matches);

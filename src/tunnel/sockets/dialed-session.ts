@@ -1,7 +1,9 @@
-// The socket of a tunneled connection that leads to the accepting nats-server: it is sent messages, and
-// receives interest. The peer is a server of our cluster, or a tunnel or nats-server of another region. A
-// probe, a visit, a request, a redial notice and a search use such a socket too, up to the peer's first
-// INFO.
+// The socket that leads to the accepting nats-server. The tunnel sends messages on it, and receives interest.
+// The peer is a local server, or a tunnel or nats-server in another region. In a failover the session stays,
+// with its queue and counters, and takes over another session's socket.
+//
+// Probes, queries, redial notices and peer searches use this class too, without a connection. The two halves
+// of the handshake are at the end of this file.
 
 import type { Frame } from "../../protocol/frame.ts";
 import type { DialRequest } from "../../sessions/gateway-common/dial-request.ts";
@@ -39,37 +41,37 @@ import { lineOf } from "../lines/known-fields.ts";
 import type { TunnelLogin } from "./admission.ts";
 import { type SocketContext, type SocketPair, TunnelSession } from "./session.ts";
 
-/** Returns the maximum time until the peer's first INFO. A nats-server of our cluster sends it at once.
- *  Across the WAN, a service mesh may hold the connection for seconds while it waits for the dialer's first
- *  byte, by default for up to 10 s. A nats-server waits 45 s, but then tries another URL. Our dial must
- *  fail before that, or a silent URL would never be avoided. */
+/** Returns how long to wait for the peer's first INFO. A local nats-server sends it at once. Across the WAN,
+ *  a service mesh may hold the connection while it waits for the dialer's first byte, by default for up to 10
+ *  s. A nats-server waits 45 s and then tries another URL. Our dial must fail before that, or a silent URL
+ *  would never be avoided. */
 function greetingMillisOf({ destination, firstLine }: SocketDial): Millis {
   if (destination.side === "cluster") return 2_000;
   return firstLine === null ? 12_000 : 8_000;
 }
 
 export interface DialedContext extends SocketContext {
-  /** Is told each INFO of a nats-server of our cluster. */
+  /** Receives each INFO from a local nats-server. */
   readonly localRegion: { heard(info: Fields, now: Millis): void };
   forget(session: Session): void;
 }
 
-/** The attempt that has opened a dialed socket. */
+/** What a dialed socket needs from the Dial that opened it. */
 export interface SocketDial extends DialRequest {
   readonly destination: { readonly name: string; readonly side: Side };
-  /** A CONNECT that was sent before the peer's INFO; null for none. */
+  /** The CONNECT that was sent before the peer's INFO, or null if none was. */
   readonly firstLine: string | null;
   greeted(session: GreetedSession, now: Millis): void;
   closed(session: TunnelSession, reason: CloseReason, now: Millis): void;
 }
 
-/** What a dialed socket uses of its connection. */
+/** What a dialed socket needs from its connection. TunnelConnection documents the members. */
 export interface DialedOwner extends SocketPair {
   readonly relay: { passFromAcceptor(op: Op, now: Millis): void } | null;
   readonly failover: SocketFailover | null;
 }
 
-/** What it also uses once the dialer has been admitted. */
+/** What a dialed socket needs from an admitted connection in order to log in on the dialer's behalf. */
 export interface LoginSource {
   readonly accepted: TunnelSession & { readonly login: TunnelLogin };
   readonly relay: { passInfo(fields: Fields, to: TunnelSession, now: Millis): void };
@@ -77,7 +79,8 @@ export interface LoginSource {
   confirmed(now: Millis): void;
 }
 
-/** Decides whether a dialed socket on the WAN outlives its peer. TunnelFailover describes the members. */
+/** What a dialed socket needs from its failover, which only the WAN socket of an outbound connection has.
+ *  TunnelFailover documents the members. */
 export interface SocketFailover {
   readonly heldSince: Millis;
   readonly isSuspect: boolean;
@@ -100,29 +103,31 @@ export interface GreetedSession extends DialedSession {
 
 export class DialedSession extends TunnelSession implements Successor {
   readonly kind = Kind.GatewayOutbound;
-  /** null: the socket is not part of a connection, or not yet. */
+  /** The connection that this socket belongs to, or null if it belongs to none yet. */
   connection: DialedOwner | null = null;
-  /** The peer's first INFO; null before. */
+  /** The peer's first INFO, or null until it arrives. */
   greeting: Fields | null = null;
-  /** null: the peer is no tunnel. */
+  /** The identity of the peer if it is a tunnel, and otherwise null. */
   peerTunnel: PeerTunnel | null = null;
-  /** The peer's last report, of its rules and certificates; null before the first one. */
+  /** The peer's latest report about its rules and certificates, or null before the first. */
   report: Report | null = null;
-  /** True once the handshake allows the dialing nats-server's lines to be written to this socket. */
+  /** Whether the handshake has reached the point where the dialer's traffic may be written to this socket. */
   isOpen = false;
-  /** True once the peer has accepted the login, which it shows by sending any line other than -ERR. */
+  /** Whether the peer has accepted the login, which it shows by sending anything other than -ERR. */
   confirmed = false;
-  /** The CONNECT that asks the peer to resume the link on a new socket; null if it cannot be resumed. */
+  /** The CONNECT that asks the peer to resume the link on a new socket, or null if the link cannot be
+   *  resumed. */
   resumeLine: string | null = null;
-  /** If set, it gets the peer's further lines, and nothing is passed on. */
+  /** If this is set, it receives everything that the peer sends from then on, and nothing is forwarded. */
   listener: ((op: Op, now: Millis) => void) | null = null;
   onClosed: (() => void) | null = null;
   #handshake: GreetingHandshake | DialedLoginHandshake;
-  /** When the peer last took output that had waited for it, or greeted a probe. */
+  /** When the peer last read output that had been blocked, or answered a dial of the peer search. */
   #aliveAt: Millis = 0;
+  /** The output position at which the last flush left unsent data, or -1 if it sent everything. */
   #waitingAtPosition = -1;
 
-  /** `local`: our end of the socket. */
+  /** `local` is the address of our end of the socket. */
   constructor(
     socket: Connection,
     readonly tunnel: DialedContext,
@@ -140,7 +145,8 @@ export class DialedSession extends TunnelSession implements Successor {
     this.reader.lineMax = 4 * UNKNOWN_LINE_BYTES;
   }
 
-  /** While messages are returned, the release must be read, however much waits for the server. */
+  /** There is no limit while messages are being returned. The accepted socket must then keep reading, to
+   *  receive the notice `release`, however much is pending for the server. */
   get unsortedBytesMax(): number {
     return this.connection?.remoteEnd?.isReturning ? Number.POSITIVE_INFINITY : UNSORTED_BYTES_MAX;
   }
@@ -166,12 +172,12 @@ export class DialedSession extends TunnelSession implements Successor {
     return this.peerTunnel?.name ?? this.serverName;
   }
 
-  /** When the peer last showed a sign of life. */
+  /** When the peer last showed any sign of life. */
   get lastAliveAt(): Millis {
     return Math.max(this.#aliveAt, aliveAt(this, this.core.now()));
   }
 
-  /** The peer has greeted a probe, so it is slow and not silent. */
+  /** Called when the peer has answered on another socket, which shows that it is slow rather than dead. */
   provenAlive(now: Millis): void {
     this.#aliveAt = now;
     this.failover?.on("Recovered", now);
@@ -187,13 +193,13 @@ export class DialedSession extends TunnelSession implements Successor {
     else if (now >= this.silentAt) this.close("Stale Connection", "Stale Connection");
   }
 
-  /** Passes the dialer's CONNECT on. `isOpen` is set at once, or when the resumable link has begun. */
+  /** Forwards the dialer's CONNECT. `isOpen` becomes true at once, or when the resumable link has started. */
   logIn(this: GreetedSession, source: LoginSource, now: Millis): void {
     const { asked, fields } = source.accepted.login;
     const { url } = this.dial;
     const { options } = this.tunnel;
-    // Replace the credentials if the URL has its own, if the peer used a login specific to its region, or if
-    // it is the nats-server of this host, which has none.
+    // Replace the credentials if the URL has its own, if the dialer's are specific to its region, or if the
+    // dialer is the co-located nats-server, which sends none.
     const isOwnLogin = options.logins.has(asked.gateway) || (options.hop !== null && this.side === "wan");
     const isReplaced = url.user !== null || (isOwnLogin && options.user !== null);
     const [user, pass] = loginFor(url, options);
@@ -207,14 +213,15 @@ export class DialedSession extends TunnelSession implements Successor {
       });
     this.#handshake = new DialedLoginHandshake(this, source);
     this.egress.text(lineFor("connect"));
-    // A link that only compresses ends with its socket, which the peer would close for a resumption.
+    // A link that is only compressed ends with its socket, so there is nothing to resume.
     const mayResume = isResumable && this.resumableOptions.resumeMillisMax > 0;
     this.resumeLine = mayResume ? lineFor("resume") : null;
     if (isResumable) this.continueLink(null);
     else this.#handshake.on("Open", now);
   }
 
-  /** Switches this socket to resumable framing. It continues the link of `earlier`, or a new one if null. */
+  /** Switches this socket to resumable framing. It resumes the link of `earlier`, or starts a new link if
+   *  that is null. */
   continueLink(earlier: DialedSession | null): void {
     const options = (): ResumableOptions => this.resumableOptions;
     const carries = carriedBy(this.core);
@@ -234,7 +241,7 @@ export class DialedSession extends TunnelSession implements Successor {
     this.abort = true;
   }
 
-  // ---- moving to another peer ----
+  // ---- failing over to another peer ----
 
   /** Ends this session at the next flush, and lets `successor` log in on its socket. */
   giveSocketTo(successor: DialedSession): void {
@@ -251,7 +258,8 @@ export class DialedSession extends TunnelSession implements Successor {
     this.failover?.failOverTo(donor, now);
   }
 
-  /** Forgets the previous peer, and takes on the donor's. */
+  /** Resets the session's state for the socket that it has taken over, and copies the new peer's identity
+   *  from `donor`. */
   adoptPeer(donor: GreetedSession, now: Millis): void {
     const { dial, local, remote, greeting, peerTunnel, serverId, serverName, version } = donor;
     this.#forgetTransport();
@@ -266,9 +274,10 @@ export class DialedSession extends TunnelSession implements Successor {
     return true;
   }
 
-  /** After an orderly close by our own side, a working peer still passes on all that it was sent. After any
-   *  other end, only an answered PING proves that a message has arrived: a remote tunnel acknowledges a
-   *  message before its server has read it, and discards it if the connection was stale. */
+  /** Counts the unconfirmed messages, unless the close was orderly. After an orderly close by our side, a
+   *  working peer still delivers everything that it was sent. In any other case, only a PONG proves that a
+   *  message has arrived: a remote tunnel acknowledges a message before its server has read it, and discards
+   *  it if the connection turns out to be stale. */
   override lost(reason: CloseReason, now: Millis): void {
     const hasFailed = this.connection?.closedBy !== this.opposite || this.disconnectedAt !== NEVER;
     const isOrderly = !hasFailed && !this.abort && this.closing !== "Stale Connection";
@@ -284,7 +293,8 @@ export class DialedSession extends TunnelSession implements Successor {
     this.isOpen = this.isLoginQueued = false;
   }
 
-  /** Only a far tunnel sends a message, to return it or as a response. */
+  /** Handles a message from the acceptor's side. Only a remote tunnel may send one, either to return it or to
+   *  answer a query. */
   protected onMessage(now: Millis): void {
     if (this.listener !== null) return this.listener(Op.Message, now);
     const { failover } = this;
@@ -298,7 +308,8 @@ export class DialedSession extends TunnelSession implements Successor {
     if (this.listener !== null) return this.listener(op, now);
     if (!this.confirmed) this.#handshake.on("Answered", now);
     if (this.failover?.isSuspect && this.resumable === null) this.failover.on("Recovered", now);
-    // A server that stops withdraws the interest of its routes, which is still there for the others.
+    // A stopping server withdraws the interest of its routes. That interest still exists on the other
+    // servers, so the withdrawal is not forwarded.
     if (this.connection?.remoteEnd?.isReturning && op !== Op.Pong) return;
     if (this.#handshake.takes(op, now)) return;
     const relay = this.connection?.relay;
@@ -354,8 +365,13 @@ export class DialedSession extends TunnelSession implements Successor {
   }
 }
 
-/** Open: the CONNECT is written, and the resumable link has begun if there is one. Answered: any line but
- *  -ERR, since the protocol does not confirm a login. */
+/**
+ * The handshake events of a dialed socket.
+ *
+ * - Open: the CONNECT has been written, and the resumable link has started if one is used.
+ * - Answered: the peer has sent anything other than -ERR. The protocol has no explicit confirmation of a
+ *   login.
+ */
 type DialedResult = "Open" | "Answered";
 
 const TOO_EARLY = {

@@ -1,4 +1,5 @@
-// One of the two sockets of a tunneled connection: what the accepted and the dialed one have in common.
+// The base class of a connection's two sockets, AcceptedSession and DialedSession. It has the read loop, the
+// backpressure between the two sockets, and the parsing of INFO and -ERR.
 
 import type { Millis } from "../../lib/clock.ts";
 import type { Fields } from "../../protocol/documents.ts";
@@ -17,16 +18,16 @@ import { isUnknownCommand, type JsonVerb, READERS, unknownParts } from "../lines
  *  because copying them is cheap. */
 const COPIED_LINES = 256;
 
-/** A tunnel closes a connection that has been silent for this long, in case both nats-servers are gone. They
- *  send at least four PINGs a minute. */
+/** A connection that has been silent for this long is closed, in case both nats-servers have disappeared.
+ *  Running servers send at least four PINGs per minute. */
 const SILENT_MILLIS: Millis = 300_000;
 
 export interface SocketContext extends TunnelContext {
-  /** What the tunnel has left out of INFO and CONNECT. */
+  /** The unknown parts of INFO and CONNECT lines that the tunnel has dropped. */
   readonly unknown: SeenNames;
 }
 
-/** What either socket uses of its connection. TunnelConnection describes the members. */
+/** What both sockets need from their connection. TunnelConnection documents the members. */
 export interface SocketPair {
   readonly direction: "outbound" | "inbound";
   readonly region: string;
@@ -42,16 +43,16 @@ export interface SocketPair {
 
 export abstract class TunnelSession extends ProtocolSession<TunnelHost> {
   readonly label = "gid";
-  /** The nats-server that this socket leads to, from its INFO; "" until the INFO arrives. */
+  /** The identity of the nats-server that this socket leads to. The fields are "" until its INFO arrives. */
   serverId = "";
   serverName = "";
   version = "";
-  /** The text of the -ERR with which the peer has closed; null for none. */
+  /** The text of the -ERR with which the peer closed the connection, or null if it sent none. */
   peerError: string | null = null;
-  /** The other socket of the connection; null while there is none. */
+  /** The connection's other socket, or null while there is none. */
   abstract readonly opposite: TunnelSession | null;
-  /** The opposite socket is paused while more bytes than this are pending for this socket outside its
-   *  queue. */
+  /** The backpressure limit. The opposite socket is paused while this socket has more pending bytes than
+   *  this, not counting its WAN queue. */
   abstract readonly unsortedBytesMax: number;
   readonly #unknown: SeenNames;
 
@@ -64,7 +65,7 @@ export abstract class TunnelSession extends ProtocolSession<TunnelHost> {
     this.#unknown = tunnel.unknown;
   }
 
-  /** Whether lines of the opposite socket may be written to this one now. */
+  /** Whether traffic from the opposite socket may be written to this socket now. */
   get takesLines(): boolean {
     return this.closing === null;
   }
@@ -101,17 +102,19 @@ export abstract class TunnelSession extends ProtocolSession<TunnelHost> {
     }
   }
 
-  /** Does nothing: a tunnel generates no replies of its own, and `awaitsRoom` bounds what it passes on. */
+  /** Does nothing, because a tunnel generates no replies of its own, and `awaitsRoom` already limits what it
+   *  forwards. */
   override enforcePendingMax(): void {}
 
-  /** The time at which the connection is closed as stale, unless the peer sends something before. */
+  /** When the connection will be closed as stale, unless the peer sends something first. */
   protected get silentAt(): Millis {
     return aliveAt(this, this.core.now()) + SILENT_MILLIS;
   }
 
-  /** Returns the fields of the INFO in the frame. If it is unreadable, closes the connection, as a
-   *  nats-server does, and returns null. The first INFO cannot be left out, because a nats-server would take
-   *  the peer's name from the next one. So it must not be an unknown command. */
+  /** Returns the fields of the INFO that was just parsed. If it is malformed, it closes the connection as a
+   *  nats-server would, and returns null. It does the same if the first INFO has an unknown command: that
+   *  INFO cannot simply be dropped, because a nats-server would then take the peer's name from the next
+   *  one. */
   readInfo(which: "first" | "later"): Fields | null {
     const fields = this.readDocument(READERS.INFO);
     if (fields === null) return null;
@@ -121,12 +124,12 @@ export abstract class TunnelSession extends ProtocolSession<TunnelHost> {
     return null;
   }
 
-  /** Logs what will not be passed on, unless the tunnel has logged it before. */
+  /** Logs the parts of the line that will not be forwarded. Each part is logged only once. */
   logUnknown(verb: JsonVerb, fields: Fields): void {
     for (const part of unknownParts(verb, fields)) this.#unknown.note(part, this.name, this.core.now());
   }
 
-  /** The peer has sent the -ERR in the frame. */
+  /** Closes the connection because the peer has sent an -ERR. */
   protected closeForError(): void {
     const text = this.errorText.replace(/^'(.*)'$/, "$1");
     this.lastError = this.peerError = text;
