@@ -74,8 +74,7 @@ interface AdmittedInbound extends Admitted {
 
 export interface AdmittedOutbound extends Admitted {
   readonly direction: "outbound";
-  /** The WAN queue, in which messages wait for the dialed socket. */
-  readonly queue: FlowQueue;
+  queue: FlowQueue;
   failover: TunnelFailover;
 }
 
@@ -87,6 +86,8 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
   wan: TunnelSession | null = null;
   /** Forwards the traffic between the two sockets. It is set at admission. */
   relay: Relay | null = null;
+  /** The WAN queue of the dialed socket. It is set at admission, for an outbound connection only. */
+  queue: FlowQueue | null = null;
   /** Handles failures of the remote side. It is set at admission, for an outbound connection only. */
   failover: TunnelFailover | null = null;
   /** Supports the dialing tunnel's failover. It is set for an inbound connection from another tunnel, once

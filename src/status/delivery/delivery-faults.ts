@@ -190,9 +190,8 @@ function farDelay(connection: AdmittedOutbound, now: Millis): DeliveryFault | nu
 }
 
 function queueDelay(connection: AdmittedOutbound, now: Millis): DeliveryFault | null {
-  const { region, queueMonitor } = connection;
+  const { region, queue, queueMonitor } = connection;
   const { overdue } = queueMonitor;
-  const queue = connection.queue;
   const { since: lossSince, messages } = queue.drops.lossPeriod;
   if (overdue === null && lossSince === null) return null;
   const effect =
