@@ -111,7 +111,8 @@ export class SelfChecks implements SelfCheckResults {
 function watchRoutes(core: MonitorSource["core"], ports: readonly number[]): RouteWatch | null {
   const diag = ports.length > 0 ? SocketDiag.open() : null;
   if (diag === null || !core.isTunnel) return null;
-  const pendingBytes = () => Math.max(0, ...core.tunnel.serverProbe!.routes.map((route) => route.pendingBytes));
+  const pendingBytes = () =>
+    Math.max(0, ...core.tunnel.serverProbe!.routes.map((route) => route.pendingBytes));
   return new RouteWatch(() => diag.list(ports), pendingBytes, core.world.clock);
 }
 

@@ -123,7 +123,9 @@ export class OwnResponses {
       name: this.#name,
       address: (options.hop !== null && localRegion.server?.address) || options.identity.url,
       routed: serverProbe?.clusterPeers ?? [],
-      routedAgeMs: Math.round(Math.min(core.now() - (serverProbe?.countedAt ?? 0), core.now() - core.startedAt)),
+      routedAgeMs: Math.round(
+        Math.min(core.now() - (serverProbe?.countedAt ?? 0), core.now() - core.startedAt),
+      ),
       roster: this.roster.entries,
       isRetiring: this.isRetiring,
     };

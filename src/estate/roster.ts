@@ -213,7 +213,8 @@ export class Roster {
     const plainMillis = PLAIN_MILLIS[isRoutine ? "routine" : "asked"];
     const asking = peer.ask((tunnelId) => request(destination, tunnelId), withinMillis, plainMillis);
     // Our own region is trusted, and sends more rows for the trial of a rule.
-    const own = destination === this.tunnel.localRegion ? new ResponseDecoder(Number.POSITIVE_INFINITY) : decoder;
+    const own =
+      destination === this.tunnel.localRegion ? new ResponseDecoder(Number.POSITIVE_INFINITY) : decoder;
     const direct = asking.then((outcome) => own.decode(outcome));
     const isExpected = isExpectedAt(peer, this.tunnel.host.now());
     if (!isExpected || (isRoutine && Number.isFinite(peer.respondedAt))) return direct;

@@ -7,33 +7,39 @@
 //   outbound:  local nats-server ──▶ tunnel_port │ accepted ─ relay ─ dialed │ ══▶ remote region
 //   inbound:   local nats-server ◀── tunnel.urls │ dialed ─ relay ─ accepted │ ◀══ listen
 
-import { assert } from "../lib/assert.ts";
-import type { FlowQueue } from "../sending/flow-queue.ts";
 import { UnfinishedMessage } from "../border/budgets/unfinished-message.ts";
+import { assert } from "../lib/assert.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { isTestedNats } from "../lib/version.ts";
 import type { Fields } from "../protocol/documents.ts";
 import { REPORTS_FIELD } from "../protocol/report.ts";
 import { resumableField } from "../protocol/resumable-field.ts";
 import { DRAIN_MILLIS } from "../sending/constants.ts";
+import type { FlowQueue } from "../sending/flow-queue.ts";
 import type { CloseReason, DialFailure } from "../sessions/common/close.ts";
 import type { Address, Connection } from "../sessions/common/session.ts";
 import { offersResumable, optionsOf, urlKey } from "../sessions/gateway-common/options.ts";
 import type { RegionBudgets } from "../sessions/gateway-common/region-budgets.ts";
 import { DOUBT_MILLIS } from "../wan/resumable/timeouts.ts";
 import type { LoadMonitor } from "./common/load-monitor.ts";
-import { QueueMonitor } from "./relay/queue-monitor.ts";
 import type { Destination } from "./dialing/destination.ts";
 import type { GreetingEvents } from "./dialing/dial-limiter.ts";
+import { suspectOf } from "./failover/diagnosis.ts";
 import { TunnelFailover } from "./failover/failover.ts";
 import { type Departures, RemoteEnd } from "./failover/remote-end.ts";
-import { suspectOf } from "./failover/diagnosis.ts";
 import { addressesTowards } from "./lines/addresses.ts";
 import { canReplace, tunnelField } from "./lines/extensions.ts";
 import { lineOf } from "./lines/known-fields.ts";
 import { ConnectionHealth } from "./relay/interest-cache.ts";
+import { QueueMonitor } from "./relay/queue-monitor.ts";
 import { Relay, type RelayContext } from "./relay/relay.ts";
-import { type AcceptedContext, type AcceptedOwner, AcceptedSession, type LoggedInSession, type LoginListener } from "./sockets/accepted-session.ts";
+import {
+  type AcceptedContext,
+  type AcceptedOwner,
+  AcceptedSession,
+  type LoggedInSession,
+  type LoginListener,
+} from "./sockets/accepted-session.ts";
 import type { TunnelRefusal } from "./sockets/admission.ts";
 import type { DialedOwner, GreetedSession } from "./sockets/dialed-session.ts";
 import type { TunnelSession } from "./sockets/session.ts";
@@ -138,7 +144,9 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
     const { serverId } = this.accepted;
     return [...this.tunnel.connections]
       .filter((each) => each.direction === "outbound")
-      .filter(({ ready, closedBy, accepted }) => ready && closedBy === null && accepted.serverId === serverId);
+      .filter(
+        ({ ready, closedBy, accepted }) => ready && closedBy === null && accepted.serverId === serverId,
+      );
   }
 
   /** Whether this is the oldest of the siblings that can currently deliver messages. */
@@ -410,7 +418,8 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
   #closeBeforeLogin({ peerError }: TunnelSession, reason: CloseReason): void {
     const { accepted, dialed } = this;
     // "Stale Connection" is not a rejection. It only means that the nats-server got no INFO in time.
-    if (accepted.peerError !== null && reason !== "Stale Connection") this.#logRejection(accepted.peerError, reason);
+    if (accepted.peerError !== null && reason !== "Stale Connection")
+      this.#logRejection(accepted.peerError, reason);
     accepted.close(reason, peerError);
     dialed?.reset(reason);
   }
@@ -434,7 +443,8 @@ export class TunnelConnection implements AcceptedOwner, DialedOwner {
    *  gets its undelivered messages back, so that it can fail over without loss. */
   stop(now: Millis): void {
     const { remoteEnd, accepted } = this;
-    if (remoteEnd !== null && accepted.disconnectedAt === NEVER && !accepted.isOverdue) return remoteEnd.stop(now);
+    if (remoteEnd !== null && accepted.disconnectedAt === NEVER && !accepted.isOverdue)
+      return remoteEnd.stop(now);
     for (const session of [accepted, this.dialed]) session?.close("Server Shutdown");
   }
 

@@ -74,7 +74,8 @@ export class EstateRequests {
   heard(session: AcceptedSession, info: Fields): void {
     const socket = this.#sockets.get(session);
     if (socket === undefined) return session.closeForFault("verb-unknown");
-    if (socket.unanswered >= OPEN_REQUESTS_MAX) return session.close("Slow Consumer (Pending Bytes)", null, true);
+    if (socket.unanswered >= OPEN_REQUESTS_MAX)
+      return session.close("Slow Consumer (Pending Bytes)", null, true);
     const request = info.get(REQUEST_FIELD);
     const { id } = Object(request);
     if (!Number.isSafeInteger(id) || this.responder === null) return session.closeForFault("verb-unknown");

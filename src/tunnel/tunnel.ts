@@ -19,20 +19,20 @@ import type { DialRequest } from "../sessions/gateway-common/dial-request.ts";
 import { isRemoved, optionsOf, pendingMaxOf } from "../sessions/gateway-common/options.ts";
 import { type BudgetUser, RegionBudgets } from "../sessions/gateway-common/region-budgets.ts";
 import type { TunnelHost } from "./common/host.ts";
+import { LoadMonitor } from "./common/load-monitor.ts";
 import { hopAddress } from "./common/loopback.ts";
 import type { TunnelOptions } from "./common/options.ts";
 import { SeenNames } from "./common/seen-names.ts";
 import { type AdmittedConnection, DIAL_DELAY_MILLIS, TunnelConnection } from "./connection.ts";
-import { LoadMonitor } from "./common/load-monitor.ts";
 import { Destination } from "./dialing/destination.ts";
 import type { Dial } from "./dialing/dial.ts";
 import { Directory } from "./dialing/directory.ts";
 import { LocalRegion } from "./dialing/local-region.ts";
 import { Departures } from "./failover/remote-end.ts";
-import { ServerProbe } from "./server-probe.ts";
 import { endEarlierConnections, redialAnnounced } from "./redial.ts";
 import { TunnelInterestCache } from "./relay/interest-cache.ts";
 import { EstateRequests } from "./requests.ts";
+import { ServerProbe } from "./server-probe.ts";
 import { refusalAt, type TunnelLogin } from "./sockets/admission.ts";
 import { DialedSession } from "./sockets/dialed-session.ts";
 
@@ -133,7 +133,8 @@ export class Tunnel {
   dialed(request: DialRequest, remote: Address, now: Millis, local: Address): Session {
     const dial = request as Dial;
     const { name, side } = dial.destination;
-    const link = side === "wan" && !dial.destination.isLocalRegion ? optionsOf(this.options.links, name) : undefined;
+    const link =
+      side === "wan" && !dial.destination.isLocalRegion ? optionsOf(this.options.links, name) : undefined;
     const socket = this.host.connection({ remote, now }, pendingMaxOf(this.options, name), link, true);
     if (socket.egress.queue !== null) socket.egress.queue.drops.gateway = name;
     const session = new DialedSession(socket, this, dial, local);

@@ -7,8 +7,8 @@ import type { Hop } from "../../monitoring-api/shapes/delivery.ts";
 import { fillerText } from "../../sending/filler.ts";
 import { LATE_MILLIS } from "../../sending/overdue.ts";
 import { aliveAt } from "../../sessions/common/keepalive.ts";
-import type { AdmittedOutbound } from "../../tunnel/connection.ts";
 import { type RoundTrips, SILENT_MILLIS, WINDOW_MILLIS } from "../../tunnel/common/round-trips.ts";
+import type { AdmittedOutbound } from "../../tunnel/connection.ts";
 import type { LastFailover, SuspectedHop } from "../../tunnel/dialing/destination.ts";
 import { isBehindProxy, suspectOf } from "../../tunnel/failover/diagnosis.ts";
 import type { Tunnel } from "../../tunnel/tunnel.ts";
@@ -164,7 +164,11 @@ function farSilence(connection: AdmittedOutbound, now: Millis, tunnel: Tunnel): 
   };
 }
 
-function symptomOf(tunnel: Tunnel, { failover, dialed, region }: AdmittedOutbound, suspect: SuspectedHop): string {
+function symptomOf(
+  tunnel: Tunnel,
+  { failover, dialed, region }: AdmittedOutbound,
+  suspect: SuspectedHop,
+): string {
   const isHandshakeLost =
     SILENT_HANDSHAKE.test(failover.dialFailure?.why ?? "") && dialed.progress.tcp?.isStuck;
   if (suspect === "mtu" || isHandshakeLost) return "small packets pass, but large ones do not";

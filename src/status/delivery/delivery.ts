@@ -27,7 +27,9 @@ export function judgementsOf(core: TunnelCore): Judgement[] {
   const { tunnel } = core;
   const regions = [...tunnel.regions.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   return regions.flatMap((region) => {
-    const connections = tunnel.connectionsOf(region.name, "outbound").filter((each) => each.destination === region && isInUse(each));
+    const connections = tunnel
+      .connectionsOf(region.name, "outbound")
+      .filter((each) => each.destination === region && isInUse(each));
     return connections.length > 0
       ? connections.map((each) => judged(tunnel, each, core.now()))
       : judgedLack(tunnel, region, core.now());

@@ -65,7 +65,11 @@ export function faultOfCluster(tunnel: Tunnel): DeliveryFault | null {
   const [kind, about, peer] =
     options.hop === null
       ? (["cluster down", cluster.name, `the nats-servers of ${cluster.name}`] as const)
-      : (["local server down", localRegion.server?.name ?? options.identity.serverName, "the nats-server"] as const);
+      : ([
+          "local server down",
+          localRegion.server?.name ?? options.identity.serverName,
+          "the nats-server",
+        ] as const);
   const reason = outageText(peer, { reason: code, why });
   const since = outage.since === null ? {} : { since: outage.since };
   return { state: "stopped", hop: "local server", kind, about, code, reason, ...since };

@@ -49,7 +49,9 @@ export interface TunnelHost extends SessionBase {
     setAccepting?(port: number | "listen", isAccepting: boolean): void;
     /** Opens a region's listener on the loopback hop, or closes it if `listener` is null. Returns an error
      *  message, or null on success. */
-    readonly setLoopbackListener?: ((region: string, listener: LoopbackListener | null) => string | null) | undefined;
+    readonly setLoopbackListener?:
+      | ((region: string, listener: LoopbackListener | null) => string | null)
+      | undefined;
     /** Called for each INFO in which the co-located nats-server describes itself. */
     readonly onServerInfo?: ((info: LocalServerInfo) => void) | undefined;
   };

@@ -131,7 +131,9 @@ export class Destination extends ResumableRemote<never> {
    *  out. */
   get isOutageRecent(): boolean {
     const { tunnel, reason, outage } = this;
-    return tunnel.serverProbe !== null && UNANSWERED.includes(reason) && outage.attempts < RECENT_OUTAGE_ATTEMPTS;
+    return (
+      tunnel.serverProbe !== null && UNANSWERED.includes(reason) && outage.attempts < RECENT_OUTAGE_ATTEMPTS
+    );
   }
 
   /** Sets the configured URLs. If they have changed, they are probed at the next tick. */

@@ -45,7 +45,8 @@ export class DialLimiter {
    *  that cancels the request. */
   request(events: GreetingEvents, now: Millis): () => void {
     if (now >= this.#windowEndsAt) [this.#dedicatedDials, this.#windowEndsAt] = [0, now + WINDOW_MILLIS];
-    if (++this.#dedicatedDials <= DEDICATED_DIALS_MAX) return this.dial(this.destination.inOrder(now), events, now);
+    if (++this.#dedicatedDials <= DEDICATED_DIALS_MAX)
+      return this.dial(this.destination.inOrder(now), events, now);
     this.#waiting.add(events);
     return () => this.#waiting.delete(events);
   }

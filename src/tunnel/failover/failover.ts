@@ -6,9 +6,9 @@
 // peer is whatever answers the dialed socket: usually a remote tunnel, but possibly a nats-server.
 // Specification: docs/develop/protocol/tunnel.md §6.
 
+import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { Fields } from "../../protocol/documents.ts";
 import type { FlowQueue } from "../../sending/flow-queue.ts";
-import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { CloseReason, DialFailure } from "../../sessions/common/close.ts";
 import { DOUBT_MILLIS, SILENCE_MILLIS } from "../../wan/resumable/timeouts.ts";
 import { SILENT_MILLIS } from "../common/round-trips.ts";
@@ -18,7 +18,7 @@ import { ConnectionHealth } from "../relay/interest-cache.ts";
 import type { Relay } from "../relay/relay.ts";
 import type { GreetedSession, LoginSource, SocketFailover } from "../sockets/dialed-session.ts";
 import { PlainGateway } from "./plain-gateway.ts";
-import { replaceSocket, PeerSearch } from "./search.ts";
+import { PeerSearch, replaceSocket } from "./search.ts";
 import { SentMessages } from "./sent-messages.ts";
 import { FAILOVER, type FailoverEvent, type FailoverState } from "./states.ts";
 
@@ -117,7 +117,8 @@ export class TunnelFailover implements SocketFailover {
   /** Handles an event by making the transition in the FAILOVER table. `cause` appears in the log, and in the
    *  -ERR if the connection is closed. */
   on(event: FailoverEvent, now: Millis, cause = CAUSES[event] ?? ""): void {
-    if (event === "Disconnected" || event === "Ended" || this.#hasPeerClosed) this.#plainGateway.disconnected(now);
+    if (event === "Disconnected" || event === "Ended" || this.#hasPeerClosed)
+      this.#plainGateway.disconnected(now);
     if (event === "Recovered") this.#mayBeStalled = false;
     if (event === "Silent" && this.state === "Draining" && !this.mayLeavePeer(now)) return;
     const next = FAILOVER[this.state][event];
@@ -442,7 +443,8 @@ export class TunnelFailover implements SocketFailover {
       this.relay.toAcceptor.sendHeartbeat(this.sent.mark(), now);
       // One connection pings the local server on behalf of all its connections. A connection with a backlog
       // pings it too, because backpressure may be holding the server up.
-      if (this.connection.isOldestWorking || this.queue.bytes > 0) this.relay.toDialer.sendHeartbeat(() => {}, now);
+      if (this.connection.isOldestWorking || this.queue.bytes > 0)
+        this.relay.toDialer.sendHeartbeat(() => {}, now);
       this.#heartbeatMessages = this.session.sentMessages;
     }
     this.#search?.tick(now);

@@ -3,8 +3,8 @@
 // tunnel makes the decisions; see failover.ts.
 
 import { latin1TextOf } from "../../lib/bytes.ts";
-import type { Frame } from "../../protocol/frame.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
+import type { Frame } from "../../protocol/frame.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
 import type { LoadMonitor } from "../common/load-monitor.ts";
 import { takeUnsentMessages } from "../lines/copy.ts";

@@ -279,7 +279,11 @@ export class PeerSearch {
 
 /** Dials the session's peer once, and resumes the link on the new socket if `isNeeded` still returns true. It
  *  replaces a socket that may be stalled while messages continue to be sent. */
-export function replaceSocket(destination: Destination, session: GreetedSession, isNeeded: () => boolean): void {
+export function replaceSocket(
+  destination: Destination,
+  session: GreetedSession,
+  isNeeded: () => boolean,
+): void {
   const greeted = (next: GreetedSession): void => {
     if (isNeeded() && session.hasPeerOf(next)) next.continueLink(session);
     else next.reset("Client Closed");

@@ -2,9 +2,9 @@
 // PING. In a failover, messages that were certainly not delivered go back into the queue. The remaining
 // unconfirmed messages are counted as possibly lost, and are never sent twice.
 
-import type { FlowQueue } from "../../sending/flow-queue.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { memoryOf } from "../../sending/backlog-bound.ts";
+import type { FlowQueue } from "../../sending/flow-queue.ts";
 import { copyOfMessage, takeUnsentMessages } from "../lines/copy.ts";
 import type { DialedSession } from "../sockets/dialed-session.ts";
 
@@ -24,7 +24,10 @@ export class SentMessages {
   /** It becomes false when a returned message is dropped for lack of memory. */
   #hasRoom = true;
 
-  constructor(private readonly session: DialedSession, private readonly queue: FlowQueue) {}
+  constructor(
+    private readonly session: DialedSession,
+    private readonly queue: FlowQueue,
+  ) {}
 
   /** Call it just before a PING is written. Returns a function to call when the PONG arrives, which confirms
    *  the messages sent so far. */

@@ -64,6 +64,12 @@ export const FAILOVER: Readonly<
   Broken: { Recovered: "Connected", Unreachable: "Failed", Ended: "Failed", Down: "Closed", Late: "Closed" },
   Draining: { Ended: "Failed", Disconnected: "Failed", Silent: "Failed" },
   Failed: { Found: "Failed", FailedOver: "Joining", Down: "Closed", Late: "Closed" },
-  Joining: { Confirmed: "Settling", Ended: "Failed", Disconnected: "Failed", Silent: "Failed", Late: "Closed" },
+  Joining: {
+    Confirmed: "Settling",
+    Ended: "Failed",
+    Disconnected: "Failed",
+    Silent: "Failed",
+    Late: "Closed",
+  },
   Settling: { Late: "Connected", Ended: "Failed", Disconnected: "Failed" },
 };

@@ -59,7 +59,12 @@ export class TunnelInterestCache {
     const { store } = this;
     for (let other = store.groupFirstRow(store.rowGroup(row)); other !== 0; other = store.nextRow(other)) {
       const owner = this.owners.get(store.rowOwner(other));
-      if (owner !== undefined && owner.health > health && owner.region !== region && owner.isAdvertised(other))
+      if (
+        owner !== undefined &&
+        owner.health > health &&
+        owner.region !== region &&
+        owner.isAdvertised(other)
+      )
         return true;
     }
     return false;

@@ -22,9 +22,9 @@ import type { AcceptedSession } from "../sockets/accepted-session.ts";
 import type { GreetedSession } from "../sockets/dialed-session.ts";
 import type { TunnelSession } from "../sockets/session.ts";
 import { type AccountRules, type TunnelAccount, TunnelAccounts } from "./accounts.ts";
+import { AdvertisedInterest } from "./advertised-interest.ts";
 import type { TunnelInterestCache } from "./interest-cache.ts";
 import { Pings } from "./pings.ts";
-import { AdvertisedInterest } from "./advertised-interest.ts";
 
 const CROSSINGS = {
   outbound: { passed: Crossing.Written, denied: Crossing.DeniedOutbound },
@@ -83,7 +83,11 @@ export class Relay {
     this.toDialer = new Pings(dialed, accepted);
     const scope = { region: connection.region, budget, dialer: accepted, names: host.accounts };
     const isKept = isOutbound && flag(dialed.greeting, "gateway_iom");
-    this.interest = new AdvertisedInterest(interestCache, scope, isKept ? null : "its server is older than 2.9");
+    this.interest = new AdvertisedInterest(
+      interestCache,
+      scope,
+      isKept ? null : "its server is older than 2.9",
+    );
     this.accounts = new TunnelAccounts(this.#host.accounts, budget.id, this.#tables, this.#rules());
   }
 

@@ -6,13 +6,13 @@
 // AdmittedHandshake takes over once the connection has both of its sockets. Source: gateway.md §1.2, §1.4.
 
 import type { RegionBudget } from "../../border/budgets/region-budget.ts";
-import type { Frame } from "../../protocol/frame.ts";
 import type { UnfinishedMessage } from "../../border/budgets/unfinished-message.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import { HELD_BYTES_MAX, INPUT_BYTES, UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
 import { connect } from "../../protocol/connect.ts";
 import { type Fields, gatewayInfo } from "../../protocol/documents.ts";
+import type { Frame } from "../../protocol/frame.ts";
 import { Op } from "../../protocol/op.ts";
 import type { CloseReason } from "../../sessions/common/close.ts";
 import { Kind } from "../../sessions/common/kind.ts";
@@ -27,7 +27,7 @@ import {
 } from "../../sessions/inter-server/handshake.ts";
 import { carriedBy } from "../../wan/resumable/line-owners.ts";
 import { copyMessage } from "../lines/copy.ts";
-import { tunnelField, NOTICE_FIELD, readNotice, readPurpose } from "../lines/extensions.ts";
+import { NOTICE_FIELD, readNotice, readPurpose, tunnelField } from "../lines/extensions.ts";
 import { lineOf, READERS } from "../lines/known-fields.ts";
 import { refusalAt, type TunnelLogin, type TunnelRefusal } from "./admission.ts";
 import { type SocketContext, type SocketPair, TunnelSession } from "./session.ts";

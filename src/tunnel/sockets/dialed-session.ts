@@ -5,14 +5,12 @@
 // Probes, queries, redial notices and peer searches use this class too, without a connection. The two halves
 // of the handshake are at the end of this file.
 
-import type { Frame } from "../../protocol/frame.ts";
-import type { DialRequest } from "../../sessions/gateway-common/dial-request.ts";
-import type { Side } from "../lines/addresses.ts";
 import { loginFor } from "../../accounts/passwords.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
 import { makeLinkId } from "../../lib/random.ts";
 import { type Fields, gatewayInfo } from "../../protocol/documents.ts";
+import type { Frame } from "../../protocol/frame.ts";
 import { LineReader } from "../../protocol/line-reader.ts";
 import { Op } from "../../protocol/op.ts";
 import { REPORT_FIELD, type Report, readReport } from "../../protocol/report.ts";
@@ -24,18 +22,20 @@ import { aliveAt } from "../../sessions/common/keepalive.ts";
 import { Kind } from "../../sessions/common/kind.ts";
 import type { Successor } from "../../sessions/common/resumable-state.ts";
 import type { Address, Connection, Session } from "../../sessions/common/session.ts";
+import type { DialRequest } from "../../sessions/gateway-common/dial-request.ts";
 import { optionsOf } from "../../sessions/gateway-common/options.ts";
 import { type ActionOf, Handshake, type HandshakeTable } from "../../sessions/inter-server/handshake.ts";
 import { carriedBy } from "../../wan/resumable/line-owners.ts";
 import { isPlain, type ResumableOptions } from "../../wan/resumable/options.ts";
+import type { Side } from "../lines/addresses.ts";
 import {
   NOTICE_FIELD,
   type Notice,
-  type Purpose,
-  readPeerTunnel,
-  readNotice,
-  TUNNEL_FIELD,
   type PeerTunnel,
+  type Purpose,
+  readNotice,
+  readPeerTunnel,
+  TUNNEL_FIELD,
 } from "../lines/extensions.ts";
 import { lineOf } from "../lines/known-fields.ts";
 import type { TunnelLogin } from "./admission.ts";
