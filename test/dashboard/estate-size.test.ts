@@ -1,6 +1,8 @@
 // The dashboard of a tunnel in a real browser, with 10 regions of 9 real nats-servers.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
+import type { Page } from "playwright-core";
+import type { Estatez } from "../../src/monitoring-api/shapes/estatez.ts";
 import { guardProcesses } from "../lab/process.ts";
 import {
   describeInBrowser,
@@ -22,24 +24,33 @@ const WITH_TUNNEL = ["region0-1", "region0-2", "region4-5", "region9-9"];
 
 describeInBrowser("the dashboard", () => {
   describeWith("of a tunnel", ["isthmus", "2.15"], () => {
-    test("shows 10 regions of 9 servers on one screen, also with a problem", async () => {
+    test("shows 10 regions of 9 servers on one screen, also with problems and losses", async () => {
       await using cluster = new SuperCluster({ regions: REGIONS, servers: 9, tunnels: "beside" });
       await startLargeEstate(cluster, WITH_TUNNEL);
       await using browser = await launchBrowser();
       const { page, complaints } = await openPage(browser, `${cluster.tunnels()[0]!.monitorUrl}/ui/`);
       const icons = page.locator(".server-icons a");
-      const overflow = () => page.evaluate("document.documentElement.scrollHeight - innerHeight");
 
       await untilShown(page, ".figures div", /^Servers904 with a tunnel$/);
       await untilShown(page, ".figures div", /^Links in time27 of /);
       expect(await icons.count()).toBe(90);
-      expect([await overflow(), await tooWide(page), await lowContrasts(page)]).toEqual([0, [], []]);
+      await expectWholeMatrix(page);
+      expect([await tooWide(page), await lowContrasts(page)]).toEqual([[], []]);
 
       const lost = cluster.hosts("region4")[4]!;
       await Promise.all([lost.tunnel.kill(), lost.server.kill()]);
       await untilShown(page, '[aria-label="Problems"] li', "region4-5");
       await page.getByRole("link", { name: "region4-5: missing" }).waitFor();
-      expect(await overflow()).toBe(0);
+      await expectWholeMatrix(page);
+
+      await page.route("**/estatez", async (route) => {
+        const estate = (await (await route.fetch()).json()) as Estatez;
+        await route.fulfill({ json: withLongestTexts(estate) });
+      });
+      await untilShown(page, ".health", "1,234,567 messages lost");
+      await expectWholeMatrix(page);
+      await page.unrouteAll({ behavior: "wait" });
+
       await page.getByRole("link", { name: "region7-3: no tunnel" }).click();
       await untilShown(page, '[aria-label="State"]', /no tunnel.*nats-server 2\.15/);
       await untilShown(page, ".figures div", /^Saved this month–not counted$/);
@@ -47,3 +58,41 @@ describeInBrowser("the dashboard", () => {
     });
   });
 });
+
+/**
+ * Expects the whole matrix in the window. The promise does not cover the warning that the data is stale,
+ * which a slow machine can cause at any time, so this measures the page when it has no such warning.
+ */
+async function expectWholeMatrix(page: Page): Promise<void> {
+  const measured = await page.waitForFunction(`!document.querySelector(".trouble") && {
+    hiddenPixels: document.querySelector(".matrix").getBoundingClientRect().bottom - innerHeight,
+    text: document.body.innerText,
+  }`);
+  const { hiddenPixels, text } = (await measured.jsonValue()) as { hiddenPixels: number; text: string };
+  expect(hiddenPixels, text).toBeLessThanOrEqual(0);
+}
+
+/** Adds losses of every kind. Without a problem, the header shows their sum, which is its longest text. */
+function withLongestTexts(estate: Estatez): Estatez {
+  const counts = { lost_messages: 1_234_567, unconfirmed_messages: 123_456 };
+  const loss = {
+    ...counts,
+    region: "region0",
+    about: "region4",
+    start: estate.now,
+    end: estate.now,
+    causes: ["disconnect", "no_link"],
+    accounts: ["APP"],
+    uncounted: true,
+    no_link_ms: 55_000,
+    servers: ["region0-1"],
+    reported: false,
+  };
+  return {
+    ...estate,
+    problems: [],
+    notices: estate.problems,
+    losses: [loss],
+    totals: { ...estate.totals, ...counts, unknown_loss_incidents: 1_000 },
+  };
+}
