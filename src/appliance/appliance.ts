@@ -11,7 +11,6 @@ import type { Log } from "../lib/log.ts";
 import { makeServerId, SystemRandom } from "../lib/random.ts";
 import { Stage } from "../lib/staged.ts";
 import { NATS_VERSION, PRODUCT_VERSION } from "../lib/version.ts";
-import { OtherServers } from "../monitoring/common/other-servers.ts";
 import { runAtOnce } from "../monitoring/common/slices.ts";
 import { isOfRouter, type MonitorSource } from "../monitoring/common/source.ts";
 import { History } from "../monitoring/history/history.ts";
@@ -379,7 +378,6 @@ export class IsthmusServer {
     const meter = new ProcessMeter();
     return {
       core,
-      servers: new OtherServers(this.#serverId),
       history,
       incidents: incidents.log,
       lasting: history.lasting,

@@ -24,7 +24,6 @@ const ENDPOINTS: Readonly<Record<string, string>> = {
   "accountz.json": "/accountz",
   "accstatz.json": "/accstatz?unused=1",
   "routez.json": "/routez",
-  "serversz.json": "/serversz?limit=1024",
   "healthz.json": "/healthz?details=1",
   "readyz.json": "/readyz",
   "livez.json": "/livez",

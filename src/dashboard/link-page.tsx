@@ -10,7 +10,6 @@ import { HistoryCharts } from "./history.tsx";
 import { hrefOf, useFirst, useLive } from "./hooks.ts";
 import { LanesPanel } from "./lanes.tsx";
 import { seriesKey } from "./rates.ts";
-import { ServersPanel } from "./servers.tsx";
 import { Name, StateBadge } from "./state.tsx";
 import { Choice } from "./table.tsx";
 import { TunneledPanel } from "./tunnel.tsx";
@@ -103,7 +102,6 @@ function LinkView({ link, now }: { link: LinkSummary; now: number }): JSX.Elemen
         </p>
       )}
       <HistoryCharts name={seriesKey(link)} />
-      <ServersPanel link={link} now={now} />
       {link.kind === "gateway" && (
         <AccountsPanel gateway={link.name} isTunnel={link.tunneled !== undefined} now={now} />
       )}

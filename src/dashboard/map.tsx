@@ -6,9 +6,7 @@ import { isAccepted, LINK_KINDS } from "../monitoring-api/links.ts";
 import { lossSummary } from "../monitoring-api/losses.ts";
 import { regionLinks } from "../monitoring-api/regions.ts";
 import type { Historyz } from "../monitoring-api/shapes/history.ts";
-import type { ListedServer } from "../monitoring-api/shapes/servers.ts";
 import { type Card, cardsOf, cardsOnMap } from "./cards.ts";
-import { clusterOf } from "./clusters.ts";
 import { Figure } from "./figure.tsx";
 import { HistoryCharts } from "./history.tsx";
 import { hrefOf, useLive } from "./hooks.ts";
@@ -17,7 +15,6 @@ import type { Picture } from "./live.ts";
 import { type CardPlace, type MapPlaces, placesOf } from "./map-places.ts";
 import { type Rate, rateOf, ratesOf } from "./rates.ts";
 import { Centre, RegionServers } from "./region.tsx";
-import { OtherClusters, ServersLine, useServers } from "./servers.tsx";
 import { Spark } from "./spark.tsx";
 import { Name, StateBadge } from "./state.tsx";
 
@@ -26,15 +23,10 @@ const CARDS_MAX = 60;
 
 export function MapPage(): JSX.Element {
   const { picture } = useLive();
-  const clusters = Map.groupBy(useServers(), clusterOf);
   if (picture === null) return <p class="empty">Loading …</p>;
   const { links, region, status, history } = picture;
   const peers = cardsOf(links, status, region);
   const all = cardsOnMap(peers);
-  const home = region?.name ?? picture.varz.gateway?.name ?? picture.varz.cluster?.name;
-  const linked = new Set([home, ...links.map(({ cluster }) => cluster)]);
-  const serversOf = ({ kind, links: [link] }: Card): readonly ListedServer[] =>
-    clusters.get((kind === "route" ? home : link!.cluster) ?? "") ?? [];
   const shownLeafs = all.flatMap((card) => card.links).filter(isAccepted).length;
   const hiddenLeafs = picture.leafz.leafnodes - shownLeafs;
   const places = placesOf(all, region?.servers.length);
@@ -54,7 +46,7 @@ export function MapPage(): JSX.Element {
           <Centre picture={picture} />
           <ul class="cards">
             {cards.map((place) => (
-              <CardView key={place.card.key} place={place} servers={serversOf(place.card)} />
+              <CardView key={place.card.key} place={place} />
             ))}
           </ul>
           {all.length > cards.length && (
@@ -74,7 +66,6 @@ export function MapPage(): JSX.Element {
           ) : (
             <HistoryCharts name="total" sum="in all" />
           )}
-          <OtherClusters clusters={[...clusters].filter(([name]) => !linked.has(name))} />
           {links.length > 0 ? (
             <LinkTable cards={peers} history={history} />
           ) : (
@@ -182,8 +173,7 @@ function weightOf(perSecond: number | null): number {
     : Math.max(1, Math.min(4, Math.ceil(Math.log10(perSecond))));
 }
 
-function CardView(props: { place: CardPlace; servers: readonly ListedServer[] }): JSX.Element {
-  const { card, x, y } = props.place;
+function CardView({ place: { card, x, y } }: { place: CardPlace }): JSX.Element {
   const picture = useLive().picture!;
   const { history, now } = picture;
   const { links, kind, state, why } = card;
@@ -201,7 +191,6 @@ function CardView(props: { place: CardPlace; servers: readonly ListedServer[] })
           <span class="rtt">{card.rttMillis === null ? "" : duration(card.rttMillis)}</span>
         </span>
         {kind === "gateway" && <RegionServers links={links} report={card.report} />}
-        {props.servers.length > 0 && <ServersLine servers={props.servers} />}
         {isThere ? (
           <>
             <Flow of="out" card={card} history={history} />

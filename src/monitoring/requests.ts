@@ -21,7 +21,6 @@ import { HEALTHZ_OPTIONS, type Health, healthz, livez, READYZ_OPTIONS, readyz } 
 import { eventz, HISTORYZ_OPTIONS, historyz } from "./endpoints/history.ts";
 import { LEAFZ_OPTIONS, leafz } from "./endpoints/leafz.ts";
 import { ROUTEZ_OPTIONS, routez } from "./endpoints/routez.ts";
-import { SERVERSZ_OPTIONS, serversz } from "./endpoints/serversz.ts";
 import { statusz } from "./endpoints/statusz.ts";
 import { SUBSZ_OPTIONS, sublistStats, subsz } from "./endpoints/subsz.ts";
 import { TRAFFICZ_OPTIONS, trafficz } from "./endpoints/trafficz.ts";
@@ -123,7 +122,6 @@ export const REQUESTS: readonly MonitorRequest[] = [
     ofRouter(routez, { num_routes: 0, routes: [] }),
   ),
   row({ path: "/leafz", title: "Leaf nodes", server: "LEAFZ" }, LEAFZ_OPTIONS, ofRouter(leafz, NO_LEAFS)),
-  row({ path: "/serversz", title: "Servers of the super-cluster" }, SERVERSZ_OPTIONS, serversz),
   row({ path: "/eventz", title: "Events" }, NO_OPTIONS, eventz),
   // The JSON is not indented, because that would put each number on its own line.
   row({ path: "/historyz", title: "Recent traffic" }, HISTORYZ_OPTIONS, function* (source, options) {

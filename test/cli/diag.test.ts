@@ -98,7 +98,7 @@ test("the archive from the admin socket is complete and has no secrets", async (
   const { code, out } = await isthmus("diag", "-o", file, "--admin", server.socket);
   expect([code, out]).toEqual([
     0,
-    `${file}: 21 files, without secrets; check the content before you send it\n`,
+    `${file}: 20 files, without secrets; check the content before you send it\n`,
   ]);
   expect(statSync(file).mode & 0o777).toBe(0o600);
   const files = await filesOf(file);
@@ -106,7 +106,7 @@ test("the archive from the admin socket is complete and has no secrets", async (
     ...["about.json", "accountz.json", "accstatz.json", "config.json", "connz-closed.json", "connz.json"],
     "eventz.json",
     ...["gatewayz.json", "healthz.json", "leafz.json", "livez.json", "log.txt", "metrics.txt", "readyz.json"],
-    ...["routez.json", "serversz.json", "state.json", "statusz.json", "subsz.json", "trafficz.json"],
+    ...["routez.json", "state.json", "statusz.json", "subsz.json", "trafficz.json"],
     "varz.json",
   ]);
   const whole = [...files.values()].join("\n");

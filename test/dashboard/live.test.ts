@@ -2,13 +2,11 @@
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { Browser, Page } from "playwright-core";
-import { PRODUCT_VERSION } from "../../src/lib/version.ts";
 import { bytes, count } from "../../src/monitoring-api/format.ts";
 import { gatewayz, outbound } from "../lab/monitoring/gatewayz.ts";
 import { leafs } from "../lab/monitoring/leafz.ts";
 import { guardProcesses } from "../lab/process.ts";
 import { describeInBrowser, launchBrowser, openPage, type Watched } from "../lab/tools/browser.ts";
-import { findNatsServer } from "../lab/tools/nats-server.ts";
 import { describeWith } from "../lab/topology/sides.ts";
 import { until } from "../lab/wait.ts";
 import { Regions } from "./regions.ts";
@@ -118,18 +116,6 @@ describeInBrowser("the dashboard", () => {
       await page.getByLabel("Subject", { exact: true }).fill("orders.eu.placed.now");
       await page.getByRole("cell", { name: "orders.ap.placed" }).waitFor({ state: "detached" });
       await page.getByRole("cell", { name: "orders.eu.>" }).waitFor();
-    });
-
-    test("shows what the servers of the regions are, as the system account knows them", async () => {
-      await open("Map");
-      const { version } = findNatsServer("2.15")!;
-      await card("virginia").getByText(`nats-server ${version}`).waitFor();
-      await card("singapore").getByText(`Isthmus ${PRODUCT_VERSION}`).waitFor();
-      await card("singapore").getByRole("link").click();
-      await page.getByRole("link", { name: "Details of the link" }).click();
-      const server = page.getByRole("table", { name: "Servers" }).getByRole("row").nth(1);
-      await server.getByText("singapore1").waitFor();
-      await server.getByText("running").waitFor();
     });
 
     test("shows a killed region as down with the reason, and as connected after its return", async () => {

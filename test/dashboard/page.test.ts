@@ -277,15 +277,6 @@ describeInBrowser("the page", () => {
     instance.core.start(instance.now);
     for (const name of names) instance.feed(instance.spoke(name), "LS+ <b>.>\r\n");
     for (const name of names) instance.client("ann", name);
-    for (const name of names) {
-      const server = { id: name, name, ver: name, metadata: { product: name, product_version: name } };
-      // One behind the region, and one in a cluster of its own.
-      for (const more of [{ cluster: "EAST" }, { cluster: name, id: `${names.indexOf(name)}` }])
-        instance.source.servers.sent(
-          Buffer.from(JSON.stringify({ server: { ...server, ...more } })),
-          instance.now,
-        );
-    }
     const east = instance.dialed("EAST");
     instance.command(east, 2, "<svg/onload=globalThis.pwned=1>");
     instance.command(east, 3, "<svg/onload=globalThis.pwned=1>");
@@ -296,8 +287,6 @@ describeInBrowser("the page", () => {
       await page.getByText("Loading").first().waitFor({ state: "detached" });
       expect([tab, await tooWide(page)]).toEqual([tab, []]);
     }
-    await page.goto(`${base}#/map`);
-    await page.getByRole("region", { name: "Other clusters" }).getByText(names[0]!).first().waitFor();
     await page.goto(`${base}#/clients`);
     for (const name of names) await page.getByText(name).first().waitFor();
     await page.goto(`${base}#/links/gateway%3AEAST`);

@@ -7,7 +7,6 @@ import type { Millis } from "../../src/lib/clock.ts";
 import { Log, SILENT } from "../../src/lib/log.ts";
 import { SeededRandom } from "../../src/lib/random.ts";
 import { NoErrors } from "../../src/lib/unexpected.ts";
-import { OtherServers } from "../../src/monitoring/common/other-servers.ts";
 import { runAtOnce } from "../../src/monitoring/common/slices.ts";
 import type { RouterSource } from "../../src/monitoring/common/source.ts";
 import { History } from "../../src/monitoring/history/history.ts";
@@ -222,7 +221,6 @@ export class MonitoredInstance {
       incidents: this.incidents.log,
       core: this.core,
       history: this.history,
-      servers: new OtherServers(SERVER_ID),
       running: () => RUNNING,
       process: () => ({ memBytes: 12_345, cpuPercent: 1.5, cores: 2 }),
       notReady: () => this.notReady,

@@ -3,10 +3,8 @@
 
 import { describe, expect, test } from "bun:test";
 import { SeededRandom } from "../../src/lib/random.ts";
-import { inUrl } from "../../src/monitoring/common/options.ts";
 import { OtherServers } from "../../src/monitoring/common/other-servers.ts";
 import { runAtOnce } from "../../src/monitoring/common/slices.ts";
-import { SERVERSZ_OPTIONS, serversz } from "../../src/monitoring/endpoints/serversz.ts";
 import { SystemService } from "../../src/monitoring/system-account/service.ts";
 import type { ClientSession } from "../../src/sessions/client/session.ts";
 import type { Peer } from "../support/peer.ts";
@@ -269,56 +267,15 @@ describe("requests", () => {
   });
 });
 
-describe("the list of other servers", () => {
-  const speaking = (): {
-    tells: (server: object) => void;
-    at: (millis: number) => void;
-    list: () => unknown[];
-  } => {
-    const { source } = new MonitoredInstance();
-    const servers = new OtherServers("OWN");
-    let now = 0;
-    const core = Object.assign(Object.create(source.core), { now: () => now });
-    return {
-      tells: (server) => void servers.sent(Buffer.from(JSON.stringify({ server })), now),
-      at: (millis) => {
-        now = millis;
-        servers.tick(now);
-      },
-      list: () =>
-        runAtOnce(serversz({ ...source, core, servers }, SERVERSZ_OPTIONS.read(inUrl(""))))[
-          "servers"
-        ] as unknown[],
-    };
-  };
-
-  test("shows a server that fell silent for an hour, unless it is back", () => {
-    const { tells, at, list } = speaking();
-    for (const name of ["a", "b"]) tells({ id: `N${name}`, name, cluster: "west" });
-    at(20_000);
-    tells({ id: "Nb", name: "b", cluster: "west" });
-    at(36_000);
-    expect(list()).toMatchObject([
-      { name: "a", state: "silent" },
-      { name: "b", state: "running" },
-    ]);
-    tells({ id: "Na-again", name: "a", cluster: "west" });
-    expect(list()).toMatchObject([{ id: "Na-again", state: "running" }, { id: "Nb" }]);
-    at(3_700_000);
-    expect(list()).toEqual([]);
-  });
-
-  test("is bounded in length and number, and invented servers do not replace those that are there", () => {
-    const { tells, at, list } = speaking();
-    tells({ id: "first", name: "x".repeat(100_000), cluster: 7, ver: { a: 1 }, metadata: "m" });
-    expect(JSON.stringify(list()).length).toBeLessThan(600);
-    for (let i = 0; i < 10_001; i++) tells({ id: `N${i}` });
-    expect(list()).toHaveLength(10_000);
-    expect(list()).toContainEqual(expect.objectContaining({ id: "first" }));
-    at(151_000);
-    tells({ id: "new", name: "new" });
-    expect(list()).toContainEqual(expect.objectContaining({ id: "new" }));
-  });
+test("invented servers are counted up to a limit, and do not replace those that are there", () => {
+  const servers = new OtherServers("OWN");
+  const isNew = (id: unknown, now = 0) =>
+    servers.record(Buffer.from(JSON.stringify({ server: { id } })), now);
+  expect([isNew("first"), isNew("first"), isNew("OWN"), isNew(7)]).toEqual([true, false, false, false]);
+  for (let i = 0; i < 10_001; i++) isNew(`N${i}`);
+  expect([servers.count, isNew("first", 100_000)]).toEqual([10_000, false]);
+  servers.tick(151_000);
+  expect([servers.count, isNew("first", 151_000), isNew("new", 151_000)]).toEqual([1, false, true]);
 });
 
 describe("a member of a request body", () => {

@@ -160,8 +160,6 @@ describeUnless(why, "every command does what the page says:", () => {
     await stage.follow(block("sh run refused", `${ask} internal.west ''`));
     await stage.follow(block("sh start at=gw-1.east", "systemctl start isthmus"));
     await stage.follow(readPage("docs/operate/certificates-and-passwords.md"));
-    const others = "curl -s http://127.0.0.1:8221/serversz";
-    await stage.follow(`${block("sh run at=gw-1.east", others)}\nIt prints \`west/1\` and \`west/2\`.\n`);
     await stage.follow(readPage("docs/guide/jetstream.md"));
     const atWest = "nats -s nats-1.east.example.com:4222 --js-domain west";
     await stage.follow(block("sh run refused", `${atWest} stream add ALL --subjects 'secret.>' --defaults`));

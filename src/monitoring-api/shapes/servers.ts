@@ -1,4 +1,4 @@
-// The shapes of the responses about servers as a whole: /varz, /serversz and the health probes.
+// The shapes of the responses about servers as a whole: /varz and the health probes.
 
 import type { Hop } from "./delivery.ts";
 import type { ResponseHead, TrafficFields } from "./parts.ts";
@@ -41,26 +41,6 @@ export interface Varz extends ResponseHead, TrafficFields {
 }
 
 export type CountsByKind = Readonly<Record<"clients" | "routes" | "gateways" | "leafs", number>>;
-
-export interface Serversz extends ResponseHead {
-  readonly total: number;
-  readonly servers: readonly ListedServer[];
-}
-
-/** A server as it describes itself in the system account. */
-export interface ListedServer {
-  readonly name: string;
-  readonly id: string;
-  readonly cluster: string;
-  readonly version: string;
-  /** Absent for a nats-server. */
-  readonly product?: string;
-  readonly product_version?: string;
-  readonly state: "running" | "lame duck" | "silent";
-  readonly start?: string;
-  readonly last_heard: string;
-  readonly connections: number;
-}
 
 /** /healthz without its details, /livez and /readyz. */
 export interface Healthz {

@@ -11,7 +11,6 @@ import type { Session } from "../../sessions/common/session.ts";
 import type { IncidentLog } from "../../status/incidents/incident-log.ts";
 import type { SelfCheckResults } from "../../status/problems/self-check-results.ts";
 import type { TrafficPeriods } from "../../status/traffic/periods.ts";
-import type { OtherServers } from "./other-servers.ts";
 
 /** Resource usage of the process. */
 export interface ProcessFigures {
@@ -51,8 +50,6 @@ export interface HistorySource {
 
 export interface MonitorSource<Of extends AnyCore = AnyCore> {
   readonly core: Of;
-  /** The other servers, as learned from the system account. */
-  readonly servers: OtherServers;
   readonly history: HistorySource;
   readonly incidents: IncidentLog;
   /**

@@ -4,11 +4,11 @@
 import { keptText, textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { timeText } from "../../lib/go-time.ts";
-import { base62 } from "../../lib/random.ts";
 import type { Handler, InternalMessage } from "../../routing/receivers/system-subscriptions.ts";
 import { Kind } from "../../sessions/common/kind.ts";
 import { jsonInSlices } from "../common/answer-text.ts";
 import { inBody, NO_OPTIONS } from "../common/options.ts";
+import { OtherServers } from "../common/other-servers.ts";
 import { QueryError } from "../common/query.ts";
 import { isSelected, RequestError, readValues } from "../common/request-body.ts";
 import type { JsonObject } from "../common/response.ts";
@@ -33,11 +33,10 @@ export interface SystemOptions {
 /** A reload returns a promise, because it may switch over first. */
 type RunCommand = (payload: Uint8Array) => void | Promise<void>;
 
-const INBOX_CHARACTERS = 22;
-
 /** The service in the system account. It starts to subscribe and publish in its constructor. */
 export class SystemService {
   readonly #server: OwnServer;
+  readonly #others: OtherServers;
   readonly #statsz: Statsz;
   readonly #events: ConnectionEvents;
   readonly #commands: Commands;
@@ -46,8 +45,8 @@ export class SystemService {
     const { source } = options;
     const { core } = source;
     this.#server = new OwnServer(source);
-    const statsz = new Statsz(options, this.#server);
-    this.#statsz = statsz;
+    this.#others = new OtherServers(this.#server.id);
+    this.#statsz = new Statsz(options, this.#server, this.#others);
     this.#events = new ConnectionEvents(options, this.#server);
     this.#commands = new Commands(core);
     for (const request of REQUESTS) this.#subscribeEndpoint(request);
@@ -71,7 +70,7 @@ export class SystemService {
   }
 
   #tick(now: Millis): void {
-    this.options.source.servers.tick(now);
+    this.#others.tick(now);
     this.#statsz.tick(now);
     this.#events.tick(now);
   }
@@ -219,22 +218,18 @@ export class SystemService {
   // ---- other servers ----
 
   #subscribeServerEvents(): void {
-    const { core, servers } = this.options.source;
+    const { core } = this.options.source;
     const onStatistics: Handler = ({ payload }) => {
       // If the server is new, send it our statistics, and the accounts for which it must send all its
       // interest.
-      if (!servers.sent(payload, core.now())) return;
+      if (!this.#others.record(payload, core.now())) return;
       this.#statsz.publish(false);
       this.#events.publishLeafConnects();
     };
-    const inbox = `_INBOX.${base62(core.random, INBOX_CHARACTERS)}`;
-    core.system.subscribe(inbox, ({ payload }) => servers.answered(payload, core.now()));
-    const ask = (): void => core.system.publish("$SYS.REQ.SERVER.PING", "", inbox);
-    servers.ask = () => void this.options.defer(() => inOneStep(ask));
-    const idIn = (subject: string): string => subject.split(".")[2]!;
     core.system.subscribe("$SYS.SERVER.*.STATSZ", onStatistics);
-    core.system.subscribe("$SYS.SERVER.*.SHUTDOWN", ({ subject }) => servers.remove(idIn(subject)));
-    core.system.subscribe("$SYS.SERVER.*.LAMEDUCK", ({ subject }) => servers.leaves(idIn(subject)));
+    core.system.subscribe("$SYS.SERVER.*.SHUTDOWN", ({ subject }) =>
+      this.#others.remove(subject.split(".")[2]!),
+    );
     core.system.subscribe("$SYS.ACCOUNT.*.LEAFNODE.CONNECT", ({ subject }) => {
       const account = core.accounts.idOf(subject.split(".")[2] ?? "");
       if (core.hasAccount(account)) core.gateways?.leafJoined(account);

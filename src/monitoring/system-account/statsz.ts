@@ -6,6 +6,7 @@ import { Count } from "../../lib/counters.ts";
 import type { CountsByKind } from "../../monitoring-api/shapes/servers.ts";
 import type { Core } from "../../server/core.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
+import type { OtherServers } from "../common/other-servers.ts";
 import { type JsonObject, omitEmpty } from "../common/response.ts";
 import { inOneStep } from "../common/slices.ts";
 import type { MonitorListener, RouterSource } from "../common/source.ts";
@@ -32,6 +33,7 @@ export class Statsz {
   constructor(
     private readonly wiring: SystemOptions,
     private readonly server: OwnServer,
+    private readonly others: OtherServers,
   ) {
     this.#dueAt = wiring.source.core.now() + FIRST_INTERVAL_MILLIS;
   }
@@ -39,7 +41,7 @@ export class Statsz {
   /** The current response. */
   text(): string {
     const { source } = this.wiring;
-    const figures = statsz(source, this.wiring.listener(), source.servers.countAt(source.core.now()) + 1);
+    const figures = statsz(source, this.wiring.listener(), this.others.count + 1);
     return JSON.stringify({ server: this.server.head(), statsz: figures });
   }
 
