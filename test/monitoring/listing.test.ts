@@ -19,7 +19,6 @@ interface Account {
 interface Side {
   readonly accounts?: readonly Account[];
   readonly accounts_total?: number;
-  readonly modes?: readonly JsonObject[];
 }
 
 const LISTENER = { host: "127.0.0.1", port: 8_222, basePath: "", requests: new Map() };
@@ -132,13 +131,6 @@ test("a gateway has the history of its accounts' interest modes", () => {
   expect(history.map((one) => one.mode)).toEqual(["Transitioning", "InterestOnly"]);
   expect(mode).toBe("InterestOnly");
   expect(Date.parse(history[1]!.at) - Date.parse(history[0]!.at)).toBe(10);
-  expect(outbound(instance, "history=1").modes!.at(-1)).toMatchObject({
-    account: "A11",
-    from: "Transitioning",
-    mode: "InterestOnly",
-    after_ms: 10,
-  });
-  expect(outbound(instance, "")).not.toHaveProperty("modes");
 });
 
 test("the history of interest modes has a maximum length, for each account and connection", () => {
@@ -146,5 +138,5 @@ test("the history of interest modes has a maximum length, for each account and c
   for (let i = 0; i < 100; i++) instance.feed(session, "RS- FLAP a\r\nA- FLAP\r\n");
   const side = outbound(instance, "acc_name=FLAP");
   expect(side.accounts![0]!.mode_history).toHaveLength(8);
-  expect(side.modes).toHaveLength(64);
+  expect(session.modes.recent.toArray()).toHaveLength(64);
 });

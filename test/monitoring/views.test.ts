@@ -305,14 +305,10 @@ describe("/healthz", () => {
     hub.lost("Read Error", instance.now);
     const other = { ...name, account: "$G", code: "Read Error" };
     expect(ask(instance, "details=true").body).toMatchObject({ status: "ok", problems: [other, down] });
-    const lately = [{ kind: "leaf", reason: "Read Error", count: 1 }];
-    expect(ask(instance, "details=true").body).toMatchObject({ ended_lately: lately });
     instance.now += 10_000;
     instance.core.tick(instance.now);
     instance.hub("east");
     instance.hub("west");
-    expect(ask(instance, "details=true").body).not.toHaveProperty("problems");
-    instance.now += 5 * 60_000;
     expect(ask(instance, "details=true")).toEqual({ status: 200, body: { status: "ok" } });
   });
 

@@ -2,7 +2,6 @@
 
 import type {
   ConnectionInfo,
-  EndedLately,
   LaneFields,
   RemoteFields,
   ResponseHead,
@@ -21,8 +20,6 @@ export interface Gatewayz extends ResponseHead {
   /** By gateway name. As in nats-server, null if the requested one is unknown. */
   readonly outbound_gateways: Readonly<Record<string, OutboundGateway>> | null;
   readonly inbound_gateways: Readonly<Record<string, readonly GatewayEntry[]>>;
-  /** Only with `history`. */
-  readonly ended_lately?: readonly EndedLately[];
   /**
    * Only for a tunnel. Each gateway entry above is then the sum of all connections with that region since the
    * start.
@@ -52,7 +49,6 @@ export interface GatewayEntry extends GatewayAccounts {
   readonly connection: GatewayConnection;
   readonly server_name?: string;
   readonly version?: string;
-  readonly modes?: readonly ModeEvent[];
 }
 
 /**
@@ -116,16 +112,6 @@ export interface TransitionFields {
   readonly transition_causes?: Readonly<Record<string, number>>;
   readonly last_transition_ms?: number;
   readonly transitions_ms?: number;
-}
-
-/** A change of an account's interest mode. */
-export interface ModeEvent {
-  readonly at: string;
-  readonly account: string;
-  readonly from: string;
-  readonly mode: string;
-  /** Duration of the previous mode; absent for the first change. */
-  readonly after_ms?: number;
 }
 
 /** The bytes sent, keyed by day or month in UTC, such as 2026-12-31 and 2026-12. */

@@ -2,7 +2,6 @@
 
 import type {
   ConnectionFields,
-  EndedLately,
   LaneFields,
   PendingFields,
   RemoteFields,
@@ -18,8 +17,6 @@ export interface Leafz extends ResponseHead {
   readonly leafs: readonly Leaf[];
   readonly remotes: readonly LeafRemoteInfo[];
   readonly remotes_total?: number;
-  /** Only with `history`. */
-  readonly ended_lately?: readonly EndedLately[];
 }
 
 export interface Leaf

@@ -129,13 +129,3 @@ export interface LaneDrop {
   readonly msgs: number;
   readonly bytes: number;
 }
-
-/** Recently closed connections of one kind with the same reason. */
-export interface EndedLately {
-  readonly kind: string;
-  readonly reason: string;
-  readonly count: number;
-  /** When the latest one was closed, and its peer. */
-  readonly last: string;
-  readonly peer?: string | undefined;
-}

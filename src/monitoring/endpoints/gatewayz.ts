@@ -2,24 +2,20 @@
 // §9.1.
 
 import { NEVER } from "../../lib/clock.ts";
-import { timeText } from "../../lib/go-time.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import type {
   GatewayAccounts,
   GatewayConnection,
   GatewayEntry,
   Gatewayz,
-  ModeEvent,
   OutboundGateway,
 } from "../../monitoring-api/shapes/gatewayz.ts";
 import type { LaneFields } from "../../monitoring-api/shapes/parts.ts";
-import type { AnyCore } from "../../server/any-core.ts";
 import type { Core } from "../../server/core.ts";
 import { gatewayKey, LinkTotals } from "../../server/statistics/totals.ts";
 import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
-import type { ModeHistory } from "../../sessions/gateway-common/mode-history.ts";
 import { urlKey } from "../../sessions/gateway-common/options.ts";
 import { declared, flag, type OptionValue, SUBS, text } from "../common/options.ts";
 import { remoteFields, remoteHistory } from "../common/remote.ts";
@@ -31,7 +27,6 @@ import { ACCOUNT_ORDERS, accountFields } from "./gatewayz-accounts.ts";
 import { tunnelGateways } from "./gatewayz-tunnel.ts";
 import { laneFields } from "./lanes.ts";
 import { listingOptions } from "./listing.ts";
-import { recentlyClosed } from "./recently-closed.ts";
 import { regionFields } from "./region.ts";
 import { SUBJECT_OPTIONS } from "./subject-list.ts";
 import { usageFields } from "./usage.ts";
@@ -79,7 +74,6 @@ export function* gatewayz(source: MonitorSource, asked: GatewayzOptions): Sliced
     ...(yield* core.isTunnel
       ? tunnelGateways(source, core.tunnel, options)
       : new GatewayView({ ...source, core }, options).gateways()),
-    ...(options.history ? omitEmpty({ ended_lately: recentlyClosed(source, "gateway") }) : {}),
   };
 }
 
@@ -147,7 +141,6 @@ class GatewayView {
       ...accounts,
       ...usageFields(this.#core, remote.name, "", this.options.history),
       ...(this.options.history ? { history: remoteHistory(this.#core.world.clock, remote) } : {}),
-      ...(connected === null ? {} : this.#modesOf(connected)),
     };
   }
 
@@ -162,10 +155,6 @@ class GatewayView {
     return yield* accountFields(this.#core, session, this.options, this.#budget);
   }
 
-  #modesOf({ modes }: GatewayOutbound | GatewayInbound): Pick<GatewayEntry, "modes"> {
-    return this.options.history && modes.recent.length > 0 ? { modes: modeEvents(this.#core, modes) } : {};
-  }
-
   #inbound(session: GatewayInbound, accounts: GatewayAccounts): GatewayEntry {
     let unwanted = 0;
     for (const state of session.accounts.values()) unwanted += state.undelivered;
@@ -174,7 +163,6 @@ class GatewayView {
       connection: { ...gatewayFields(this.source, session, 0), unwanted },
       ...peerFields(session),
       ...accounts,
-      ...this.#modesOf(session),
     };
   }
 
@@ -189,20 +177,4 @@ class GatewayView {
 
 function peerFields(session: GatewayInbound | GatewayOutbound): Partial<GatewayEntry> {
   return omitEmpty({ server_name: session.serverName, version: session.version });
-}
-
-/** Returns the recent changes of interest mode, oldest first. */
-function modeEvents(core: AnyCore, { recent }: ModeHistory): ModeEvent[] {
-  const last = new Map<number, number>();
-  return recent.toArray().map(({ account, at, from, mode }) => {
-    const before = last.get(account);
-    last.set(account, at);
-    return {
-      at: timeText(core.world.clock, at),
-      account: core.accounts.text(account),
-      from,
-      mode,
-      ...(before === undefined ? {} : { after_ms: Math.round((at - before) * 1_000) / 1_000 }),
-    };
-  });
 }

@@ -6,7 +6,6 @@ import { problemsOfServer } from "../../status/problems/problems.ts";
 import { declared, flag, text } from "../common/options.ts";
 import { type JsonObject, omitEmpty } from "../common/response.ts";
 import type { MonitorSource } from "../common/source.ts";
-import { recentlyClosed, recentlyResumed } from "./recently-closed.ts";
 import { whyInactive } from "./region.ts";
 
 export interface Health {
@@ -39,14 +38,8 @@ export function healthz(source: MonitorSource, { details }: { readonly details: 
   return { status: 500, body: { status: "error", ...why, ...more } };
 }
 
-/** The problems, the recent abnormal closes, and the connections that were recently resumed. */
 function detailsOf(source: MonitorSource): JsonObject {
-  return omitEmpty({
-    ...roleFields(source),
-    problems: problemsOfServer(source),
-    ended_lately: recentlyClosed(source),
-    resumed_lately: recentlyResumed(source),
-  });
+  return omitEmpty({ ...roleFields(source), problems: problemsOfServer(source) });
 }
 
 /** Empty if the gateway name has no slash. */

@@ -25,7 +25,6 @@ import { inAccount, linkedLeafs, pendingFields, tlsFields, trafficFields, wireFi
 import { laneFields } from "./lanes.ts";
 import { isPaged, listingOptions, type Orders, selectionOf } from "./listing.ts";
 import { type PeerSubjects, peerSubjects } from "./peer-subjects.ts";
-import { recentlyClosed } from "./recently-closed.ts";
 import { SUBJECT_OPTIONS } from "./subject-list.ts";
 
 /** A paged response lists up to this many remotes, or up to `limit` if that is larger. */
@@ -100,7 +99,6 @@ export function* leafz(source: RouterSource, options: LeafzOptions): Sliced<Leaf
     remotes: (paged ? worstFirst(remotes).slice(0, Math.max(listing.limit, REMOTES_SHOWN)) : remotes).map(
       (remote) => leafRemoteFields(core.world.clock, remote, indexes.get(remote)!, options.history),
     ),
-    ...(options.history ? omitEmpty({ ended_lately: recentlyClosed(source, "leaf") }) : {}),
   };
 }
 

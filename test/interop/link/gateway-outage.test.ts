@@ -73,9 +73,6 @@ test("almost no interest is sent again after a cut, although the regions have 50
   await until("the link is back", async () => (await remoteOf(all)).resumptions === 1);
   await reaches(near!, far!);
   expect(all.tap("WEST").bytes("back") - told).toBeLessThan(20_000);
-  const health = await fetch(`${all.member("EAST").monitorUrl}/healthz?details=1`);
-  const { resumed_lately } = (await health.json()) as { resumed_lately: object[] };
-  expect(resumed_lately).toMatchObject([{ kind: "gateway", peer: "WEST", count: 1 }]);
 });
 
 async function remoteOf(all: World): Promise<{ state: string; resumptions?: number }> {

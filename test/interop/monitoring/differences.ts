@@ -38,9 +38,8 @@ const MORE: readonly Allowed[] = [
   [/\.congestion_control$/, "the algorithm of TCP"],
   [/\.(suppressed|unwanted|refused_\w+)$/, "what did not cross"],
   [/\.(mode|messages|bytes|wire_bytes|transitions\w*|last_transition\w*|transition_causes)$/, "an account's"],
-  [/^\/healthz\.ended_lately$/, "connections that have ended, also those of a slow start"],
   [/\.usage$/, "bytes and money by day and month"],
-  [/\.(modes|mode_history)$/, "which modes accounts went through"],
+  [/\.mode_history$/, "which modes accounts went through"],
   [/\.((in|out)_(wire_bytes|compression_ratio|saved_bytes)|saved_bytes)$/, "what compression does"],
 ];
 

@@ -25,13 +25,13 @@ describeUnless(why, "the failure tour", () => {
     tour = await walk();
   });
 
-  for (const [i, { title, code }] of FAILURES.entries()) {
+  for (const [i, { title, code, subject }] of FAILURES.entries()) {
     test(`${title}: every surface says ${code}, and all links come back`, () => {
       const stop = tour.stops[i]!;
       expect([...stop.seen].map(([surface, seen]) => [surface, seen?.code])).toEqual(
         [...stop.seen.keys()].map((surface) => [surface, code]),
       );
-      expect(stop.seen.size).toBe(5);
+      expect(stop.seen.size).toBe("name" in subject ? 5 : 4);
       expect(isWhole(stop)).toBe(true);
     });
   }

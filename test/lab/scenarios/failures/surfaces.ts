@@ -2,6 +2,7 @@
 // metrics, health and dashboard.
 
 import type { Browser, Page } from "playwright-core";
+import type { Eventz } from "../../../../src/monitoring-api/shapes/history.ts";
 import type { Problem } from "../../../../src/monitoring-api/shapes/servers.ts";
 import { metricsAt, monitor } from "../../monitoring/endpoints.ts";
 import { findChromium, launchBrowser, openPage } from "../../tools/browser.ts";
@@ -24,11 +25,6 @@ export interface Surface {
 interface Told {
   readonly reason?: string;
   readonly [field: string]: unknown;
-}
-
-/** Connections that were closed or refused. */
-interface Ended {
-  readonly ended_lately?: readonly Told[];
 }
 
 /** Without a browser the dashboard is left out, and `without` has the reason. */
@@ -89,8 +85,10 @@ async function endpointSeen(world: TourWorld, subject: Subject): Promise<Seen[]>
       .map((told) => shown("/connz", told, "reason"));
   }
   if (subject.kind === "spoke") {
-    const { ended_lately = [] } = await monitor<Ended>(world.isthmus, "leafz?history=1");
-    return ended_lately.map((told) => shown("/leafz?history=1", told, "kind", "reason", "count"));
+    const { events } = await monitor<Eventz>(world.isthmus, "eventz");
+    return events
+      .filter(({ kind, text }) => kind === "closed" && text.startsWith("leaf connection"))
+      .map(({ text, cause }) => ({ code: cause, text: `/eventz ${JSON.stringify({ text, cause })}` }));
   }
   if (subject.kind === "gateway") {
     const { outbound_gateways: out } = await monitor<{ outbound_gateways: Record<string, Told> }>(
@@ -120,11 +118,7 @@ async function metricsSeen(world: TourWorld, subject: Subject): Promise<Seen[]> 
 }
 
 async function healthSeen(world: TourWorld, subject: Subject): Promise<Seen[]> {
-  const health = await monitor<Ended & { problems?: Problem[] }>(world.isthmus, "healthz?details=1");
-  if (subject.kind === "client" || subject.kind === "spoke") {
-    const own = (health.ended_lately ?? []).filter(({ kind }) => kind === kindOf(subject));
-    return own.map((told) => shown("/healthz", told, "kind", "reason", "count"));
-  }
+  const health = await monitor<{ problems?: Problem[] }>(world.isthmus, "healthz?details=1");
   const name = nameOf(world, subject);
   const own = (health.problems ?? []).filter(({ about }) => about === name);
   return own.map(({ kind, code = "" }) => ({ code, text: `/healthz ${JSON.stringify({ kind, code })}` }));

@@ -35,7 +35,10 @@ export async function walk(told: (stop: Stop) => void = () => {}): Promise<Tour>
   const stops: Stop[] = [];
   try {
     for (const failure of FAILURES) {
-      stops.push(await visit(tour, failure, surfaces.all));
+      // /healthz lists the remotes that are down, but not the connections that have closed.
+      const isOfRemote = "name" in failure.subject;
+      const expected = surfaces.all.filter(({ name }) => name !== "health" || isOfRemote);
+      stops.push(await visit(tour, failure, expected));
       told(stops.at(-1)!);
     }
   } finally {
