@@ -83,7 +83,6 @@ describe("gateways", () => {
     expect(account("messages_total")).toBe(1);
     expect(account("payload_bytes_total")).toBe(5);
     expect(account("suppressed_messages_total")).toBe(1);
-    expect(account("wire_bytes_total")).toBe("RMSG $G there 5\r\nhello\r\n".length);
     const sentTo = { gateway: "EAST", account: "$G" };
     expect(account("sent_wire_bytes_total", sentTo)).toBe("RMSG $G there 5\r\nhello\r\n".length);
     expect(scraped.all("isthmus_gateway_account_refused_messages_total", OUT)).toEqual([]);
@@ -91,7 +90,6 @@ describe("gateways", () => {
     expect(account("transitions_total", { ...OUT, cause: "again" })).toBe(0);
     expect(account("transitions_total", { ...IN, cause: "handshake" })).toBe(1);
     expect(account("transition_seconds_total")).toBe(0.02);
-    expect(account("last_transition_seconds")).toBe(0.02);
     expect(account("mode", { ...OUT, mode: "InterestOnly" })).toBe(1);
     expect(account("mode", { ...OUT, mode: "Optimistic" })).toBe(0);
     expect(scraped.all("isthmus_gateway_account_mode", OUT)).toHaveLength(5);
@@ -99,9 +97,6 @@ describe("gateways", () => {
     expect(account("interest", { gateway: "EAST", account: "$G", kind: "queue" })).toBe(1);
     expect(account("messages_total", IN)).toBe(2);
     expect(account("payload_bytes_total", IN)).toBe(6);
-    expect(account("wire_bytes_total", IN)).toBe(
-      "RMSG $G here 4\r\nfour\r\nRMSG $G nobody 2\r\nab\r\n".length,
-    );
     expect(account("suppressed_messages_total", IN)).toBe(1);
   });
 
@@ -111,12 +106,10 @@ describe("gateways", () => {
     expect(scraped.one("isthmus_gateway_up", { ...west, configured: "true" })).toBe(0);
     expect(scraped.one("isthmus_gateway_up", { gateway: "EAST" })).toBe(1);
     for (const name of Object.keys(METRICS)) {
-      const ofLink = /^isthmus_gateway_(?!account_|closed_|down_|lane_dropped_|up|state)/.test(name);
+      const ofLink = /^isthmus_gateway_(?!account_|closed_|down_|lane_dropped_|up)/.test(name);
       if (ofLink) for (const value of scraped.all(name, west)) expect([name, value]).toEqual([name, 0]);
       if (ofLink) expect([name, scraped.all(name, west).length > 0]).toEqual([name, true]);
     }
-    expect(scraped.one("isthmus_gateway_state", { ...west, state: "dialing" })).toBe(1);
-    expect(scraped.one("isthmus_gateway_state", { ...west, state: "connected" })).toBe(0);
     expect(scraped.one("isthmus_gateway_down_info", { ...west, reason: "Not Connected Yet" })).toBe(1);
     expect(scraped.all("isthmus_gateway_down_info", { gateway: "EAST" })).toEqual([]);
   });
@@ -144,7 +137,6 @@ describe("gateways", () => {
       expect(scraped.one("isthmus_gateway_account_payload_bytes_total", OUT)).toBe(7);
       const first = { ...OUT, cause: "first" };
       expect(scraped.one("isthmus_gateway_account_transitions_total", first)).toBe(2);
-      expect(scraped.one("isthmus_gateway_account_wire_bytes_total", OUT)).toBe(24 + 21);
       const link = { gateway: "EAST", direction: "outbound" };
       expect(scraped.one("isthmus_gateway_messages_total", link)).toBe(2);
       expect(scraped.one("isthmus_gateway_closed_total", { ...link, reason: "Read Error" })).toBe(1);
@@ -154,14 +146,13 @@ describe("gateways", () => {
     }
   });
 
-  test("pending bytes have their age and the time for which writes are blocked", () => {
+  test("pending bytes have their age", () => {
     const { instance, outbound } = peopled();
     const link = { gateway: "EAST", direction: "outbound" };
     instance.flush(outbound);
     instance.feed(instance.client("ann"), "PUB there 5\r\nhello\r\n");
     instance.core.tick(instance.now);
     instance.now += 500;
-    outbound.blockedSince = instance.now;
     instance.feed(instance.client("ann"), "PUB there 5\r\nhello\r\n");
     instance.core.tick(instance.now);
     instance.now += 1_500;
@@ -169,7 +160,6 @@ describe("gateways", () => {
     expect(scraped.one("isthmus_gateway_pending_bytes", link)).toBe(outbound.egress.pendingBytes);
     expect(outbound.egress.pendingBytes).toBeGreaterThan(0);
     expect(scraped.one("isthmus_gateway_pending_age_seconds", link)).toBe(2);
-    expect(scraped.one("isthmus_gateway_blocked_seconds", link)).toBe(1.5);
     const sent = scraped.one("isthmus_gateway_sent_wire_bytes_total", link);
     expect(sent).toBeGreaterThan(0);
     expect(sent).toBe(outbound.egress.wireBytes);
@@ -206,7 +196,6 @@ describe("leaf nodes", () => {
     instance.hub("main");
     scraped.again();
     expect(scraped.all("isthmus_leaf_remote_up")).toEqual([1, 0]);
-    expect(scraped.one("isthmus_leaf_remote_state", { remote: "0", state: "connected" })).toBe(1);
     expect(scraped.one("isthmus_leaf_links", { role: "spoke", leaf: "main" })).toBe(1);
     expect(scraped.text).not.toContain("secret");
   });

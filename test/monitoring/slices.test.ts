@@ -52,7 +52,7 @@ class Looks {
     this.#count(core.store, "subjectText", "subjectLength", "rowOwner");
     this.#count(core.subscriptions, "subject");
     for (const session of core.sessions.values()) this.#countReads(session, "remote", "lastActivity");
-    for (const session of core.leafs?.all ?? []) this.#countReads(session, "blockedSince");
+    for (const session of core.leafs?.all ?? []) this.#countReads(session, "pendingAge");
   }
 
   sliced(): void {

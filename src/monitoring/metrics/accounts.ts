@@ -78,7 +78,6 @@ function scrapeSeries(scrape: MetricsWriter, core: AnyCore, series: LinkAccount)
   scrape.add("isthmus_gateway_account_payload_bytes_total", of, totals.bytes);
   if (isTunnel) scrape.add("isthmus_gateway_account_refused_jobs_total", of, totals.refusedJobs);
   else scrape.add("isthmus_gateway_account_suppressed_messages_total", of, totals.suppressed);
-  scrape.add("isthmus_gateway_account_wire_bytes_total", of, totals.wireBytes);
   for (const [rule, messages] of totals.refused) {
     scrape.add("isthmus_gateway_account_refused_messages_total", withLabels(of, { rule }), messages);
   }
@@ -93,13 +92,8 @@ function scrapeSeries(scrape: MetricsWriter, core: AnyCore, series: LinkAccount)
     const is = states.some((state) => state.mode === mode);
     scrape.add("isthmus_gateway_account_mode", withLabels(of, { mode }), is ? 1 : 0);
   }
-  let lastMillis = 0;
   let muted = 0;
-  for (const state of states) {
-    lastMillis = Math.max(lastMillis, state.transitions.lastMillis);
-    if ("noInterest" in state) muted += state.noInterest.size;
-  }
-  scrape.add("isthmus_gateway_account_last_transition_seconds", of, lastMillis / 1_000);
+  for (const state of states) if ("noInterest" in state) muted += state.noInterest.size;
   if (!isTunnel) scrape.add("isthmus_gateway_account_muted_subjects", of, muted);
   if (direction !== "outbound") return;
   const sent = withLabels(gatewayLabels(gateway), { account });

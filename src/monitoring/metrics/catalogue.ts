@@ -52,7 +52,6 @@ const PROCESS = {
   ),
   isthmus_resident_memory_bytes: gauge("", "Resident memory of the process."),
   isthmus_cpu_ratio: gauge("", "CPU usage as a share of one core, over at least the last second."),
-  isthmus_cores: gauge("", "Number of CPU cores of the machine."),
   isthmus_certificate_not_after_seconds: gauge(
     "listener",
     "Expiry time of a listener's certificate, as Unix time.",
@@ -117,10 +116,6 @@ const GATEWAYS = {
     "gateway region configured",
     "1 while messages can be sent to the remote cluster, else 0.",
   ),
-  isthmus_gateway_state: gauge(
-    "gateway region state",
-    "1 for the current state of the outbound connection, 0 for the other states.",
-  ),
   isthmus_gateway_down_info: gauge(
     "gateway region reason",
     "1 while the remote cluster is not connected, with the reason of the last failure.",
@@ -130,19 +125,7 @@ const GATEWAYS = {
     "gateway region",
     "Times that the link to the remote cluster was resumed without loss.",
   ),
-  isthmus_gateway_failed_dials: gauge(
-    "gateway region",
-    "Failed connection attempts since the last successful connection.",
-  ),
-  isthmus_gateway_last_close_time_seconds: gauge(
-    "gateway region",
-    "Time at which the outbound connection was last closed, as Unix time; 0 if never.",
-  ),
   isthmus_gateway_connections: gauge(LINK, "Connections with a completed handshake."),
-  isthmus_tunnel_connections: gauge(
-    `${LINK} from to`,
-    "Those that pass this tunnel, by the nats-servers that have dialed and accepted them.",
-  ),
   isthmus_gateway_closed_total: counter(
     "gateway region direction reason",
     "Connections closed after their handshake, by reason, see docs/operate/troubleshooting.md.",
@@ -153,7 +136,6 @@ const GATEWAYS = {
     LINK,
     "Approximate age of the oldest byte in the send buffer; 0 if it is empty.",
   ),
-  isthmus_gateway_blocked_seconds: gauge(LINK, "Time for which writes have been blocked; 0 if they are not."),
   isthmus_gateway_sent_wire_bytes_total: counter(LINK, "Bytes written to the connection, with TLS."),
   isthmus_gateway_sent_plain_bytes_total: counter(
     LINK,
@@ -244,10 +226,6 @@ const ACCOUNTS = {
     GATEWAY_ACCOUNT,
     "Outbound: messages not sent because of no interest. Inbound: received messages without interest here.",
   ),
-  isthmus_gateway_account_wire_bytes_total: counter(
-    GATEWAY_ACCOUNT,
-    "Bytes of these messages including protocol lines, before compression and TLS.",
-  ),
   isthmus_gateway_account_sent_wire_bytes_total: counter(
     "gateway region account",
     "Bytes sent to the remote cluster for the account, after compression and with TLS.",
@@ -276,10 +254,6 @@ const ACCOUNTS = {
     GATEWAY_ACCOUNT,
     "Total duration of all completed switches to interest-only mode.",
   ),
-  isthmus_gateway_account_last_transition_seconds: gauge(
-    GATEWAY_ACCOUNT,
-    "Duration of the last switch to interest-only mode; 0 before the first.",
-  ),
   isthmus_gateway_account_interest: gauge(
     "gateway region account kind",
     "Subjects with interest in the remote cluster, without and with queue group.",
@@ -298,7 +272,6 @@ const LEAFS = {
     LEAF,
     "Approximate age of the oldest byte in the send buffer; 0 if it is empty.",
   ),
-  isthmus_leaf_blocked_seconds: gauge(LEAF, "Time for which writes have been blocked; 0 if they are not."),
   isthmus_leaf_interest: gauge(LEAF, "Subjects with interest at the other side."),
   isthmus_leaf_messages_total: counter(`${LEAF} direction`, "Messages received and sent."),
   isthmus_leaf_payload_bytes_total: counter(
@@ -335,10 +308,6 @@ const LEAFS = {
     LEAF_REMOTE,
     "1 while the link of this entry in remotes is connected, else 0.",
   ),
-  isthmus_leaf_remote_state: gauge(
-    `${LEAF_REMOTE} state`,
-    "1 for the current state of the entry in remotes, 0 for the other states.",
-  ),
   isthmus_leaf_remote_down_info: gauge(
     `${LEAF_REMOTE} reason`,
     "1 while the entry in remotes is not connected, with the reason of the last failure.",
@@ -348,11 +317,6 @@ const LEAFS = {
     LEAF_REMOTE,
     "Times that the link to the hub was resumed without loss.",
   ),
-  isthmus_leaf_remote_failed_attempts: gauge(
-    LEAF_REMOTE,
-    "Failed connection attempts since the last successful connection.",
-  ),
-  isthmus_leaf_remote_loops_total: counter(LEAF_REMOTE, "How often the link was closed because of a loop."),
 } as const;
 
 const ROUTES = {

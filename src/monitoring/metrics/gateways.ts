@@ -1,7 +1,7 @@
 // Metrics of gateway connections. A configured remote has series whether it is connected or not, and counters
 // include closed connections.
 
-import { type Clock, dateOf, type Millis, NEVER } from "../../lib/clock.ts";
+import type { Millis } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import type { AnyCore } from "../../server/any-core.ts";
@@ -9,7 +9,6 @@ import type { RegionRemote } from "../../server/region-view.ts";
 import type { Direction, RegionConnection } from "../../server/statistics/region-connection.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import { outageOfRemote, remoteState } from "../../status/remote-state.ts";
-import { serverNameOf } from "../../status/tunnel-status.ts";
 import type { Sliced } from "../common/slices.ts";
 import type { MetricsWriter } from "./catalogue.ts";
 import { scrapeLanes } from "./lanes.ts";
@@ -19,7 +18,6 @@ import { type Labels, labelsOf, withLabels } from "./text.ts";
 const GATEWAYS_MAX = 1_000;
 
 const DIRECTIONS: readonly Direction[] = ["outbound", "inbound"];
-const STATES = ["waiting", "dialing", "connected"] as const;
 
 /** One remote cluster, configured or discovered, and its connections that completed the handshake. */
 export interface GatewayLink {
@@ -60,7 +58,7 @@ export function* scrapeGateways(scrape: MetricsWriter, core: AnyCore): Sliced<Ga
   const all = gatewayLinks(core);
   const links = all.slice(0, GATEWAYS_MAX);
   for (const link of links) {
-    scrapeRemote(scrape, link, core.world.clock);
+    scrapeRemote(scrape, link);
     const price = core.regions.linkOptions(link.name).pricePerGb;
     scrape.add("isthmus_gateway_price_per_gb", gatewayLabels(link.name), price);
     for (const direction of DIRECTIONS) scrapeDirection(scrape, core, link, direction);
@@ -70,23 +68,16 @@ export function* scrapeGateways(scrape: MetricsWriter, core: AnyCore): Sliced<Ga
   return links;
 }
 
-function scrapeRemote(scrape: MetricsWriter, { name, remote }: GatewayLink, clock: Clock): void {
+function scrapeRemote(scrape: MetricsWriter, { name, remote }: GatewayLink): void {
   const gateway = gatewayLabels(name);
   if (remote === null) return; // Not a remote any more, so it has no state.
   const configured = String(isConfigured(remote));
-  const state = remoteState(remote);
-  const isUp = state === "connected";
+  const isUp = remoteState(remote) === "connected";
   scrape.add("isthmus_gateway_up", withLabels(gateway, { configured }), isUp ? 1 : 0);
-  for (const each of STATES) {
-    scrape.add("isthmus_gateway_state", withLabels(gateway, { state: each }), each === state ? 1 : 0);
-  }
   const reason = outageOfRemote(remote)?.reason;
   if (reason !== undefined) scrape.add("isthmus_gateway_down_info", withLabels(gateway, { reason }), 1);
   scrape.add("isthmus_gateway_reconnects_total", gateway, remote.reconnects);
   scrape.add("isthmus_gateway_resumptions_total", gateway, remote.resumptions);
-  scrape.add("isthmus_gateway_failed_dials", gateway, remote.outage.attempts);
-  const closedAt = remote.lastCloseAt === 0 ? 0 : dateOf(clock, remote.lastCloseAt);
-  scrape.add("isthmus_gateway_last_close_time_seconds", gateway, closedAt / 1_000);
 }
 
 function scrapeDirection(
@@ -102,14 +93,12 @@ function scrapeDirection(
   const totals = core.regions.totalsOfLink(name, direction, counted);
   const out = direction === "outbound";
   scrape.add("isthmus_gateway_connections", link, open.length);
-  scrapeTunneled(scrape, link, counted);
   for (const [reason, count] of totals.closed) {
     scrape.add("isthmus_gateway_closed_total", withLabels(link, { reason }), count);
   }
   scrape.add("isthmus_gateway_rtt_seconds", link, rttSeconds(open));
   scrape.add("isthmus_gateway_pending_bytes", link, pendingBytes(open));
   scrape.add("isthmus_gateway_pending_age_seconds", link, pendingAgeSeconds(open, now));
-  scrape.add("isthmus_gateway_blocked_seconds", link, blockedSeconds(open, now));
   scrape.add("isthmus_gateway_sent_wire_bytes_total", link, totals.wireBytes);
   scrape.add("isthmus_gateway_sent_plain_bytes_total", link, totals.plainBytes);
   scrape.add(
@@ -128,14 +117,6 @@ function scrapeDirection(
   }
   if (out)
     scrapeLanes(scrape, "gateway", gatewayLabels(name), core.regions.linkOptions(name), open, totals.losses);
-}
-
-function scrapeTunneled(scrape: MetricsWriter, link: Labels, open: readonly RegionConnection[]): void {
-  const ends = Map.groupBy(
-    open.flatMap(({ tunneled }) => tunneled ?? []),
-    ({ accepted, dialed }) => withLabels(link, { from: serverNameOf(accepted), to: serverNameOf(dialed) }),
-  );
-  for (const [labels, { length }] of ends) scrape.add("isthmus_tunnel_connections", labels, length);
 }
 
 /**
@@ -163,14 +144,5 @@ export function pendingBytes(sessions: readonly Session[]): number {
 export function pendingAgeSeconds(sessions: readonly Session[], now: Millis): number {
   let millis = 0;
   for (const { pendingAge, egress } of sessions) millis = Math.max(millis, pendingAge.millis(egress, now));
-  return millis / 1_000;
-}
-
-/** The longest time for which one of these connections has been blocked. */
-export function blockedSeconds(sessions: readonly Session[], now: Millis): number {
-  let millis = 0;
-  for (const { blockedSince } of sessions) {
-    if (blockedSince < NEVER) millis = Math.max(millis, now - blockedSince);
-  }
   return millis / 1_000;
 }

@@ -11,14 +11,12 @@ import type { LeafSession } from "../../sessions/leaf/session.ts";
 import { remoteState } from "../../status/remote-state.ts";
 import { forEachInSlices, type Sliced } from "../common/slices.ts";
 import type { MetricsWriter } from "./catalogue.ts";
-import { blockedSeconds, pendingAgeSeconds, pendingBytes, rttSeconds, stillOpen } from "./gateways.ts";
+import { pendingAgeSeconds, pendingBytes, rttSeconds, stillOpen } from "./gateways.ts";
 import { scrapeLanes } from "./lanes.ts";
 import { type Labels, labelsOf, withLabels } from "./text.ts";
 
 /** Maximum number of leaf nodes, and of entries of `remotes`, with series. */
 export const LEAF_SERIES_MAX = 1_000;
-
-const STATES = ["disabled", "waiting", "dialing", "standby", "connected"] as const;
 
 export function* scrapeLeafs(scrape: MetricsWriter, core: Core, past: PastTraffic): Sliced<void> {
   const links = new Map<string, LeafSession[]>();
@@ -56,7 +54,6 @@ function scrapeLink(
   scrape.add("isthmus_leaf_rtt_seconds", of, rttSeconds(open));
   scrape.add("isthmus_leaf_pending_bytes", of, pendingBytes(open));
   scrape.add("isthmus_leaf_pending_age_seconds", of, pendingAgeSeconds(open, core.now()));
-  scrape.add("isthmus_leaf_blocked_seconds", of, blockedSeconds(open, core.now()));
   let interest = 0;
   for (const { rows } of open) interest += rows.count;
   scrape.add("isthmus_leaf_interest", of, interest);
@@ -103,14 +100,9 @@ function scrapeRemote(scrape: MetricsWriter, remote: LeafRemote): void {
   const of = labelsOf({ remote: String(index), leaf: remote.name, account });
   const state = remoteState(remote);
   scrape.add("isthmus_leaf_remote_up", of, state === "connected" ? 1 : 0);
-  for (const each of STATES) {
-    scrape.add("isthmus_leaf_remote_state", withLabels(of, { state: each }), each === state ? 1 : 0);
-  }
   if (state !== "connected" && state !== "standby") {
     scrape.add("isthmus_leaf_remote_down_info", withLabels(of, { reason: remote.reason }), 1);
   }
   scrape.add("isthmus_leaf_remote_reconnects_total", of, remote.reconnects);
   scrape.add("isthmus_leaf_remote_resumptions_total", of, remote.resumptions);
-  scrape.add("isthmus_leaf_remote_failed_attempts", of, remote.outage.attempts);
-  scrape.add("isthmus_leaf_remote_loops_total", of, remote.loops);
 }

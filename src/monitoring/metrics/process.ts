@@ -40,10 +40,9 @@ export function scrapeProcess(
   scrape.add("isthmus_start_time_seconds", NO_LABELS, dateOf(core.world.clock, core.startedAt) / 1_000);
   scrape.add("isthmus_config_load_time_seconds", NO_LABELS, loadedAt / 1_000);
   scrape.add("isthmus_config_reload_failed", NO_LABELS, reloadFailed ? 1 : 0);
-  const { memBytes, cpuPercent, cores } = source.process();
+  const { memBytes, cpuPercent } = source.process();
   scrape.add("isthmus_resident_memory_bytes", NO_LABELS, memBytes);
   scrape.add("isthmus_cpu_ratio", NO_LABELS, cpuPercent / 100);
-  scrape.add("isthmus_cores", NO_LABELS, cores);
   scrapeCertificates(scrape, notAfter);
   for (const [path, count] of listener.requests) {
     scrape.add("isthmus_http_requests_total", labelsOf({ path }), count);

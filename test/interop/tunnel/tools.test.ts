@@ -98,7 +98,6 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
     const text = await metricsAt(east);
     const link = 'gateway="west",region="west"';
     expect(text).toContain(`isthmus_gateway_connections{${link},direction="outbound"} 2`);
-    expect(text).toContain(`isthmus_tunnel_connections{${link},direction="outbound",from="east-2",to="west-`);
     expect(text).toContain(`account_mode{${link},account="APP",direction="inbound",mode="InterestOnly"} 1`);
     expect(text).toContain(`isthmus_gateway_lane_pending_bytes{${link},lane="default"} 0`);
     expect(text).toContain('isthmus_region_up{region="west",own_region="east"} 1');
