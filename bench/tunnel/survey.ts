@@ -3,7 +3,7 @@
 
 import { jetstreamManager, type StreamAPI } from "@nats-io/jetstream";
 import type { NatsConnection } from "@nats-io/transport-node";
-import type { Statusz } from "../../src/monitoring-api/shapes/statusz.ts";
+import type { Gatewayz } from "../../src/monitoring-api/shapes/gatewayz.ts";
 import type { Survey } from "../../src/survey/shape.ts";
 import { isthmus } from "../../test/lab/admin.ts";
 import type { Member } from "../../test/lab/member.ts";
@@ -145,12 +145,13 @@ function errorRow(name: string, surveyed: number, counted: number): Row {
 /** What the tunnels of west put on the wire in this time, and what they save. */
 async function sentIn(cluster: SuperCluster, seconds: number): Promise<[number, number]> {
   const read = async (): Promise<[number, number]> => {
-    const ask = ({ config }: Member) => fetch("http://tunnel/statusz", { unix: config["admin"] as string });
+    const ask = ({ config }: Member) => fetch("http://tunnel/gatewayz", { unix: config["admin"] as string });
     const all = await Promise.all(
       cluster.hosts("west").map(async ({ tunnel }) => (await ask(tunnel)).json()),
     );
 
-    const sent = (all as Statusz[]).flatMap(({ regions }) => regions.flatMap((region) => region.sent ?? []));
+    const remotes = (all as Gatewayz[]).flatMap(({ outbound_gateways }) => Object.values(outbound_gateways!));
+    const sent = remotes.flatMap(({ usage }) => Object.values(usage.months));
     return [sum(sent.map((each) => each.wire_bytes)), sum(sent.map((each) => each.saved_bytes))];
   };
   const before = await read();

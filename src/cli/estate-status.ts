@@ -1,4 +1,5 @@
-// The head of `isthmus status` at a tunnel: the links and servers of the whole estate, or one server.
+// The summary and the tables of `isthmus status`. A router shows the regions as they report themselves. A
+// tunnel shows the links and servers of the whole estate, or one server.
 
 import {
   bytes,
@@ -7,6 +8,7 @@ import {
   duration,
   IN_CURRENCY,
   many,
+  millisOf,
   namesText,
   savedText,
 } from "../monitoring-api/format.ts";
@@ -19,7 +21,8 @@ import type {
   EstateTotals,
   Estatez,
 } from "../monitoring-api/shapes/estatez.ts";
-import { findingsText } from "../monitoring-api/status.ts";
+import type { RegionStatus, Statusz } from "../monitoring-api/shapes/statusz.ts";
+import { deliveryText, findingsText, summaryText, unreportedRegions } from "../monitoring-api/status.ts";
 import { costText } from "../monitoring-api/traffic.ts";
 import { table } from "./output.ts";
 import { narrowTable, wrapped } from "./screen.ts";
@@ -34,6 +37,28 @@ const DELIVERY_HEADS = ["DELIVERY", "DELAY"];
 
 /** The columns that are left out of a table that is too wide, in this order. */
 const OPTIONAL_HEADS = ["SAVED", "COST", "SENT", "RATE", "RTT"];
+
+export function routerLines(status: Statusz, columns: number): string[] {
+  const { server_name: name, version, regions } = status;
+  const heads = ["REGION", "LINK", "RTT", "ACTIVE", "STANDBYS", "ACCOUNTS UP", "PROBLEMS"];
+  return [
+    ...wrapped(`${summaryText(status)}, as seen by isthmus ${version} at ${name}`, columns, ""),
+    "",
+    ...narrowTable([heads, ...regions.map((region) => regionCells(region, status))], columns),
+    ...unreportedRegions(regions).flatMap(({ names, why }) => wrapped(`? ${names}: ${why}`, columns, "")),
+  ];
+}
+
+function regionCells(status: RegionStatus, { problems }: Statusz): string[] {
+  const { name, link, rtt, report } = status;
+  const millis = millisOf(rtt);
+  const first = [name || "-", link === "own" ? "this region" : link, millis === null ? "" : duration(millis)];
+  const count = problems.filter(({ region }) => region === name).length;
+  const known = report === undefined && count === 0 ? "?" : `${count}`;
+  if (report === undefined) return [...first, "?", "?", "?", known];
+  const { active, standbys, accounts, accounts_up: up } = report;
+  return [...first, active || "none", `${standbys}`, accounts === 0 ? "-" : `${up} of ${accounts}`, known];
+}
 
 export function estateLines(estate: Estatez, columns: number, isWhole: boolean): string[] {
   const { regions, links, totals, server_name: name, version } = estate;
@@ -202,11 +227,8 @@ function uncountedLines(links: readonly EstateLink[], columns: number): string[]
   );
 }
 
-function deliveryCells({ state, hop, delay_ms }: Delivery | EstateLink): string[] {
-  return [
-    state === "unknown" ? UNKNOWN : hop === undefined ? state : `${state}: ${hop}`,
-    millisText(delay_ms),
-  ];
+function deliveryCells(delivery: Delivery | EstateLink): string[] {
+  return [delivery.state === "unknown" ? UNKNOWN : deliveryText(delivery), millisText(delivery.delay_ms)];
 }
 
 function millisText(millis: number | undefined): string {

@@ -1,26 +1,21 @@
 // `isthmus status`: every region and every problem on one screen, from /statusz or a tunnel's /estatez.
 
-import { duration, many, millisOf, namesText, timeOf } from "../monitoring-api/format.ts";
-import { lossLine, lossSummary } from "../monitoring-api/losses.ts";
+import { many, namesText, timeOf } from "../monitoring-api/format.ts";
+import { lossLine } from "../monitoring-api/losses.ts";
 import type { Estatez } from "../monitoring-api/shapes/estatez.ts";
 import type { RegionLoss, RegionProblem, RegionStatus, Statusz } from "../monitoring-api/shapes/statusz.ts";
-import {
-  accountsText,
-  ageText,
-  findingsOf,
-  findingsText,
-  unreportedRegions,
-} from "../monitoring-api/status.ts";
+import { accountsText, ageText, findingsOf } from "../monitoring-api/status.ts";
 import { AbsentTunnelError } from "./absent-tunnels.ts";
 import { EXIT_REFUSED, type Invocation } from "./command.ts";
-import { estateLines, oneServerLines } from "./estate-status.ts";
+import { estateLines, oneServerLines, routerLines } from "./estate-status.ts";
 import type { Out } from "./output.ts";
-import { cut, largestFitting, narrowTable, type Screen, screenOf, wrapped } from "./screen.ts";
+import { cut, largestFitting, type Screen, screenOf, wrapped } from "./screen.ts";
 import { ServerClient } from "./server-client.ts";
 
 /** What a tunnel and any other server both list below their tables. */
-type Findings = Pick<Statusz, "now" | "problems" | "notices" | "losses" | "denied"> &
-  Partial<Pick<Statusz, "regions">>;
+type Findings = Pick<Statusz, "now" | "problems" | "notices" | "losses" | "denied"> & {
+  readonly regions?: readonly Pick<RegionStatus, "name" | "report">[];
+};
 
 /** Exits with 1 if a region has a problem, or if the server does not respond. Notices do not count. */
 export async function status({ flags }: Invocation, out: Out): Promise<number> {
@@ -42,48 +37,28 @@ export async function status({ flags }: Invocation, out: Out): Promise<number> {
   const shown = found as Statusz | Estatez;
   if ((name ?? price) !== undefined && !("links" in shown))
     throw new Error("--server and --price need a tunnel");
-  const [screen, isWhole] = [screenOf(process.stdout), all === "true"];
   if (json === "true") out.line(JSON.stringify(shown, null, 2));
-  else if (!("links" in shown)) out.lines(statusLines(shown, screen, isWhole), false);
-  else out.lines(estateStatusLines(shown, screen, isWhole, name), false);
+  else out.lines(statusLines(shown, screenOf(process.stdout), all === "true", name), false);
   return shown.problems.length === 0 ? 0 : EXIT_REFUSED;
 }
 
-export function statusLines(found: Statusz, screen: Screen, isWhole = false): string[] {
-  const { server_name: name, version, regions } = found;
-  const { columns } = screen;
-  const head = [
-    ...wrapped(`${summaryOf(found)}, as seen by isthmus ${version} at ${name}`, columns, ""),
-    "",
-    ...narrowTable([REGION_HEADS, ...regions.map((region) => regionCells(region, found))], columns),
-    ...unknownLines(regions, columns),
-  ];
-  return withFindings(head, found, screen, isWhole);
-}
-
-/** With `name`, only that server and what concerns it. */
-function estateStatusLines(estate: Estatez, screen: Screen, isWhole = false, name?: string): string[] {
-  const { regions: _, ...found } = estate;
-  if (name === undefined)
-    return withFindings(estateLines(estate, screen.columns, isWhole), found, screen, isWhole);
-  const own = <T extends RegionProblem | RegionLoss>(all: readonly T[] = []): T[] =>
-    all.filter(({ servers, about = "" }) => [...servers, ...about.split(", ")].includes(name));
-  const ofServer = { problems: own(found.problems), notices: own(found.notices), losses: own(found.losses) };
-  return withFindings(
-    oneServerLines(estate, name, screen.columns),
-    { now: found.now, ...ofServer },
-    screen,
-    isWhole,
-  );
-}
-
-/** The lines exceed the screen only with `isWhole`, or if the head and one problem do not fit. */
-function withFindings(
-  head: readonly string[],
-  found: Findings,
+/**
+ * Returns the output for a router or a tunnel, which differ only in the tables above the findings. With
+ * `server`, a tunnel's output has only that server and what concerns it. The lines exceed the screen only
+ * with `isWhole`, or if the tables and one problem do not fit.
+ */
+export function statusLines(
+  status: Statusz | Estatez,
   { columns, rows }: Screen,
-  isWhole: boolean,
+  isWhole = false,
+  server?: string,
 ): string[] {
+  const head = !("links" in status)
+    ? routerLines(status, columns)
+    : server === undefined
+      ? estateLines(status, columns, isWhole)
+      : oneServerLines(status, server, columns);
+  const found = server === undefined ? status : findingsAbout(server, status);
   const draw = (limit: number): string[] => [...head, ...problemLines(found, columns, limit)];
   let lines = isWhole ? draw(Number.POSITIVE_INFINITY) : largestFitting(rows, findingsOf(found).length, draw);
   // The past is shown only if it fits without displacing current problems. The head has the sum of losses.
@@ -92,27 +67,14 @@ function withFindings(
   return lines;
 }
 
-function summaryOf(found: Statusz): string {
-  const { losses } = found;
-  const summary = findingsText(found);
-  return losses === undefined ? summary : `${summary} now, ${lossSummary(losses)}`;
+function findingsAbout(server: string, { now, problems, notices, losses }: Findings): Findings {
+  const own = <T extends RegionProblem | RegionLoss>(all: readonly T[] = []): T[] =>
+    all.filter(({ servers, about = "" }) => [...servers, ...about.split(", ")].includes(server));
+  return { now, problems: own(problems), notices: own(notices), losses: own(losses) };
 }
 
 /** Number of losses, and of links with denied messages, that the first screen shows. */
 const LOSSES_MAX = 2;
-
-const REGION_HEADS = ["REGION", "LINK", "RTT", "ACTIVE", "STANDBYS", "ACCOUNTS UP", "PROBLEMS"];
-
-function regionCells(status: RegionStatus, { problems }: Statusz): string[] {
-  const { name, link, rtt, report } = status;
-  const millis = millisOf(rtt);
-  const first = [name || "-", link === "own" ? "this region" : link, millis === null ? "" : duration(millis)];
-  const count = problems.filter(({ region }) => region === name).length;
-  const known = report === undefined && count === 0 ? "?" : `${count}`;
-  if (report === undefined) return [...first, "?", "?", "?", known];
-  const { active, standbys, accounts, accounts_up: up } = report;
-  return [...first, active || "none", `${standbys}`, accounts === 0 ? "-" : `${up} of ${accounts}`, known];
-}
 
 /** Says what the rules of our region's tunnels have denied since their start. */
 function deniedLines({ denied = [] }: Findings, columns: number, isWhole: boolean): string[] {
@@ -126,11 +88,6 @@ function deniedLines({ denied = [] }: Findings, columns: number, isWhole: boolea
   if (more > 0)
     lines.push(`denied: messages on ${many(more, "more link")}, which isthmus status --all shows`);
   return lines.length === 0 ? [] : ["", ...lines];
-}
-
-/** Explains why a region without a report shows "?" in the table. Regions whose link is down are left out. */
-function unknownLines(regions: readonly RegionStatus[], columns: number): string[] {
-  return unreportedRegions(regions).flatMap(({ names, why }) => wrapped(`? ${names}: ${why}`, columns, ""));
 }
 
 /** Lists the incidents of the last hour. */

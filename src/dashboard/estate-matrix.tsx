@@ -4,8 +4,9 @@
 import type { JSX } from "preact";
 import { duration } from "../monitoring-api/format.ts";
 import type { EstateLink, EstateRegion, Estatez } from "../monitoring-api/shapes/estatez.ts";
+import { deliveryText } from "../monitoring-api/status.ts";
 import { PageLink } from "./estate-tables.tsx";
-import { DELIVERY_ICONS, deliveryText, linkRateText, ownStateOf } from "./estate-texts.ts";
+import { DELIVERY_ICONS, linkRateText, ownStateOf } from "./estate-texts.ts";
 import { hrefOf } from "./hooks.ts";
 import { Name, type ShownState, StateIcon } from "./state.tsx";
 

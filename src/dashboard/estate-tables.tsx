@@ -9,15 +9,8 @@ import type {
   EstateServer,
   EstateTotals,
 } from "../monitoring-api/shapes/estatez.ts";
-import {
-  DELIVERY_ICONS,
-  deliveryText,
-  linkRateText,
-  moneyText,
-  rateText,
-  shown,
-  stateOf,
-} from "./estate-texts.ts";
+import { deliveryText } from "../monitoring-api/status.ts";
+import { DELIVERY_ICONS, linkRateText, moneyText, rateText, shown, stateOf } from "./estate-texts.ts";
 import { hrefOf } from "./hooks.ts";
 import { Name, type ShownState, StateIcon } from "./state.tsx";
 import { type Column, Table } from "./table.tsx";

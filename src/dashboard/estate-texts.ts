@@ -3,6 +3,7 @@
 import { bytesPerSecond, NONE } from "../monitoring-api/format.ts";
 import { DELIVERY_STATES, type Delivery } from "../monitoring-api/shapes/delivery.ts";
 import type { EstateLink, EstateServer, EstateTotals } from "../monitoring-api/shapes/estatez.ts";
+import { deliveryText } from "../monitoring-api/status.ts";
 import type { ShownState } from "./state.tsx";
 
 export const DELIVERY_ICONS: Readonly<Record<EstateLink["state"], ShownState>> = {
@@ -11,11 +12,6 @@ export const DELIVERY_ICONS: Readonly<Record<EstateLink["state"], ShownState>> =
   stopped: "down",
   unknown: "off",
 };
-
-/** Such as "late: WAN". */
-export function deliveryText({ state, hop }: Pick<EstateLink, "state" | "hop">): string {
-  return hop === undefined ? state : `${state}: ${hop}`;
-}
 
 interface ServerState {
   readonly icon: ShownState;

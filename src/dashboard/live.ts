@@ -57,7 +57,7 @@ export class Live {
   #isReading = false;
 
   get isTunnel(): boolean {
-    return this.picture?.status.tunnel !== undefined;
+    return this.picture?.varz.gateway.tunnel !== undefined;
   }
 
   /** Why there is no current data; "" if there is. */

@@ -1,10 +1,15 @@
 // /statusz or /estatez as `isthmus status` shows it: a summary for the header, then problems and notices.
 
 import type { JSX } from "preact";
-import { lossSummary } from "../monitoring-api/losses.ts";
 import type { Estatez } from "../monitoring-api/shapes/estatez.ts";
 import type { RegionProblem, Statusz } from "../monitoring-api/shapes/statusz.ts";
-import { accountsText, ageText, findingsText, unreportedRegions } from "../monitoring-api/status.ts";
+import {
+  accountsText,
+  ageText,
+  findingsText,
+  summaryText,
+  unreportedRegions,
+} from "../monitoring-api/status.ts";
 import { useLive } from "./hooks.ts";
 import type { Live } from "./live.ts";
 import { Name, type ShownState, StateIcon } from "./state.tsx";
@@ -23,10 +28,9 @@ function summaryOf({ findings, estate, isTunnel, error }: Live): [ShownState, st
   if (error !== "") return ["down", "State unknown"];
   if (findings === null || (isTunnel && estate === null)) return ["off", "Loading"];
   const { problems, losses } = findings;
-  if (problems.length === 0 && losses !== undefined)
-    return ["degraded", `${findingsText(findings, "No problems")} now, ${lossSummary(losses)}`];
+  if (problems.length > 0) return [worstOf(problems), findingsText(findings)];
   const none = isAllKnown(findings) ? "No problems" : "No known problems";
-  return [problems.length > 0 ? worstOf(problems) : "up", findingsText(findings, none)];
+  return [losses === undefined ? "up" : "degraded", summaryText(findings, none)];
 }
 
 function isAllKnown(findings: Estatez | Statusz): boolean {

@@ -1,9 +1,11 @@
-// Puts /statusz into words, for `isthmus status` and the dashboard.
+// Puts /statusz and /estatez into words, for `isthmus status` and the dashboard.
 
 import { duration, many, timeOf } from "./format.ts";
+import { lossSummary } from "./losses.ts";
+import type { EstateLink } from "./shapes/estatez.ts";
 import type { RegionProblem, RegionStatus, Statusz } from "./shapes/statusz.ts";
 
-type Findings = Pick<Statusz, "problems" | "notices">;
+type Findings = Pick<Statusz, "problems" | "notices" | "losses">;
 
 /** The problems, and then the notices. */
 export function findingsOf({ problems, notices = [] }: Findings): RegionProblem[] {
@@ -14,6 +16,17 @@ export function findingsOf({ problems, notices = [] }: Findings): RegionProblem[
 export function findingsText({ problems, notices = [] }: Findings, none = "no problems"): string {
   const text = problems.length === 0 ? none : many(problems.length, "problem");
   return notices.length === 0 ? text : `${text}, ${many(notices.length, "notice")}`;
+}
+
+/** Like findingsText(), with the losses of the last hour: "no problems now, 7 messages lost in the …". */
+export function summaryText(findings: Findings, none?: string): string {
+  const text = findingsText(findings, none);
+  return findings.losses === undefined ? text : `${text} now, ${lossSummary(findings.losses)}`;
+}
+
+/** Such as "late: WAN". */
+export function deliveryText({ state, hop }: Pick<EstateLink, "state" | "hop">): string {
+  return hop === undefined ? state : `${state}: ${hop}`;
 }
 
 /** Such as "EU, US" or "1000 accounts: EU, US, …"; "" if it is not a problem of accounts. */

@@ -1,4 +1,4 @@
-// What /statusz shows only of a tunnel: the nats-servers that use it, and the messages that its rules have
+// What monitoring shows only of a tunnel: the names of its nats-servers, and the messages that its rules have
 // denied.
 
 import { printable, printableName } from "../lib/printable.ts";
@@ -6,7 +6,6 @@ import type { DeniedMessages } from "../monitoring-api/shapes/statusz.ts";
 import { partsOfAccountKey } from "../server/statistics/totals.ts";
 import type { TunnelCore } from "../server/tunnel-core.ts";
 import type { TunnelSession } from "../tunnel/sockets/session.ts";
-import type { Tunnel } from "../tunnel/tunnel.ts";
 
 /** Maximum number of accounts that an entry of denied messages names. */
 const ACCOUNTS_MAX = 5;
@@ -14,15 +13,6 @@ const ACCOUNTS_MAX = 5;
 /** The name of the nats-server that a socket leads to. It is peer input, so it is truncated and escaped. */
 export function serverNameOf({ serverName, serverId }: TunnelSession): string {
   return printableName(serverName || serverId);
-}
-
-/** For each other region: the names of our nats-servers that reach it through this tunnel. */
-export function dialersOf(tunnel: Tunnel): Record<string, string[]> {
-  const entries = [...tunnel.regions.keys()].sort().map((region) => {
-    const open = tunnel.connectionsOf(region, "outbound").filter(({ accepted }) => accepted.closing === null);
-    return [region, open.map(({ accepted }) => serverNameOf(accepted)).sort()] as const;
-  });
-  return Object.fromEntries(entries.filter(([, names]) => names.length > 0));
 }
 
 /** Returns the messages denied since the start, with one entry for each region and direction. */

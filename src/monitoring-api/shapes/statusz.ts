@@ -2,7 +2,6 @@
 // and the metrics show this one list.
 
 import type { Delivery } from "./delivery.ts";
-import type { Sent } from "./gatewayz.ts";
 import type { Problem } from "./servers.ts";
 
 export interface Statusz {
@@ -23,9 +22,6 @@ export interface Statusz {
    * part, the latest come first. Absent if there are none.
    */
   readonly losses?: readonly RegionLoss[];
-  /** Only for a tunnel. `dialers`: for each other region, our nats-servers that reach it through this
-   *  tunnel. */
-  readonly tunnel?: { readonly dialers: Readonly<Record<string, readonly string[]>> };
   /** Only for a tunnel: the messages that its rules have denied since the start; absent if there are none. */
   readonly denied?: readonly DeniedMessages[];
 }
@@ -77,11 +73,8 @@ export interface RegionStatus {
   /** The state of the gateway connections to the region. idle: none of them passes through this tunnel. */
   readonly link: "own" | "up" | "idle" | "one way" | "down";
   readonly rtt?: string;
-  /**
-   * Only for a tunnel: the connections that pass through it, and the bytes sent and saved since the start.
-   */
+  /** Only for a tunnel: the connections that pass through it. */
   readonly connections?: { readonly outbound: number; readonly inbound: number };
-  readonly sent?: Sent;
   /** Only for a tunnel: one for each outbound connection to the region, or one for the lack of any. */
   readonly deliveries?: readonly Delivery[];
   /** Absent: the region has sent no report, so nothing is known but the link. */

@@ -14,7 +14,7 @@ import { deliveriesOf } from "../../status/delivery/delivery.ts";
 import { problemsOfRegions, reportsByRegion } from "../../status/problems/all-regions.ts";
 import { type ProblemSource, problemsOfServer } from "../../status/problems/problems.ts";
 import { lossesOfRegions } from "../../status/problems/region-losses.ts";
-import { deniedMessagesOf, dialersOf } from "../../status/tunnel-status.ts";
+import { deniedMessagesOf } from "../../status/tunnel-status.ts";
 import { omitEmpty } from "../common/response.ts";
 import type { MonitorSource } from "../common/source.ts";
 
@@ -37,7 +37,6 @@ export function statusz(source: ProblemSource & Pick<MonitorSource, "incidents">
     regions: status.regions.map((region) =>
       region.link === "own" ? region : { ...region, deliveries: deliveries.get(region.name) ?? [] },
     ),
-    tunnel: { dialers: dialersOf(core.tunnel) },
     ...omitEmpty({ denied: deniedMessagesOf(core) }),
   };
 }
@@ -75,13 +74,11 @@ function regionOfTunnel(core: TunnelCore, name: string, isUp: boolean): RegionSt
   const open = core.regions.connections.filter(({ gateway }) => gateway === name);
   const outbound = open.filter(({ direction }) => direction === "outbound").length;
   const rtt = isUp ? Math.max(0, ...open.map(({ session }) => session.keepalive.rttMillis)) : 0;
-  const { wireBytes = 0, plainBytes = 0 } = core.regions.usage.total.clusters.get(name)?.all ?? {};
   return {
     name,
     link: !isUp ? "down" : open.length === 0 ? "idle" : "up",
     ...(rtt > 0 ? { rtt: rttText(rtt) } : {}),
     connections: { outbound, inbound: open.length - outbound },
-    sent: { wire_bytes: wireBytes, saved_bytes: plainBytes - wireBytes },
   };
 }
 

@@ -2,6 +2,7 @@
 // grows by gossip.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
+import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
 import type { Statusz } from "../../../src/monitoring-api/shapes/statusz.ts";
 import type { JsonObject, Kind, Member } from "../../lab/member.ts";
 import { commandAt, untilNoProblem } from "../../lab/monitoring/commands.ts";
@@ -83,8 +84,9 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "tunnels beside their nats-server
       east.publish("orders", `{"order":${i},"note":"${"fragile ".repeat(120)}"}`);
     await orders.has(2_000);
     const [tunnel] = cluster.tunnels("east") as [Member];
-    const { sent } = (await monitor<Statusz>(tunnel, "statusz")).regions[1]!;
-    expect(sent!.saved_bytes).toBeGreaterThan(5 * sent!.wire_bytes);
+    const { outbound_gateways } = await monitor<Gatewayz>(tunnel, "gatewayz");
+    const sent = Object.values(outbound_gateways!["west"]!.usage.months)[0]!;
+    expect(sent.saved_bytes).toBeGreaterThan(5 * sent.wire_bytes);
     await untilNoProblem(cluster.tunnels());
     expect((await commandAt(tunnel, "status")).out).toMatch(/^east → west +in time/m);
   });
