@@ -7,10 +7,10 @@ import type { RegionLoss, RegionProblem, RegionStatus, Statusz } from "../monito
 import { accountsText, ageText, findingsOf } from "../monitoring-api/status.ts";
 import { AbsentTunnelError } from "./absent-tunnels.ts";
 import { EXIT_REFUSED, type Invocation } from "./command.ts";
-import { estateLines, oneServerLines, routerLines } from "./estate-status.ts";
 import type { Out } from "./output.ts";
 import { cut, largestFitting, type Screen, screenOf, wrapped } from "./screen.ts";
 import { ServerClient } from "./server-client.ts";
+import { estateLines, oneServerLines, routerLines } from "./status-tables.ts";
 
 /** What a tunnel and any other server both list below their tables. */
 type Findings = Pick<Statusz, "now" | "problems" | "notices" | "losses" | "denied"> & {

@@ -1,9 +1,9 @@
 // The screen of `isthmus status`, for lists that real servers rarely have.
 
 import { expect, test } from "bun:test";
-import { estateLines } from "../../src/cli/estate-status.ts";
 import { screenOf } from "../../src/cli/screen.ts";
 import { statusLines } from "../../src/cli/status.ts";
+import { estateLines } from "../../src/cli/status-tables.ts";
 import type { Estatez } from "../../src/monitoring-api/shapes/estatez.ts";
 import type { RegionProblem, RegionStatus } from "../../src/monitoring-api/shapes/statusz.ts";
 import { REMEDIES } from "../../src/status/problems/kinds.ts";
