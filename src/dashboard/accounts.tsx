@@ -8,12 +8,23 @@ import { urlOf } from "./api.ts";
 import { clock } from "./clock.ts";
 import { useAsked, usePage, useResting } from "./hooks.ts";
 import { Name } from "./state.tsx";
-import { Choice, type Column, Field, Pager, Table } from "./table.tsx";
+import { Choice, type Column, Field, figure, Pager, Table } from "./table.tsx";
 
 const LIMIT = 25;
 
 /** The columns that need the interest, which a tunnel does not store. */
 const OF_INTEREST = ["Suppressed", "Interest", "Unwanted"];
+
+const OUTBOUND_COLUMNS: readonly Column<GatewayAccountInfo>[] = [
+  figure("Suppressed", ({ suppressed = 0 }) => count(suppressed), "suppressed"),
+  figure("Interest", ({ num_subs = 0 }) => count(num_subs)),
+  // The request does not ask for history, so `months` has only the current month.
+  figure("On the wire this month", ({ usage }) => sentText(Object.values(usage?.months ?? {})[0])),
+];
+
+const INBOUND_COLUMNS: readonly Column<GatewayAccountInfo>[] = [
+  figure("Unwanted", ({ unwanted = 0 }) => count(unwanted), "suppressed"),
+];
 
 export function AccountsPanel(props: { gateway: string; isTunnel: boolean; now: number }): JSX.Element {
   const { gateway, isTunnel, now } = props;
@@ -62,34 +73,13 @@ export function AccountsPanel(props: { gateway: string; isTunnel: boolean; now: 
 }
 
 function columnsOf(side: "out" | "in", now: number): Column<GatewayAccountInfo>[] {
-  const figure = (
-    title: string,
-    value: (account: GatewayAccountInfo) => number,
-    sort?: string,
-  ): Column<GatewayAccountInfo> => ({
-    title,
-    isFigure: true,
-    cell: (account) => count(value(account)),
-    ...(sort === undefined ? {} : { sort }),
-  });
   return [
     { title: "Account", sort: "name", cell: ({ name }) => <Name text={name} /> },
     { title: "Mode", cell: (account) => <Mode account={account} now={now} /> },
-    figure("Messages", ({ messages }) => messages, "messages"),
-    { title: "Bytes", sort: "bytes", isFigure: true, cell: (account) => bytes(account.bytes) },
-    ...(side === "out"
-      ? [
-          figure("Suppressed", ({ suppressed }) => suppressed ?? 0, "suppressed"),
-          figure("Interest", ({ num_subs }) => num_subs ?? 0),
-          {
-            title: "On the wire this month",
-            isFigure: true,
-            // The request does not ask for history, so `months` has only the current month.
-            cell: ({ usage }: GatewayAccountInfo) => sentText(Object.values(usage?.months ?? {})[0]),
-          },
-        ]
-      : [figure("Unwanted", ({ unwanted }) => unwanted ?? 0, "suppressed")]),
-    { title: "Denied by rule", sort: "refused", isFigure: true, cell: refusedText },
+    figure("Messages", ({ messages }) => count(messages), "messages"),
+    figure("Bytes", (account) => bytes(account.bytes), "bytes"),
+    ...(side === "out" ? OUTBOUND_COLUMNS : INBOUND_COLUMNS),
+    figure("Denied by rule", refusedText, "refused"),
   ];
 }
 

@@ -3,7 +3,7 @@
 
 import { many } from "../monitoring-api/format.ts";
 import { isAccepted, type LinkHealth, type LinkSummary } from "../monitoring-api/links.ts";
-import { linksByCluster, type RegionLink, regionLinks } from "../monitoring-api/regions.ts";
+import { type RegionLink, regionLinks } from "../monitoring-api/regions.ts";
 import type { OwnRegion } from "../monitoring-api/shapes/gatewayz.ts";
 import type { RegionReport, Statusz } from "../monitoring-api/shapes/statusz.ts";
 
@@ -24,7 +24,8 @@ const STATES: readonly LinkHealth[] = ["down", "oneway", "connecting", "up", "st
 type Status = Pick<Statusz, "regions" | "problems">;
 
 export function cardsOf(links: readonly LinkSummary[], status: Status, own?: OwnRegion): Card[] {
-  const groups = linksByCluster(links);
+  const others = links.filter(({ kind }) => kind !== "gateway");
+  const groups = Map.groupBy(others, ({ kind, cluster }) => `${kind}:${cluster}`);
   const dialsOne = [...groups.values()].filter(([link]) => link!.key.startsWith("remote:")).length === 1;
   const report = dialsOne ? status.regions[0]?.report : undefined;
   const cards = [...groups].map(([key, members]) => {

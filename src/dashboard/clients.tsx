@@ -8,7 +8,7 @@ import { urlOf } from "./api.ts";
 import { clock } from "./clock.ts";
 import { useAsked, usePage, useResting } from "./hooks.ts";
 import { Name } from "./state.tsx";
-import { Choice, type Column, Field, Pager, Table } from "./table.tsx";
+import { Choice, type Column, Field, figure, Pager, Table } from "./table.tsx";
 
 const LIMIT = 50;
 
@@ -84,13 +84,13 @@ function userOf({ account = "$G", authorized_user: user }: Client): JSX.Element 
 function columnsOf(state: State): Column<Client>[] {
   const now = Date.now();
   const end: Column<Client>[] = [
-    { title: "Ended", sort: "stop", isFigure: true, cell: ({ stop }) => clock(timeOf(stop), now) },
+    figure("Ended", ({ stop }) => clock(timeOf(stop), now), "stop"),
     { title: "Reason", sort: "reason", cell: ({ reason }) => <bdi>{reason}</bdi> },
   ];
   const open: Column<Client>[] = [
-    { title: "Round trip", sort: "rtt", isFigure: true, cell: ({ rtt }) => duration(millisOf(rtt)) },
-    { title: "Idle", sort: "idle", isFigure: true, cell: ({ idle }) => duration(millisOf(idle) ?? 0) },
-    { title: "Pending", sort: "pending", isFigure: true, cell: ({ pending_bytes }) => bytes(pending_bytes) },
+    figure("Round trip", ({ rtt }) => duration(millisOf(rtt)), "rtt"),
+    figure("Idle", ({ idle }) => duration(millisOf(idle) ?? 0), "idle"),
+    figure("Pending", ({ pending_bytes }) => bytes(pending_bytes), "pending"),
   ];
   return [
     { title: "No.", sort: "cid", cell: ({ cid }) => cid },
@@ -101,15 +101,10 @@ function columnsOf(state: State): Column<Client>[] {
       cell: ({ lang = "", version = "" }) => <Name text={`${lang} ${version}`} of="plain" />,
     },
     ...(state === "closed" ? end : open),
-    {
-      title: "Subscriptions",
-      sort: "subs",
-      isFigure: true,
-      cell: ({ subscriptions }) => count(subscriptions),
-    },
-    { title: "Messages to", sort: "msgs_to", isFigure: true, cell: ({ out_msgs }) => count(out_msgs) },
-    { title: "Messages from", sort: "msgs_from", isFigure: true, cell: ({ in_msgs }) => count(in_msgs) },
-    { title: "Bytes to", sort: "bytes_to", isFigure: true, cell: ({ out_bytes }) => bytes(out_bytes) },
-    { title: "Bytes from", sort: "bytes_from", isFigure: true, cell: ({ in_bytes }) => bytes(in_bytes) },
+    figure("Subscriptions", ({ subscriptions }) => count(subscriptions), "subs"),
+    figure("Messages to", ({ out_msgs }) => count(out_msgs), "msgs_to"),
+    figure("Messages from", ({ in_msgs }) => count(in_msgs), "msgs_from"),
+    figure("Bytes to", ({ out_bytes }) => bytes(out_bytes), "bytes_to"),
+    figure("Bytes from", ({ in_bytes }) => bytes(in_bytes), "bytes_from"),
   ];
 }

@@ -7,11 +7,11 @@ import type { EstateLink, EstateRegion, EstateServer, Estatez } from "../monitor
 import { TotalFigures } from "./estate-figures.tsx";
 import { EstateMap, MAP_REGIONS_MAX } from "./estate-map.tsx";
 import { Matrix } from "./estate-matrix.tsx";
-import { DeliveriesPanel, LinksPanel, PageLink, ServersPanel, State } from "./estate-tables.tsx";
+import { DeliveriesPanel, LinksPanel, PageLink, ServersPanel } from "./estate-tables.tsx";
 import { serversText, stateOf } from "./estate-texts.ts";
 import { Figure } from "./figure.tsx";
 import { hrefOf, useLive, useResting } from "./hooks.ts";
-import { Name } from "./state.tsx";
+import { Badge, Name } from "./state.tsx";
 import { Field } from "./table.tsx";
 
 /** `path`: the names of a region and of one of its servers; both may be absent. */
@@ -128,7 +128,7 @@ function ServerView({ server }: { server: EstateServer }): JSX.Element {
     <>
       <section class="panel" aria-label="State">
         <div class="link-head">
-          <State {...stateOf(server)} />
+          <Badge {...stateOf(server)} />
           {facts.map((fact, i) => fact && <Name key={i} text={fact} of="plain" />)}
           {state === "tunnel" && <a href={hrefOf("traffic", "", name)}>Traffic by subject</a>}
         </div>

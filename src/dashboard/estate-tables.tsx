@@ -12,15 +12,11 @@ import type {
 import { deliveryText } from "../monitoring-api/status.ts";
 import { DELIVERY_ICONS, linkRateText, moneyText, rateText, shown, stateOf } from "./estate-texts.ts";
 import { hrefOf } from "./hooks.ts";
-import { Name, type ShownState, StateIcon } from "./state.tsx";
-import { type Column, Table } from "./table.tsx";
-
-function figure<Row>(title: string, cell: (row: Row) => string): Column<Row> {
-  return { title, isFigure: true, cell };
-}
+import { Badge, Name } from "./state.tsx";
+import { type Column, figure, Table } from "./table.tsx";
 
 const DELIVERY: readonly Column<Delivery | EstateLink>[] = [
-  { title: "Delivery", cell: (row) => <State icon={DELIVERY_ICONS[row.state]} text={deliveryText(row)} /> },
+  { title: "Delivery", cell: (row) => <Badge icon={DELIVERY_ICONS[row.state]} text={deliveryText(row)} /> },
   figure("Delay", (row) => shown(row.delay_ms, duration)),
   figure("Round trip", (row) => shown(row.rtt_ms, duration)),
   figure("Last arrival", (row) =>
@@ -66,7 +62,7 @@ export function ServersPanel({ region }: { region: EstateRegion }): JSX.Element 
       title: "State",
       cell: (server) => (
         <>
-          <State {...stateOf(server)} /> <bdi class="quiet">{server.why}</bdi>
+          <Badge {...stateOf(server)} /> <bdi class="quiet">{server.why}</bdi>
         </>
       ),
     },
@@ -116,14 +112,5 @@ export function PageLink({ path }: { path: readonly string[] }): JSX.Element {
     <a class="link-name" href={hrefOf("estate", ...path)}>
       <Name text={path.at(-1)!} />
     </a>
-  );
-}
-
-export function State({ icon, text }: { icon: ShownState; text: string }): JSX.Element {
-  return (
-    <span class={`badge is-${icon}`}>
-      <StateIcon state={icon} />
-      {text}
-    </span>
   );
 }

@@ -4,21 +4,19 @@ import type { JSX } from "preact";
 import { bytes, count, duration, many } from "../monitoring-api/format.ts";
 import type { LaneDrop, LaneFields } from "../monitoring-api/shapes/parts.ts";
 import { Name } from "./state.tsx";
-import { type Column, Table } from "./table.tsx";
+import { type Column, figure, Table } from "./table.tsx";
 
 /** Maximum number of rows of dropped messages, the largest first. */
 const DROPS_SHOWN = 20;
 
 const LANES: readonly Column<NonNullable<LaneFields["lanes"]>[number]>[] = [
   { title: "Lane", cell: ({ name }) => <Name text={name} /> },
-  { title: "Priority", isFigure: true, cell: ({ priority }) => String(priority) },
-  { title: "Waiting messages", isFigure: true, cell: ({ pending_msgs }) => count(pending_msgs) },
-  { title: "Waiting bytes", isFigure: true, cell: ({ pending_bytes }) => bytes(pending_bytes) },
-  {
-    title: "Oldest",
-    isFigure: true,
-    cell: ({ pending_msgs, pending_age_ms }) => duration(pending_msgs === 0 ? null : pending_age_ms),
-  },
+  figure("Priority", ({ priority }) => String(priority)),
+  figure("Waiting messages", ({ pending_msgs }) => count(pending_msgs)),
+  figure("Waiting bytes", ({ pending_bytes }) => bytes(pending_bytes)),
+  figure("Oldest", ({ pending_msgs, pending_age_ms }) =>
+    duration(pending_msgs === 0 ? null : pending_age_ms),
+  ),
 ];
 
 const CAUSES: Readonly<Record<LaneDrop["cause"], string>> = {
@@ -32,8 +30,8 @@ const DROPS: readonly Column<LaneDrop>[] = [
   { title: "Account", cell: ({ account }) => <Name text={account} /> },
   { title: "Lane", cell: ({ lane }) => <Name text={lane} /> },
   { title: "Why", cell: ({ cause }) => CAUSES[cause] },
-  { title: "Dropped messages", isFigure: true, cell: ({ msgs }) => count(msgs) },
-  { title: "Dropped bytes", isFigure: true, cell: (drop) => bytes(drop.bytes) },
+  figure("Dropped messages", ({ msgs }) => count(msgs)),
+  figure("Dropped bytes", (drop) => bytes(drop.bytes)),
 ];
 
 export function LanesPanel({ lanes = [], lane_drops: drops = [] }: LaneFields): JSX.Element | null {

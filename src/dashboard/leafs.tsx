@@ -9,7 +9,7 @@ import { urlOf } from "./api.ts";
 import { clock } from "./clock.ts";
 import { hrefOf, useAsked, usePage, useResting } from "./hooks.ts";
 import { Name, StateBadge } from "./state.tsx";
-import { type Column, Field, Pager, Table } from "./table.tsx";
+import { type Column, Field, figure, Pager, Table } from "./table.tsx";
 
 const LIMIT = 50;
 
@@ -28,14 +28,14 @@ const COLUMNS: readonly Column<Leaf>[] = [
     title: "Role",
     cell: ({ is_spoke, solicited }) => `${is_spoke ? "hub" : "spoke"}, ${solicited ? "dialled" : "accepted"}`,
   },
-  { title: "Round trip", sort: "rtt", isFigure: true, cell: ({ rtt }) => duration(millisOf(rtt)) },
-  { title: "Interest", sort: "subs", isFigure: true, cell: ({ subscriptions }) => count(subscriptions) },
-  { title: "Messages out", sort: "msgs_to", isFigure: true, cell: ({ out_msgs }) => count(out_msgs) },
-  { title: "Messages in", sort: "msgs_from", isFigure: true, cell: ({ in_msgs }) => count(in_msgs) },
-  { title: "Bytes out", sort: "bytes_to", isFigure: true, cell: ({ out_bytes }) => bytes(out_bytes) },
-  { title: "Bytes in", sort: "bytes_from", isFigure: true, cell: ({ in_bytes }) => bytes(in_bytes) },
-  { title: "Pending", sort: "pending", isFigure: true, cell: ({ pending_bytes }) => bytes(pending_bytes) },
-  { title: "Dropped since connected", isFigure: true, cell: ({ dropped }) => count(dropped) },
+  figure("Round trip", ({ rtt }) => duration(millisOf(rtt)), "rtt"),
+  figure("Interest", ({ subscriptions }) => count(subscriptions), "subs"),
+  figure("Messages out", ({ out_msgs }) => count(out_msgs), "msgs_to"),
+  figure("Messages in", ({ in_msgs }) => count(in_msgs), "msgs_from"),
+  figure("Bytes out", ({ out_bytes }) => bytes(out_bytes), "bytes_to"),
+  figure("Bytes in", ({ in_bytes }) => bytes(in_bytes), "bytes_from"),
+  figure("Pending", ({ pending_bytes }) => bytes(pending_bytes), "pending"),
+  figure("Dropped since connected", ({ dropped }) => count(dropped)),
   { title: "Compression", cell: compressionText },
 ];
 
@@ -52,7 +52,7 @@ const REMOTE_COLUMNS: readonly Column<LinkSummary>[] = [
   { title: "State", cell: ({ state }) => <StateBadge state={state} /> },
   { title: "Since", cell: ({ since }) => clock(since, Date.now()) },
   { title: "Reason", cell: ({ why }) => <bdi>{why}</bdi> },
-  { title: "Reconnects", isFigure: true, cell: ({ reconnects }) => count(reconnects) },
+  figure("Reconnects", ({ reconnects }) => count(reconnects)),
 ];
 
 export function LeafsPage({ path: [cluster = ""] }: { path: readonly string[] }): JSX.Element {

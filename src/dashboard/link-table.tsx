@@ -8,16 +8,12 @@ import type { Card } from "./cards.ts";
 import { hrefOf } from "./hooks.ts";
 import { type Figure, type LinkRow, rowsOf } from "./link-rows.ts";
 import { Name, StateIcon } from "./state.tsx";
-import { type Column, Pager, Table } from "./table.tsx";
+import { type Column, figure, Pager, Table } from "./table.tsx";
 
 const LIMIT = 20;
 
-const figure = (title: string, sort: Figure, text: (value: number | null) => string): Column<LinkRow> => ({
-  title,
-  sort,
-  isFigure: true,
-  cell: (row) => text(row[sort]),
-});
+const column = (title: string, key: Figure, text: (value: number | null) => string): Column<LinkRow> =>
+  figure(title, (row) => text(row[key]), key);
 
 const COLUMNS: readonly Column<LinkRow>[] = [
   {
@@ -30,12 +26,12 @@ const COLUMNS: readonly Column<LinkRow>[] = [
       </a>
     ),
   },
-  figure("Messages out", "out_msgs", perSecond),
-  figure("Messages in", "in_msgs", perSecond),
-  figure("Bytes out", "out_bytes", bytesPerSecond),
-  figure("Bytes in", "in_bytes", bytesPerSecond),
-  figure("Sent today", "dayBytes", bytes),
-  figure("Sent this month", "monthBytes", bytes),
+  column("Messages out", "out_msgs", perSecond),
+  column("Messages in", "in_msgs", perSecond),
+  column("Bytes out", "out_bytes", bytesPerSecond),
+  column("Bytes in", "in_bytes", bytesPerSecond),
+  column("Sent today", "dayBytes", bytes),
+  column("Sent this month", "monthBytes", bytes),
 ];
 
 export function LinkTable({ cards, history }: { cards: readonly Card[]; history: Historyz }): JSX.Element {

@@ -1,8 +1,7 @@
 // Polls the monitoring endpoints while the page is visible.
 
 import { timeOf } from "../monitoring-api/format.ts";
-import { type LinkSummary, linksOf } from "../monitoring-api/links.ts";
-import { routeLinks } from "../monitoring-api/routes.ts";
+import { type LinkSummary, linksOf, routeLinks } from "../monitoring-api/links.ts";
 import type { Estatez } from "../monitoring-api/shapes/estatez.ts";
 import type { Gatewayz, OwnRegion } from "../monitoring-api/shapes/gatewayz.ts";
 import type { Historyz } from "../monitoring-api/shapes/history.ts";

@@ -62,13 +62,17 @@ export function StateIcon({ state }: { state: ShownState }): JSX.Element {
   );
 }
 
-export function StateBadge({ state }: { state: LinkHealth | "degraded" }): JSX.Element {
+export function Badge({ icon, text }: { icon: ShownState; text: string }): JSX.Element {
   return (
-    <span class={`badge is-${state}`}>
-      <StateIcon state={state} />
-      {state === "degraded" ? "Degraded" : LINK_STATES[state]}
+    <span class={`badge is-${icon}`}>
+      <StateIcon state={icon} />
+      {text}
     </span>
   );
+}
+
+export function StateBadge({ state }: { state: LinkHealth | "degraded" }): JSX.Element {
+  return <Badge icon={state} text={state === "degraded" ? "Degraded" : LINK_STATES[state]} />;
 }
 
 /** A name chosen by a peer: truncated if too long, complete in the tooltip, with its own text direction. */

@@ -10,6 +10,15 @@ export interface Column<Row> {
   cell(row: Row): ComponentChildren;
 }
 
+/** Returns a right-aligned column for numbers. `sort`: see Column. */
+export function figure<Row>(
+  title: string,
+  cell: (row: Row) => ComponentChildren,
+  sort?: string,
+): Column<Row> {
+  return { title, isFigure: true, cell, ...(sort === undefined ? {} : { sort }) };
+}
+
 export interface TableProps<Row> {
   readonly label: string;
   readonly columns: readonly Column<Row>[];

@@ -14,7 +14,7 @@ import {
 import type { Params } from "./api.ts";
 import { usePage, useTraffic } from "./hooks.ts";
 import { Name } from "./state.tsx";
-import { type Column, Pager, Table } from "./table.tsx";
+import { type Column, figure, Pager, Table } from "./table.tsx";
 
 /** Rows per page. BRIEF_LIMIT applies to a panel that has another panel below it. */
 const LIMIT = 25;
@@ -80,10 +80,10 @@ function columnsOf(onAccount: (name: string) => void): Column<TrafficRow>[] {
     { title: "Subjects", sort: "pattern", cell: subjectsCell },
     { title: "Link", sort: "region", cell: (row) => <Name text={linkText(row)} of={row.direction} /> },
     { title: "Account", sort: "account", cell: accountCell },
-    { title: "Messages", sort: "messages", isFigure: true, cell: (row) => count(row.messages) },
-    { title: "Bytes", sort: "bytes", isFigure: true, cell: (row) => bytes(row.bytes) },
-    { title: "Share", isFigure: true, cell: shareCell },
-    { title: "Cost", sort: "cost", isFigure: true, cell: ({ cost }) => costText(cost) },
+    figure("Messages", (row) => count(row.messages), "messages"),
+    figure("Bytes", (row) => bytes(row.bytes), "bytes"),
+    figure("Share", shareCell),
+    figure("Cost", ({ cost }) => costText(cost), "cost"),
   ];
 }
 

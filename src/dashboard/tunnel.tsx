@@ -4,13 +4,7 @@ import type { JSX } from "preact";
 import { bytes, count, duration, millisOf } from "../monitoring-api/format.ts";
 import type { TunneledConnection } from "../monitoring-api/shapes/gatewayz.ts";
 import { Name } from "./state.tsx";
-import { type Column, Table } from "./table.tsx";
-
-const figure = (title: string, cell: (row: TunneledConnection) => string): Column<TunneledConnection> => ({
-  title,
-  isFigure: true,
-  cell,
-});
+import { type Column, figure, Table } from "./table.tsx";
 
 const COLUMNS: readonly Column<TunneledConnection>[] = [
   { title: "From", cell: ({ from }) => <Name text={from} /> },

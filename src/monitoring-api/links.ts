@@ -1,12 +1,12 @@
-// Combines the gateway and leaf node responses into one list of links. A gateway link consists of one
-// outbound connection and the inbound connections; a leaf node link is a single connection.
+// Combines /gatewayz, /leafz and /routez into one list of links. A gateway link consists of one outbound
+// connection and the inbound connections; a leaf node link is a single connection.
 
 import { regionOf } from "../lib/region-name.ts";
 import { many, millisOf, sentText, timeOf } from "./format.ts";
-import type { GatewayEntry, Gatewayz, OutboundGateway, TunneledConnection } from "./shapes/gatewayz.ts";
+import type { GatewayEntry, Gatewayz, OutboundGateway, Sent, TunneledConnection } from "./shapes/gatewayz.ts";
 import type { Leaf, LeafRemoteInfo, Leafz } from "./shapes/leafz.ts";
 import type { LaneFields, RemoteFields } from "./shapes/parts.ts";
-import { type CurrentUsage, currentUsage } from "./usage.ts";
+import type { Routez } from "./shapes/routez.ts";
 
 /**
  * oneway: a gateway with a connection in only one direction. down: closed, or dialing fails. off: disabled.
@@ -15,7 +15,7 @@ export type LinkHealth = "up" | "oneway" | "connecting" | "down" | "standby" | "
 
 export type LinkKind = "gateway" | "route" | "hub" | "spoke";
 
-export interface LinkCounts {
+interface LinkCounts {
   readonly messages: number;
   readonly bytes: number;
 }
@@ -42,8 +42,8 @@ export interface LinkSummary {
   /** Totals since the connections were opened: sent to the peer and received from it. */
   readonly out: LinkCounts;
   readonly in: LinkCounts;
-  /** Bytes on the wire to another region. Absent for leaf nodes. */
-  readonly sent?: CurrentUsage;
+  /** Bytes on the wire to another region, by the date in UTC. Absent for leaf nodes. */
+  readonly sent?: { readonly today: Sent; readonly month: Sent };
   readonly pendingBytes: number;
   readonly suppressed: number;
   readonly reconnects: number;
@@ -78,6 +78,7 @@ const UNSEEN = { state: "up", why: "", since: null, nextAttempt: null } as const
 export const NEVER_TRIED = "Not Connected Yet";
 
 const NO_COUNTS: LinkCounts = { messages: 0, bytes: 0 };
+const NOTHING_SENT: Sent = { wire_bytes: 0, saved_bytes: 0 };
 
 /** Returns gateways by name, then leaf node remotes, then inbound leaf nodes. */
 export function linksOf(gatewayz: Gatewayz, leafz: Leafz): LinkSummary[] {
@@ -131,7 +132,10 @@ function gatewayLink(
   const out = outbound !== undefined && outbound.connection.cid !== 0 ? outbound : undefined;
   const peer = out ?? inbounds[0];
   const came = inbounds.map(({ connection }) => connection);
-  const sent = currentUsage(now, [outbound?.usage]);
+  const sent = {
+    today: outbound?.usage.days[now.slice(0, "2026-12-31".length)] ?? NOTHING_SENT,
+    month: outbound?.usage.months[now.slice(0, "2026-12".length)] ?? NOTHING_SENT,
+  };
   return {
     key: `gateway:${name}`,
     kind: "gateway",
@@ -316,4 +320,65 @@ function facts(all: Readonly<Record<string, string | undefined>>): [string, stri
   return Object.entries(all).filter((entry): entry is [string, string] => {
     return entry[1] !== undefined && entry[1] !== "";
   });
+}
+
+const ROUTE = {
+  kind: "route",
+  cluster: "this cluster",
+  account: "",
+  suppressed: 0,
+  reconnects: 0,
+} as const;
+
+/** Returns a link for each other server of the cluster, including the servers that are down. */
+export function routeLinks({ routes, remotes = [] }: Routez): LinkSummary[] {
+  const up = [...Map.groupBy(routes, ({ remote_name }) => remote_name).values()].map(routeLink);
+  const down = remotes
+    .filter(({ state }) => state === "waiting" || state === "dialing")
+    .map((remote): LinkSummary => {
+      const why = [remote.reason, remote.last_error].filter((text) => text !== undefined).join("; ");
+      return {
+        ...ROUTE,
+        key: `route:${remote.url}`,
+        name: remote.url,
+        state: why === "" ? "connecting" : "down",
+        why: why || "no response yet",
+        since: timeOf(remote.down_since),
+        nextAttempt: timeOf(remote.next_attempt),
+        rttMillis: null,
+        out: NO_COUNTS,
+        in: NO_COUNTS,
+        pendingBytes: 0,
+        facts: [["Learned", remote.configured ? "from the configuration" : "from another server"]],
+      };
+    });
+  return [...up, ...down];
+}
+
+/** All connections to one server as one link. */
+function routeLink(connections: Routez["routes"]): LinkSummary {
+  const first = connections[0]!;
+  const sum = (count: (route: typeof first) => number): number =>
+    connections.reduce((total, route) => total + count(route), 0);
+  const subjects = sum(({ subscriptions }) => subscriptions);
+  return {
+    ...ROUTE,
+    key: `route:${first.remote_name}`,
+    name: first.remote_name,
+    state: "up",
+    why: "",
+    since: timeOf(first.start),
+    nextAttempt: null,
+    rttMillis: millisOf(first.rtt),
+    out: { messages: sum(({ out_msgs }) => out_msgs), bytes: sum(({ out_bytes }) => out_bytes) },
+    in: { messages: sum(({ in_msgs }) => in_msgs), bytes: sum(({ in_bytes }) => in_bytes) },
+    pendingBytes: sum(({ pending_size }) => pending_size),
+    facts: [
+      ["NATS protocol", first.version ?? "unknown"],
+      ["Address", `${first.ip}:${first.port}`],
+      ["Connections", `${connections.length}`],
+      ["TLS", first.tls_version ?? "none"],
+      ["Interest", many(subjects, "subject")],
+    ],
+  };
 }

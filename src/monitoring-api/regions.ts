@@ -1,9 +1,8 @@
 // Combines the gateway links of a region's servers into one link, and puts our own region into words. For
 // the dashboard.
 
-import type { LinkCounts, LinkHealth, LinkSummary } from "./links.ts";
+import type { LinkHealth, LinkSummary } from "./links.ts";
 import type { OwnRegion } from "./shapes/gatewayz.ts";
-import { sumOfSent } from "./usage.ts";
 
 export interface RegionLink extends LinkSummary {
   /**
@@ -22,39 +21,13 @@ export function regionLinks(links: readonly LinkSummary[], own: OwnRegion | unde
   return [...Map.groupBy(gateways, ({ cluster }) => cluster).values()].map(combined);
 }
 
-/** Groups all links except gateways by their kind and by the cluster to which they lead. */
-export function linksByCluster(links: readonly LinkSummary[]): Map<string, LinkSummary[]> {
-  const others = links.filter(({ kind }) => kind !== "gateway");
-  return Map.groupBy(others, ({ kind, cluster }) => `${kind}:${cluster}`);
-}
-
-/** Combines the links to one region or cluster into one link, which has the best of their states. */
-export function combined(servers: readonly LinkSummary[]): RegionLink {
+/** The counts are those of the best link. A standby's link would count every message as suppressed. */
+function combined(servers: readonly LinkSummary[]): RegionLink {
   const rank = ({ state }: LinkSummary): number => RANKS[state];
   const messages = (link: LinkSummary): number => link.out.messages + link.in.messages;
   const links = servers.toSorted((a, b) => rank(a) - rank(b) || messages(b) - messages(a));
-  const sum = (of: (link: LinkSummary) => number): number => links.reduce((all, link) => all + of(link), 0);
-  const counts = (way: "out" | "in"): LinkCounts => ({
-    messages: sum((link) => link[way].messages),
-    bytes: sum((link) => link[way].bytes),
-  });
   const best = links[0]!;
-  return {
-    ...best,
-    key: `gateway:${best.cluster}`,
-    name: best.cluster,
-    links,
-    out: counts("out"),
-    in: counts("in"),
-    sent: {
-      today: sumOfSent(links.map(({ sent }) => sent?.today)),
-      month: sumOfSent(links.map(({ sent }) => sent?.month)),
-    },
-    pendingBytes: sum((link) => link.pendingBytes),
-    // Not summed: a standby has no interest, so its link counts every message as suppressed.
-    suppressed: best.suppressed,
-    reconnects: sum((link) => link.reconnects),
-  };
+  return { ...best, key: `gateway:${best.cluster}`, name: best.cluster, links };
 }
 
 /** Such as "standby, missing west". */

@@ -22,9 +22,8 @@ import {
   compressionText,
   type LinkSummary,
   linksOf,
+  routeLinks,
 } from "../../src/monitoring-api/links.ts";
-import { combined } from "../../src/monitoring-api/regions.ts";
-import { routeLinks } from "../../src/monitoring-api/routes.ts";
 import type { Gatewayz } from "../../src/monitoring-api/shapes/gatewayz.ts";
 import type { Historyz } from "../../src/monitoring-api/shapes/history.ts";
 import type { Leaf, Leafz } from "../../src/monitoring-api/shapes/leafz.ts";
@@ -167,8 +166,6 @@ test("a leaf remote that is disabled is off, and one whose link was not listed i
     (state) => linksOf(gateways({}), leafz(state))[0]!.state,
   );
   expect(states).toEqual(["off", "up", "connecting"]);
-  const links = ["disabled", "connected"].flatMap((state) => linksOf(gateways({}), leafz(state)));
-  expect(combined(links).state).toBe("up");
 });
 
 describe("a card of the map", () => {

@@ -16,7 +16,7 @@ function link(name: string, state: LinkHealth, kind: LinkKind = "gateway"): Link
   return { key: name, kind, name, cluster: regionOf(name), state, out: counts, in: counts } as LinkSummary;
 }
 
-test("a region is one card with its best state and all its messages; our cluster is beside the centre", () => {
+test("a region is one card with its best state and all its servers; our cluster is beside the centre", () => {
   const links = [
     link("east/2", "up"),
     link("west/1", "down"),
@@ -25,14 +25,7 @@ test("a region is one card with its best state and all its messages; our cluster
   ];
   const { cards, centre } = placesOf(cardsOf(links, { regions: [], problems: [] }, EAST), 2)!;
   expect(cards).toMatchObject([
-    {
-      card: {
-        name: "west",
-        state: "up",
-        out: { messages: 6 },
-        links: [{ name: "west/2" }, { name: "west/1" }],
-      },
-    },
+    { card: { name: "west", state: "up", links: [{ name: "west/2" }, { name: "west/1" }] } },
     { card: { kind: "hub" }, y: centre },
   ]);
 });

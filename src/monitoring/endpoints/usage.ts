@@ -2,11 +2,9 @@
 
 import type { ExplainedRegion } from "../../monitoring-api/shapes/explainz.ts";
 import type { Sent, UsageByDate } from "../../monitoring-api/shapes/gatewayz.ts";
+import { GB } from "../../monitoring-api/traffic.ts";
 import type { AnyCore } from "../../server/any-core.ts";
 import type { Period } from "../../server/statistics/wire-usage.ts";
-
-/** Bytes in a gigabyte, the unit of prices. Providers bill in powers of ten. */
-const GB = 1e9;
 
 /**
  * Returns the usage by day and month (UTC), leaving out periods without traffic. `account`: "" for the total
