@@ -17,7 +17,6 @@ interface Leaf {
   readonly subscriptions_list?: readonly string[];
   readonly out_wire_bytes: number;
   readonly in_wire_bytes?: number;
-  readonly in_saved_bytes?: number;
   readonly in_compression_ratio?: number;
 }
 
@@ -246,22 +245,16 @@ describe("compression", () => {
       compression: "s2_fast",
       out_wire_bytes: link.egress.wireBytes,
       out_compression_ratio: Math.round((1_000 * inBytes) / outBytes) / 1_000,
-      out_saved_bytes: inBytes - outBytes,
       in_wire_bytes: encoder.outBytes,
       in_compression_ratio: Math.round((1_000 * encoder.inBytes) / encoder.outBytes) / 1_000,
-      in_saved_bytes: encoder.inBytes - encoder.outBytes,
-      saved_bytes: inBytes - outBytes + encoder.inBytes - encoder.outBytes,
     });
   });
 
-  test("that increases the size has negative saved bytes", () => {
+  test("that increases the size has a ratio below 1", () => {
     const instance = new MonitoredInstance();
     const { link } = compressed(instance);
     instance.feed(link, encoded(new S2Encoder("s2_uncompressed"), "PING\r\n"));
-    const { in_saved_bytes, in_compression_ratio } = ask(instance).leafs[0]!;
-    expect(in_saved_bytes).toBe(link.decoder!.outBytes - link.decoder!.inBytes);
-    expect(in_saved_bytes!).toBeLessThan(0);
-    expect(in_compression_ratio!).toBeLessThan(1);
+    expect(ask(instance).leafs[0]!.in_compression_ratio!).toBeLessThan(1);
   });
 
   test("that is off has only the sent bytes", () => {
@@ -271,7 +264,7 @@ describe("compression", () => {
     const [leaf] = ask(instance).leafs;
     expect(leaf!.out_wire_bytes).toBe(link.egress.sentBytes);
     expect(leaf!.out_wire_bytes).toBeGreaterThan(0);
-    for (const absent of ["in_wire_bytes", "out_compression_ratio", "in_compression_ratio", "saved_bytes"]) {
+    for (const absent of ["in_wire_bytes", "out_compression_ratio", "in_compression_ratio"]) {
       expect(leaf).not.toHaveProperty(absent);
     }
   });

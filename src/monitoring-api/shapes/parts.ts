@@ -62,9 +62,6 @@ export interface WireFields {
   readonly in_wire_bytes?: number;
   readonly out_compression_ratio?: number;
   readonly in_compression_ratio?: number;
-  readonly out_saved_bytes?: number;
-  readonly in_saved_bytes?: number;
-  readonly saved_bytes?: number;
 }
 
 export interface SubscriptionDetail {

@@ -135,22 +135,17 @@ export function pendingFields({ egress, pendingAge }: Session, now: Millis): Pen
 
 /**
  * Returns the bytes written to the transport, without the overhead of TLS and WebSocket. With compression, it
- * adds the bytes received, and for each direction the compression ratio (protocol bytes to wire bytes) and
- * the bytes saved. The saving is negative if framing costs more than compression saves.
+ * adds the bytes received, and for each direction the compression ratio (protocol bytes to wire bytes). The
+ * ratio is below 1 if framing costs more than compression saves.
  */
 export function wireFields({ egress, encoder, decoder }: CompressibleSession): WireFields {
   const sent = { out_wire_bytes: egress.wireBytes };
   if (encoder === null || decoder === null) return sent;
-  const savedOut = encoder.inBytes - encoder.outBytes;
-  const savedIn = decoder.outBytes - decoder.inBytes;
   return {
     ...sent,
     in_wire_bytes: decoder.inBytes,
     ...ratio("out_compression_ratio", encoder.inBytes, encoder.outBytes),
     ...ratio("in_compression_ratio", decoder.outBytes, decoder.inBytes),
-    out_saved_bytes: savedOut,
-    in_saved_bytes: savedIn,
-    saved_bytes: savedOut + savedIn,
   };
 }
 

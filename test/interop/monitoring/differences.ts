@@ -40,7 +40,7 @@ const MORE: readonly Allowed[] = [
   [/\.(mode|messages|bytes|wire_bytes|transitions\w*|last_transition\w*|transition_causes)$/, "an account's"],
   [/\.usage$/, "bytes and money by day and month"],
   [/\.mode_history$/, "which modes accounts went through"],
-  [/\.((in|out)_(wire_bytes|compression_ratio|saved_bytes)|saved_bytes)$/, "what compression does"],
+  [/\.(in|out)_(wire_bytes|compression_ratio)$/, "what compression does"],
 ];
 
 /** Maps whose keys are names, paths or ids. */
