@@ -6,7 +6,7 @@ import type { Configuration } from "../config/blocks/config.ts";
 import type { BoundAddress } from "../config/schema/address.ts";
 import type { Log } from "../lib/log.ts";
 import type { PeerCertificate, TlsFigures } from "../monitoring/common/source.ts";
-import type { MonitorOptions, MonitorPorts } from "../monitoring/listeners.ts";
+import type { MonitorOptions, MonitorPorts } from "../monitoring/server.ts";
 import { digestOf, keyDigestOf, subjectOf } from "../net/tls/certificate.ts";
 import type { TlsDetails } from "../net/tls/context.ts";
 import type { TlsContexts } from "./secrets/tls-contexts.ts";

@@ -8,7 +8,7 @@ import type { BoundAddress } from "../config/schema/address.ts";
 import type { Log } from "../lib/log.ts";
 import type { Staged } from "../lib/staged.ts";
 import { authority } from "../lib/system-error.ts";
-import type { MonitorPorts } from "../monitoring/listeners.ts";
+import type { MonitorPorts } from "../monitoring/server.ts";
 
 type Texts = ReadonlyMap<string, string>;
 

@@ -1,14 +1,17 @@
-// The monitoring server: HTTP and HTTPS listeners with read-only endpoints.
+// The monitoring server: HTTP and HTTPS listeners with read-only endpoints. A reload can change the
+// listeners.
 
+import type { BoundAddress } from "../config/schema/address.ts";
 import { EstateBusyError } from "../estate/estate.ts";
 import { requestUrl } from "../lib/request-url.ts";
+import { Stage, type Staged, takePort } from "../lib/staged.ts";
 import { jsonInSlices } from "./common/answer-text.ts";
 import { inUrl } from "./common/options.ts";
 import { QueryError } from "./common/query.ts";
 import { runAtOnce, type Sliced } from "./common/slices.ts";
-import type { MonitorSource } from "./common/source.ts";
+import type { MonitorListener, MonitorSource } from "./common/source.ts";
 import { type BudgetClock, TimeBudget } from "./common/time-budget.ts";
-import { MonitorListeners, withoutBase } from "./listeners.ts";
+import { HttpListener, type SecureContext } from "./http-listener.ts";
 import { HttpAnswer, JSON_TYPE, type MonitorRequest, requestAt } from "./requests.ts";
 import { errorResponse, LongBodies, response } from "./response.ts";
 import { DASHBOARD_PATH, Dashboard } from "./ui.ts";
@@ -16,7 +19,35 @@ import { DASHBOARD_PATH, Dashboard } from "./ui.ts";
 /** Maximum URL length in bytes: enough for any filter, and a bound for what is parsed and echoed. */
 const URL_BYTES_MAX = 8_192;
 
-export class MonitorServer extends MonitorListeners {
+export interface MonitorOptions {
+  /** Port 0: any free port. null: no HTTP listener. */
+  readonly clear: BoundAddress | null;
+  /** null: no HTTPS listener. */
+  readonly secure: (BoundAddress & { readonly context: SecureContext }) | null;
+  /** "" or `/path` without a trailing slash. */
+  readonly basePath: string;
+}
+
+/** The ports in use; 0 without a listener. */
+export interface MonitorPorts {
+  readonly clear: number;
+  readonly secure: number;
+}
+
+/**
+ * Maximum number of open requests, including responses that a slow client still reads. Health probes are
+ * answered even above this limit.
+ */
+const OPEN_MAX = 128;
+
+const CLOSED: MonitorOptions = { clear: null, secure: null, basePath: "" };
+
+export class MonitorServer {
+  #clear: HttpListener | null = null;
+  #secure: HttpListener | null = null;
+  #options = CLOSED;
+  readonly #requests = new Map<string, number>();
+  #refused = 0;
   readonly #budget: TimeBudget;
   readonly #longBodies = new LongBodies();
   readonly #dashboard = new Dashboard();
@@ -25,12 +56,82 @@ export class MonitorServer extends MonitorListeners {
     private readonly source: MonitorSource,
     clock?: BudgetClock,
   ) {
-    super(source.core.world.log);
     this.#budget = new TimeBudget(clock);
   }
 
+  /** Opens the listeners. Throws an Error that names the listener that failed. */
+  open(options: MonitorOptions): void {
+    this.stage(options).use();
+  }
+
+  /** The open listeners. */
+  get listeners(): HttpListener[] {
+    return [this.#clear, this.#secure].filter((listener) => listener !== null);
+  }
+
+  get port(): number {
+    return this.#clear?.port ?? 0;
+  }
+
+  get securePort(): number {
+    return this.#secure?.port ?? 0;
+  }
+
+  /** Opens the listeners that the options add. Calling `use` of the result then closes the listeners that are
+   *  no longer configured. Throws as `open` does. */
+  stage(options: MonitorOptions): Staged & { readonly ports: MonitorPorts } {
+    const stage = new Stage();
+    const before = [this.#clear, this.#secure];
+    try {
+      const clear = this.#stage(stage, "http", options.clear, this.#clear);
+      const secure = this.#stage(stage, "https", options.secure, this.#secure);
+      const use = (): void => {
+        for (const old of before) if (old !== clear && old !== secure) old?.stop();
+        [this.#clear, this.#secure, this.#options] = [clear, secure, options];
+      };
+      const ports = { clear: clear?.port ?? 0, secure: secure?.port ?? 0 };
+      return { ports, use, drop: () => stage.drop() };
+    } catch (error) {
+      stage.drop();
+      throw error;
+    }
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all([this.#clear?.close(), this.#secure?.close()]);
+    this.#clear = null;
+    this.#secure = null;
+  }
+
+  #stage(
+    stage: Stage,
+    scheme: string,
+    at: (BoundAddress & { readonly context?: SecureContext }) | null,
+    known: HttpListener | null,
+  ): HttpListener | null {
+    if (at === null || known?.isAt(at)) return at && known;
+    const owner = [this.#clear, this.#secure].find((listener) => listener?.port === at.port) ?? null;
+    const open = (): HttpListener =>
+      new HttpListener(
+        at,
+        (request) => this.answer(request),
+        (why) => this.source.core.world.log.error(`${scheme} monitor: ${why}; retrying`),
+      );
+    try {
+      const { listener, drop } = takePort(owner, open);
+      stage.add({ use: () => {}, drop });
+      return listener;
+    } catch (error) {
+      throw new Error(`Error starting the ${scheme} monitor: ${(error as Error).message}`);
+    }
+  }
+
   /** Answers a request. The admin socket calls this too, with its own base path and time budget (`share`). */
-  answer(request: Request, basePath = this.basePath, share = this.#budget): Response | Promise<Response> {
+  answer(
+    request: Request,
+    basePath = this.#options.basePath,
+    share = this.#budget,
+  ): Response | Promise<Response> {
     const { method, url } = request;
     if (method !== "GET" && method !== "HEAD")
       return errorResponse(405, "method not allowed", { Allow: "GET, HEAD" });
@@ -41,36 +142,36 @@ export class MonitorServer extends MonitorListeners {
     const endpoint = path === null ? undefined : requestAt(path);
     if (endpoint?.path === undefined || (endpoint.isOfEstate && !this.source.estate))
       return errorResponse(404, "404 page not found\n");
-    this.count(endpoint.path);
+    this.#count(endpoint.path);
     if (endpoint.isOfEstate) return this.#answerForEstate(endpoint, parsed.search, share);
     const work = () => this.#respond(endpoint, parsed.search);
     if (endpoint.isProbe) return runAtOnce(work());
-    const isCrowded = share === this.#budget && this.hasTooManyOpen;
-    return (isCrowded ? null : share.run(work)) ?? this.refuse();
+    const isCrowded = share === this.#budget && this.#hasTooManyOpen;
+    return (isCrowded ? null : share.run(work)) ?? this.#refuse();
   }
 
   /** Static files do not count against the time share of monitoring. */
   async #answerDashboard(path: string, headers: Headers): Promise<Response> {
-    this.count(DASHBOARD_PATH);
-    if (this.hasTooManyOpen) return this.refuse();
+    this.#count(DASHBOARD_PATH);
+    if (this.#hasTooManyOpen) return this.#refuse();
     try {
       return await this.#dashboard.answer(path, headers);
     } catch (error) {
-      this.log.error(`Unable to serve the dashboard: ${(error as Error).message}`);
+      this.source.core.world.log.error(`Unable to serve the dashboard: ${(error as Error).message}`);
       return errorResponse(500, "internal error");
     }
   }
 
   /** The wait for other tunnels does not hold up other requests. */
   async #answerForEstate(endpoint: MonitorRequest, query: string, share: TimeBudget): Promise<Response> {
-    if (share === this.#budget && this.hasTooManyOpen) return this.refuse();
+    if (share === this.#budget && this.#hasTooManyOpen) return this.#refuse();
     try {
       const context = { listener: this.listener, account: "" };
       const answer = await runAtOnce(endpoint.answer(this.source, inUrl(query), context));
       const text = await share.run(() => jsonInSlices(answer, 2));
-      return text === null ? this.refuse() : this.#reply(200, text, JSON_TYPE);
+      return text === null ? this.#refuse() : this.#reply(200, text, JSON_TYPE);
     } catch (error) {
-      return error instanceof EstateBusyError ? this.refuse() : this.#failed(endpoint, error);
+      return error instanceof EstateBusyError ? this.#refuse() : this.#failed(endpoint, error);
     }
   }
 
@@ -88,12 +189,43 @@ export class MonitorServer extends MonitorListeners {
   #failed({ path }: MonitorRequest, error: unknown): Response {
     if (error instanceof QueryError) return errorResponse(400, error.message);
     const why = error instanceof Error ? (error.stack ?? error.message) : String(error);
-    this.log.error(`Monitoring request ${path} failed: ${why}`);
+    this.source.core.world.log.error(`Monitoring request ${path} failed: ${why}`);
     return errorResponse(500, "internal error");
   }
 
   #reply(status: number, body: string | Uint8Array<ArrayBuffer>, type: string): Response {
     const kept = typeof body === "string" ? body : this.#longBodies.body(body);
-    return kept === null ? this.refuse() : response(status, kept, type);
+    return kept === null ? this.#refuse() : response(status, kept, type);
   }
+
+  get #hasTooManyOpen(): boolean {
+    return (this.#clear?.pending ?? 0) + (this.#secure?.pending ?? 0) > OPEN_MAX;
+  }
+
+  #count(path: string): void {
+    this.#requests.set(path, (this.#requests.get(path) ?? 0) + 1);
+  }
+
+  #refuse(): Response {
+    this.#refused++;
+    return errorResponse(503, "too many requests", { "Retry-After": "1" });
+  }
+
+  /** The fields of these listeners in /varz. */
+  get listener(): MonitorListener {
+    const { clear, secure, basePath } = this.#options;
+    return {
+      host: (clear ?? secure)?.host ?? "",
+      port: this.port,
+      securePort: this.securePort,
+      basePath,
+      requests: this.#requests,
+      refused: this.#refused,
+    };
+  }
+}
+
+/** Returns the path without the base path; null if it is not below the base path. */
+function withoutBase(path: string, basePath: string): string | null {
+  return path.startsWith(basePath) ? path.slice(basePath.length) || "/" : null;
 }
