@@ -11,7 +11,7 @@ import { SocketDiag } from "../net/linux/socket-diag.ts";
 import { type RouteFault, RouteWatch } from "../status/delivery/route-watch.ts";
 import { ProblemLosses } from "../status/incidents/problem-losses.ts";
 import { LoginProbes, type RefusedLogin } from "../status/login-probes.ts";
-import type { SelfCheckResults } from "../status/problems/self-check-results.ts";
+import type { SelfCheckResults } from "../status/problems/process.ts";
 import { StoppedTraffic, type TrafficStop } from "../status/stopped-traffic.ts";
 import type { Load } from "./control.ts";
 import { FileCheck } from "./file-check.ts";

@@ -2,13 +2,18 @@
 
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { count, duration } from "../monitoring-api/format.ts";
-import type { EstateLink, EstateRegion, EstateServer, Estatez } from "../monitoring-api/shapes/estatez.ts";
-import { TotalFigures } from "./estate-figures.tsx";
+import { bytes, count, duration, IN_CURRENCY, many, savedText } from "../monitoring-api/format.ts";
+import type {
+  EstateLink,
+  EstateRegion,
+  EstateServer,
+  EstateTotals,
+  Estatez,
+} from "../monitoring-api/shapes/estatez.ts";
 import { EstateMap, MAP_REGIONS_MAX } from "./estate-map.tsx";
 import { Matrix } from "./estate-matrix.tsx";
 import { DeliveriesPanel, LinksPanel, PageLink, ServersPanel } from "./estate-tables.tsx";
-import { serversText, stateOf } from "./estate-texts.ts";
+import { moneyText, rateText, serversText, shown, stateOf } from "./estate-texts.ts";
 import { Figure } from "./figure.tsx";
 import { hrefOf, useLive, useResting } from "./hooks.ts";
 import { Badge, Name } from "./state.tsx";
@@ -165,4 +170,45 @@ function LinkFigures(props: { links: readonly EstateLink[]; servers: readonly Es
 /** The number of servers whose traffic is missing on any of these links. */
 function uncountedIn(links: readonly EstateLink[]): number {
   return new Set(links.flatMap(({ from, uncounted }) => uncounted.map((name) => `${from} ${name}`))).size;
+}
+
+/** `uncounted`: the number of servers whose traffic `totals` does not include, wholly or lately. */
+function TotalFigures(props: { totals: EstateTotals; uncounted: number }): JSX.Element {
+  const { totals, uncounted } = props;
+  const { wire_bytes, saved_bytes, cost, saved_cost, lost_messages } = totals;
+  const share = savedText({ wire_bytes: wire_bytes ?? 0, saved_bytes: saved_bytes ?? 0 }) || "0 %";
+  const ifCounted = (text: string): string => (wire_bytes === undefined ? "not counted" : text);
+  return (
+    <>
+      <Figure
+        name="On the wire"
+        text={rateText(totals, uncounted > 0)}
+        more={uncounted > 0 ? `${many(uncounted, "server")} not counted` : ifCounted("after compression")}
+      />
+      <Figure
+        name="Saved this month"
+        text={shown(saved_bytes, bytes)}
+        more={ifCounted(`${share}; ${shown(wire_bytes, bytes)} sent`)}
+      />
+      <Figure
+        name="Money saved"
+        text={shown(saved_cost, moneyText)}
+        more={ifCounted(
+          cost === undefined ? "needs a price per GB" : `${moneyText(cost)} spent this month, ${IN_CURRENCY}`,
+        )}
+      />
+      <Figure
+        name="Messages lost, all time"
+        text={shown(lost_messages, (lost) => (lost < 1e9 ? lost.toLocaleString("en-US") : count(lost)))}
+        more={lost_messages === undefined ? "not counted" : otherLossesText(totals)}
+      />
+    </>
+  );
+}
+
+/** Such as "46 unconfirmed; unknown losses in 2 incidents". */
+function otherLossesText({ unconfirmed_messages = 0, unknown_loss_incidents = 0 }: EstateTotals): string {
+  const unconfirmed = `${count(unconfirmed_messages)} unconfirmed`;
+  if (unknown_loss_incidents === 0) return unconfirmed;
+  return `${unconfirmed}; unknown losses in ${many(unknown_loss_incidents, "incident")}`;
 }

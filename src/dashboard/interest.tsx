@@ -1,14 +1,15 @@
-// The interest explorer: the subjects that the peer of a link has subscribed to.
+// The interest explorer: the subjects that the peer of a link has subscribed to, and who receives a message.
 
-import type { JSX } from "preact";
+import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
+import { type ExplanationLine, explanationOf } from "../monitoring-api/explanation.ts";
 import { modeMeaning } from "../monitoring-api/format.ts";
 import { busiestAccount, busiestOf, LINK_KINDS, type LinkSummary } from "../monitoring-api/links.ts";
+import type { Explainz } from "../monitoring-api/shapes/explainz.ts";
 import type { GatewayAccountInfo, Gatewayz } from "../monitoring-api/shapes/gatewayz.ts";
 import type { Leafz } from "../monitoring-api/shapes/leafz.ts";
 import type { SubscriptionDetail } from "../monitoring-api/shapes/parts.ts";
 import { urlOf } from "./api.ts";
-import { ExplainPanel } from "./explain.tsx";
 import { useAsked, useFirst, useLive, usePage, useResting } from "./hooks.ts";
 import { Name } from "./state.tsx";
 import { Choice, type Column, Field, Pager, Table } from "./table.tsx";
@@ -189,4 +190,46 @@ function pageOf(
 ): Wanted {
   const total = of?.subscriptions_total ?? subjects.length;
   return { subjects, total, isCut: of?.subscriptions_truncated ?? false, mode };
+}
+
+/** A form that shows who would receive a message, from /explainz. `children`: further fields of the form. */
+function ExplainPanel(props: { account: string; children?: ComponentChildren }): JSX.Element {
+  const { account, children } = props;
+  const [subject, setSubject] = useState("");
+  const [asked, setAsked] = useState<string | null>(null);
+  const { answer, error } = useAsked<Explainz>(asked);
+  const submit = (event: Event): void => {
+    event.preventDefault();
+    setAsked(subject.trim() === "" ? null : urlOf("explainz", { acc: account, subject: subject.trim() }));
+  };
+  return (
+    <section class="panel" aria-label="Explain">
+      <h2>Who receives a message?</h2>
+      <form class="bar" onSubmit={submit}>
+        {children}
+        <Field
+          label={`Subject in account ${account}`}
+          value={subject}
+          hint="orders.eu.1"
+          onValue={setSubject}
+        />
+        <button type="submit">Explain</button>
+      </form>
+      {error !== "" && <p class="trouble">{error}</p>}
+      {answer !== null && <Lines lines={[explanationOf(answer)]} />}
+    </section>
+  );
+}
+
+function Lines({ lines }: { lines: readonly ExplanationLine[] }): JSX.Element {
+  return (
+    <ul class="explanation">
+      {lines.map(({ text, below }, i) => (
+        <li key={i}>
+          <bdi>{text}</bdi>
+          {below !== undefined && <Lines lines={below} />}
+        </li>
+      ))}
+    </ul>
+  );
 }

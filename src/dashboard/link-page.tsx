@@ -2,17 +2,17 @@
 
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
-import { bytes, duration, many } from "../monitoring-api/format.ts";
+import { bytes, count, duration, many, millisOf } from "../monitoring-api/format.ts";
 import { busiestOf, LINK_KINDS, LINK_STATES, type LinkSummary } from "../monitoring-api/links.ts";
+import type { TunneledConnection } from "../monitoring-api/shapes/gatewayz.ts";
+import type { LaneDrop, LaneFields } from "../monitoring-api/shapes/parts.ts";
 import { AccountsPanel } from "./accounts.tsx";
 import { clock } from "./clock.ts";
 import { HistoryCharts } from "./history.tsx";
 import { hrefOf, useFirst, useLive } from "./hooks.ts";
-import { LanesPanel } from "./lanes.tsx";
 import { seriesKey } from "./rates.ts";
 import { Name, StateBadge } from "./state.tsx";
-import { Choice } from "./table.tsx";
-import { TunneledPanel } from "./tunnel.tsx";
+import { Choice, type Column, figure, Table } from "./table.tsx";
 
 export function LinksPage({ path: [wanted = ""] }: { path: readonly string[] }): JSX.Element {
   const live = useLive();
@@ -136,4 +136,90 @@ function factsOf(link: LinkSummary, now: number): (readonly [string, string])[] 
       : []),
     ...link.facts,
   ];
+}
+
+const TUNNELED: readonly Column<TunneledConnection>[] = [
+  { title: "From", cell: ({ from }) => <Name text={from} /> },
+  { title: "To", cell: ({ to }) => <Name text={to} /> },
+  { title: "State", cell: ({ state }) => state },
+  figure("Round trip", ({ connection }) => duration(millisOf(connection.rtt))),
+  figure("Messages", ({ connection }) => count(connection.in_msgs + connection.out_msgs)),
+  figure("Pending", ({ connection }) => bytes(connection.pending_bytes)),
+  figure("Dropped", ({ connection }) => count(connection.dropped)),
+];
+
+/** The connections of nats-servers that pass this tunnel on one link. */
+function TunneledPanel({ connections }: { connections: readonly TunneledConnection[] }): JSX.Element {
+  return (
+    <section class="panel" aria-label="Connections">
+      <div class="bar">
+        <h3>Connections</h3>
+        <span class="quiet">of nats-servers, through this tunnel</span>
+      </div>
+      <Table
+        label="Connections of nats-servers"
+        columns={TUNNELED}
+        rows={connections}
+        keyOf={({ connection }) => String(connection.cid)}
+        empty="No connection passes this tunnel now."
+      />
+    </section>
+  );
+}
+
+/** Maximum number of rows of dropped messages, the largest first. */
+const DROPS_SHOWN = 20;
+
+const LANES: readonly Column<NonNullable<LaneFields["lanes"]>[number]>[] = [
+  { title: "Lane", cell: ({ name }) => <Name text={name} /> },
+  figure("Priority", ({ priority }) => String(priority)),
+  figure("Waiting messages", ({ pending_msgs }) => count(pending_msgs)),
+  figure("Waiting bytes", ({ pending_bytes }) => bytes(pending_bytes)),
+  figure("Oldest", ({ pending_msgs, pending_age_ms }) =>
+    duration(pending_msgs === 0 ? null : pending_age_ms),
+  ),
+];
+
+const CAUSES: Readonly<Record<LaneDrop["cause"], string>> = {
+  max_age: "waited longer than max_age",
+  max_pending: "more than max_pending or max_backlog waited",
+  closed: "the connection ended",
+  unconfirmed: "sent but unconfirmed, so they may have arrived",
+};
+
+const DROPS: readonly Column<LaneDrop>[] = [
+  { title: "Account", cell: ({ account }) => <Name text={account} /> },
+  { title: "Lane", cell: ({ lane }) => <Name text={lane} /> },
+  { title: "Why", cell: ({ cause }) => CAUSES[cause] },
+  figure("Dropped messages", ({ msgs }) => count(msgs)),
+  figure("Dropped bytes", (drop) => bytes(drop.bytes)),
+];
+
+/** What waits in each lane of a slow link, and which messages were dropped and why. */
+function LanesPanel({ lanes = [], lane_drops: drops = [] }: LaneFields): JSX.Element | null {
+  if (lanes.length === 0 && drops.length === 0) return null;
+  return (
+    <section class="panel" aria-label="Lanes">
+      <div class="bar">
+        <h3>Lanes</h3>
+        <span class="quiet">messages that wait for this link</span>
+      </div>
+      <Table
+        label="Lanes"
+        columns={LANES}
+        rows={lanes.toSorted((a, b) => b.priority - a.priority)}
+        keyOf={({ name }) => name}
+        empty="The link has no connection now."
+      />
+      <h3>Dropped messages</h3>
+      <Table
+        label="Dropped messages"
+        columns={DROPS}
+        rows={drops.slice(0, DROPS_SHOWN)}
+        empty="The lanes have dropped nothing since the start."
+        keyOf={({ account, lane, cause }) => `${account} ${lane} ${cause}`}
+      />
+      {drops.length > DROPS_SHOWN && <p class="quiet">and {many(drops.length - DROPS_SHOWN, "more row")}</p>}
+    </section>
+  );
 }

@@ -1,6 +1,8 @@
-// /statusz or /estatez as `isthmus status` shows it: a summary for the header, then problems and notices.
+// /statusz or /estatez as `isthmus status` shows it: a summary for the header, then problems, notices and
+// losses.
 
 import type { JSX } from "preact";
+import { lossLine } from "../monitoring-api/losses.ts";
 import type { Estatez } from "../monitoring-api/shapes/estatez.ts";
 import type { RegionProblem, Statusz } from "../monitoring-api/shapes/statusz.ts";
 import {
@@ -136,5 +138,34 @@ function Unknown({ status: { regions } }: { status: Statusz }): JSX.Element {
         </p>
       ))}
     </>
+  );
+}
+
+/** Maximum number of losses shown here. */
+const LOSSES_MAX = 3;
+
+/** The losses of the last hour, which remain visible after their cause has ended. */
+export function Losses(): JSX.Element | null {
+  const { findings, isTunnel } = useLive();
+  const { losses = [], now = "" } = findings ?? {};
+  if (losses.length === 0) return null;
+  const more = losses.length - LOSSES_MAX;
+  return (
+    <ul class="problems is-degraded" aria-label="Losses">
+      {losses.slice(0, LOSSES_MAX).map((loss, i) => (
+        <li key={i}>
+          <StateIcon state="degraded" />
+          <p>
+            <bdi>{lossLine(loss, now)}</bdi>
+            {i === LOSSES_MAX - 1 && more > 0 && (
+              <span class="quiet">
+                {" "}
+                · {more} more in {isTunnel ? "/estatez" : "the timeline"}
+              </span>
+            )}
+          </p>
+        </li>
+      ))}
+    </ul>
   );
 }

@@ -2,26 +2,33 @@
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { duration, many } from "../monitoring-api/format.ts";
+import { bytes, count, duration, IN_CURRENCY, many } from "../monitoring-api/format.ts";
 import { type RegionLink, regionLinks } from "../monitoring-api/regions.ts";
 import {
   DIRECTIONS,
   type LinkTraffic,
   PERIODS,
+  type TrafficRow,
   type Trafficz,
   VERDICTS,
+  type Verdict,
 } from "../monitoring-api/shapes/trafficz.ts";
 import {
   COUNTING_IS_OFF,
+  costText,
+  isRemainder,
   linkFiguresOf,
   linkText,
+  patternText,
   periodText,
+  shareText,
+  subjectKeyOf,
   uncountedText,
 } from "../monitoring-api/traffic.ts";
-import { hrefOf, useLive, useResting, useTraffic } from "./hooks.ts";
+import type { Params } from "./api.ts";
+import { hrefOf, useLive, usePage, useResting, useTraffic } from "./hooks.ts";
 import { Name, StateBadge } from "./state.tsx";
-import { Choice, type Column, Field, Table } from "./table.tsx";
-import { TrafficRows } from "./traffic-rows.tsx";
+import { Choice, type Column, Field, figure, Pager, Table } from "./table.tsx";
 
 /** Dropped and denied messages come first, so that the larger list of sent messages does not hide them. */
 const PANELS = ["dropped", "denied", "sent"] as const;
@@ -134,5 +141,96 @@ function Totals({ found, link }: { found: Trafficz | null; link: RegionLink | un
         empty={found === null ? "Loading …" : found.enabled ? "No messages." : `${COUNTING_IS_OFF}.`}
       />
     </section>
+  );
+}
+
+/** Rows per page. BRIEF_LIMIT applies to a panel that has another panel below it. */
+const LIMIT = 25;
+const BRIEF_LIMIT = 5;
+
+const TITLES: Readonly<Record<Verdict, string>> = {
+  sent: "Sent",
+  denied: "Denied by a rule",
+  dropped: "Dropped",
+};
+
+interface TrafficRowsProps {
+  /** The options of /trafficz. */
+  readonly selection: Params & { readonly verdict: Verdict; readonly sort: string };
+  readonly isBrief: boolean;
+  onSort(name: string): void;
+  onAccount(name: string): void;
+}
+
+function TrafficRows({ selection, isBrief, onSort, onAccount }: TrafficRowsProps): JSX.Element {
+  const { verdict, sort } = selection;
+  const page = usePage(isBrief ? BRIEF_LIMIT : LIMIT, selection, isBrief);
+  const { answer, error } = useTraffic({ ...selection, limit: page.offset + page.limit });
+  const total = answer?.totals[verdict];
+  const hasCost = answer?.links.some(({ cost }) => cost !== undefined) === true;
+  return (
+    <section class={`panel subjects is-${verdict}`} aria-label={TITLES[verdict]}>
+      <div class="bar">
+        <h3>
+          {TITLES[verdict]}
+          {total !== undefined && (
+            <span class="quiet">
+              {many(total.messages, "message")}, {bytes(total.bytes)}
+              {hasCost && verdict === "sent" && `; costs are ${IN_CURRENCY}`}
+            </span>
+          )}
+        </h3>
+        {(page.offset > 0 || (total?.rows ?? 0) > page.limit) && (
+          <Pager {...page} total={total?.rows ?? 0} what="patterns" />
+        )}
+      </div>
+      <Table
+        label={`${TITLES[verdict]}: subjects`}
+        columns={columnsOf(onAccount).filter(({ sort }) => hasCost || sort !== "cost")}
+        rows={answer?.rows.slice(page.offset) ?? []}
+        keyOf={subjectKeyOf}
+        sort={sort}
+        onSort={onSort}
+        empty={answer === null ? error || "Loading …" : "No such messages in this time."}
+      />
+    </section>
+  );
+}
+
+function columnsOf(onAccount: (name: string) => void): Column<TrafficRow>[] {
+  const accountCell = ({ account }: TrafficRow) =>
+    account !== "" && (
+      <button type="button" class="filter" onClick={() => onAccount(account)}>
+        <Name text={account} />
+      </button>
+    );
+  return [
+    { title: "Subjects", sort: "pattern", cell: subjectsCell },
+    { title: "Link", sort: "region", cell: (row) => <Name text={linkText(row)} of={row.direction} /> },
+    { title: "Account", sort: "account", cell: accountCell },
+    figure("Messages", (row) => count(row.messages), "messages"),
+    figure("Bytes", (row) => bytes(row.bytes), "bytes"),
+    figure("Share", shareCell),
+    figure("Cost", ({ cost }) => costText(cost), "cost"),
+  ];
+}
+
+function subjectsCell(row: TrafficRow): JSX.Element {
+  const { pattern, example = pattern, stream } = row;
+  if (isRemainder(row)) return <Name text={patternText(row)} of="plain" />;
+  const detail = stream === undefined ? example !== pattern && `such as ${example}` : `stream ${stream}`;
+  return (
+    <>
+      <Name text={pattern} of="subject" /> {detail && <Name text={detail} of="plain" />}
+    </>
+  );
+}
+
+function shareCell({ share, direction }: TrafficRow): JSX.Element {
+  return (
+    <span class={`share ${direction}`}>
+      <span class="share-bar" style={{ "--share": `${100 * share}%` }} />
+      {shareText(share)}
+    </span>
   );
 }

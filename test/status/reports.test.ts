@@ -12,7 +12,7 @@ import { healthz } from "../../src/monitoring/endpoints/healthz.ts";
 import { statusz } from "../../src/monitoring/endpoints/statusz.ts";
 import { History } from "../../src/monitoring/history/history.ts";
 import { METRICS } from "../../src/monitoring/metrics/catalogue.ts";
-import { scrapeProblems } from "../../src/monitoring/metrics/problems.ts";
+import { scrapeProblems } from "../../src/monitoring/metrics/regions.ts";
 import { MetricsText } from "../../src/monitoring/metrics/text.ts";
 import type { Problem } from "../../src/monitoring-api/shapes/servers.ts";
 import { REPORT_FIELD, REPORT_PROBLEMS_MAX, REPORTS_FIELD, type Report } from "../../src/protocol/report.ts";

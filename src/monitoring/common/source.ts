@@ -9,7 +9,7 @@ import type { AnyCore } from "../../server/any-core.ts";
 import type { Core } from "../../server/core.ts";
 import type { Session } from "../../sessions/common/session.ts";
 import type { IncidentLog } from "../../status/incidents/incident-log.ts";
-import type { SelfCheckResults } from "../../status/problems/self-check-results.ts";
+import type { SelfCheckResults } from "../../status/problems/process.ts";
 import type { TrafficPeriods } from "../../status/traffic/periods.ts";
 
 /** Resource usage of the process. */

@@ -1,25 +1,28 @@
-// The parts of /explainz on gateways and leaf nodes: which of their patterns match the subject, and for each
-// remote cluster whether it would get the message, and why.
+// The parts of /explainz that concern other servers: whether each region would get the message and why, which
+// patterns of gateways and leaf nodes match its subject, and the bytes that it would take.
 
 import { rulesOf } from "../../border/rules.ts";
 import { MatchList } from "../../interest/store.ts";
-import { textOf } from "../../lib/bytes.ts";
+import { bytesOf, textOf } from "../../lib/bytes.ts";
 import { NEVER } from "../../lib/clock.ts";
 import { isOwnRegion, regionOf } from "../../lib/region-name.ts";
 import type { DeniedRegion, ExplainedRegion } from "../../monitoring-api/shapes/explainz.ts";
+import type { ProblemGroup, Report } from "../../protocol/report.ts";
+import { matches } from "../../protocol/subject/match.ts";
+import { ROUTING_PREFIX_BYTES } from "../../protocol/subject/reserved.ts";
 import type { TargetSet } from "../../routing/receivers/targets.ts";
 import type { Core } from "../../server/core.ts";
+import type { ServerReport } from "../../server/region-view.ts";
+import type { CloseReason } from "../../sessions/common/close.ts";
 import { InterestKind, Source } from "../../sessions/common/kind.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import { shownMode } from "../../sessions/gateway/outbound-account.ts";
 import type { GatewayRemote } from "../../sessions/gateway/remotes.ts";
 import type { OutboundMode } from "../../sessions/gateway-common/outbound-modes.ts";
-import { receivedReports } from "../../status/problems/all-regions.ts";
+import { isStandby, lacksAccount, receivedReports } from "../../status/problems/all-regions.ts";
 import { remoteState } from "../../status/remote-state.ts";
 import { omitEmpty } from "../common/response.ts";
 import { forEachInSlices, type Sliced } from "../common/slices.ts";
-import { reportedCause } from "./explainz-causes.ts";
-import type { Cost, ExplainedMessage } from "./explainz-cost.ts";
 import { costFields } from "./usage.ts";
 
 /** The keys are stable, for tools; the texts in `says` are for people. */
@@ -170,6 +173,68 @@ export function explainedRegion(
   return { name, sends: false, reason, says: REASONS[reason], ...omitEmpty(fields) };
 }
 
+interface ReportedCause {
+  readonly reason:
+    | "cluster-down"
+    | "login-refused"
+    | "unknown-account"
+    | "account-differs"
+    | "refused-there"
+    | "cause-unknown";
+  /** If the cause is an outage of the region's connection to its cluster, the close reason; otherwise "". */
+  readonly code: string;
+}
+
+const LOGIN_CODES: ReadonlySet<string> = new Set<CloseReason>([
+  "Authentication Failure",
+  "Authentication Expired",
+  "Credentials Revoked",
+  "Account Mismatch",
+]);
+
+/**
+ * Returns null if the region simply has no subscriber, or if the report is from a standby, which cannot tell.
+ */
+function reportedCause(
+  core: Core,
+  author: ServerReport,
+  account: number,
+  subject: Uint8Array,
+): ReportedCause | null {
+  if (isStandby(author)) return null;
+  const { report } = author;
+  const name = core.accounts.text(account);
+  const outages = report.problems.filter(({ kind }) => kind === "account down");
+  const named = outages.find(({ accounts }) => accounts.includes(name));
+  if (named !== undefined) return outageCause(named);
+  if (core.gateways!.identities.differsAt(author.gateway, name))
+    return { reason: "account-differs", code: "" };
+  if (lacksAccount(core, author, account)) return { reason: "unknown-account", code: "" };
+  // A report lists only the first few accounts of a problem, so ours may be among the unlisted ones.
+  const unnamed = outages.filter(({ accounts, count }) => count > accounts.length);
+  if (unnamed.length === 1 && report.accountsUp === 0) return outageCause(unnamed[0]!);
+  if (isDenied(report, name, subject)) return { reason: "refused-there", code: "" };
+  return unnamed.length > 0 || report.rules === null ? { reason: "cause-unknown", code: "" } : null;
+}
+
+function outageCause({ code }: ProblemGroup): ReportedCause {
+  return { reason: LOGIN_CODES.has(code) ? "login-refused" : "cluster-down", code };
+}
+
+/** Whether the rules in the report deny a message that we send. */
+export function isDenied({ rules }: Report, account: string, subject: Uint8Array): boolean {
+  const rule = rules?.find(([name]) => name === account || name === "");
+  if (rule === undefined) return false;
+  const [, allow, deny] = rule;
+  // Match the entries one by one: the lists come from a peer, and compiling them costs more than a single
+  // pass.
+  const isMatch = (entry: string): boolean => {
+    const pattern = bytesOf(entry);
+    return matches(pattern, 0, pattern.length, subject, 0, subject.length);
+  };
+  return !allow.some(isMatch) || deny.some(isMatch);
+}
+
 /** Maximum number of patterns kept per connection. */
 const PATTERNS_MAX = 16;
 
@@ -223,4 +288,58 @@ export function* patternsOf(core: Core, account: number, subject: Uint8Array): S
     yield* forEachInSlices(owners, (owner) => found.add(owner, isLeaf, text));
   }
   return found;
+}
+
+const CRLF_BYTES = 2;
+
+/** The message to explain. */
+export interface ExplainedMessage {
+  readonly reply: Uint8Array;
+  /** Payload size in bytes. */
+  readonly size: number;
+  /** The reply subject gets a routed reply prefix when the message crosses a gateway. */
+  readonly isMapped: boolean;
+}
+
+/** Sums the receivers and the bytes of all lines. */
+export class Cost {
+  receivers = 0;
+  bytes = 0;
+
+  /** `MSG subject sid [reply] size`. */
+  client(subject: string, sid: string, asked: ExplainedMessage): number {
+    return this.#line(["MSG", subject, sid], asked.reply.length, asked);
+  }
+
+  /** `LMSG subject [reply] size`. */
+  leaf(subject: string, asked: ExplainedMessage): number {
+    return this.#line(["LMSG", subject], asked.reply.length, asked);
+  }
+
+  /** `RMSG account subject [reply] size`. */
+  route(account: string, subject: string, asked: ExplainedMessage): number {
+    return this.#line(["RMSG", account, subject], asked.reply.length, asked);
+  }
+
+  /** `RMSG account subject [reply | + reply queues | | queues] size`. */
+  gateway(account: string, subject: string, queues: string, asked: ExplainedMessage): number {
+    const { reply, isMapped } = asked;
+    const replyBytes = reply.length > 0 && isMapped ? reply.length + ROUTING_PREFIX_BYTES : reply.length;
+    return this.#line(["RMSG", account, subject, ...(queues === "" ? [] : ["+", queues])], replyBytes, asked);
+  }
+
+  /** Adds receivers that are not listed, each with this average size. */
+  more(count: number, bytesEach: number): void {
+    this.receivers += count;
+    this.bytes += Math.round(count * bytesEach);
+  }
+
+  #line(words: readonly string[], replyBytes: number, { size }: ExplainedMessage): number {
+    const named = words.reduce((sum, word) => sum + Buffer.byteLength(word) + 1, 0);
+    const line = named + (replyBytes > 0 ? replyBytes + 1 : 0) + String(size).length + CRLF_BYTES;
+    const bytes = line + size + CRLF_BYTES;
+    this.receivers++;
+    this.bytes += bytes;
+    return bytes;
+  }
 }

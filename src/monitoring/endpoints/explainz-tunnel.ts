@@ -15,9 +15,7 @@ import type { Destination } from "../../tunnel/dialing/destination.ts";
 import { outageAt, socketsTo } from "../../tunnel/dialing/outages.ts";
 import { QueryError } from "../common/query.ts";
 import { omitEmpty } from "../common/response.ts";
-import { isDenied } from "./explainz-causes.ts";
-import { Cost } from "./explainz-cost.ts";
-import { explainedRegion } from "./explainz-remotes.ts";
+import { Cost, explainedRegion, isDenied } from "./explainz-remotes.ts";
 import { costFields } from "./usage.ts";
 
 interface Asked extends Pick<Explainz, "account" | "subject" | "from" | "size"> {

@@ -43,9 +43,10 @@ import { head, omitEmpty } from "../common/response.ts";
 import type { Sliced } from "../common/slices.ts";
 import type { MonitorSource } from "../common/source.ts";
 import { linkedLeafs } from "./connection.ts";
-import { Cost, type ExplainedMessage } from "./explainz-cost.ts";
 import {
+  Cost,
   deniedRegions,
+  type ExplainedMessage,
   explainGateways,
   keptByImport,
   type Patterns,

@@ -26,9 +26,8 @@ import { remoteFields, remoteHistory } from "../common/remote.ts";
 import { omitEmpty } from "../common/response.ts";
 import { forEachInSlices, rowsOf, type Sliced } from "../common/slices.ts";
 import type { MonitorSource } from "../common/source.ts";
-import { gatewayFields, noConnection, trafficFields } from "./connection.ts";
+import { gatewayFields, laneFields, noConnection, trafficFields } from "./connection.ts";
 import { type AccountOptions, modeFields, transitionFields } from "./gatewayz-accounts.ts";
-import { laneFields } from "./lanes.ts";
 import { isPaged, type Orders, selectionOf } from "./listing.ts";
 import { usageFields } from "./usage.ts";
 

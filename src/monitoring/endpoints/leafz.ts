@@ -21,8 +21,15 @@ import { remoteFields, remoteHistory } from "../common/remote.ts";
 import { Budget, head, omitEmpty } from "../common/response.ts";
 import { rowsOf, type Sliced } from "../common/slices.ts";
 import type { RouterSource } from "../common/source.ts";
-import { inAccount, linkedLeafs, pendingFields, tlsFields, trafficFields, wireFields } from "./connection.ts";
-import { laneFields } from "./lanes.ts";
+import {
+  inAccount,
+  laneFields,
+  linkedLeafs,
+  pendingFields,
+  tlsFields,
+  trafficFields,
+  wireFields,
+} from "./connection.ts";
 import { isPaged, listingOptions, type Orders, selectionOf } from "./listing.ts";
 import { type PeerSubjects, peerSubjects } from "./peer-subjects.ts";
 import { SUBJECT_OPTIONS } from "./subject-list.ts";

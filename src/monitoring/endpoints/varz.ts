@@ -12,7 +12,8 @@ import type { Totals } from "../../server/statistics/totals.ts";
 import { urlKey } from "../../sessions/gateway-common/options.ts";
 import { type JsonObject, omitEmpty } from "../common/response.ts";
 import type { MonitorListener, MonitorSource } from "../common/source.ts";
-import { type RouterCounts, routerCounts } from "./router-counts.ts";
+import { linkedLeafs } from "./connection.ts";
+import { countSubscriptions } from "./subsz.ts";
 
 /** The `tls_timeout` that nats-server reports for a listener without TLS. */
 const TLS_MILLIS: Millis = 2_000;
@@ -252,3 +253,20 @@ function totalOf({ clients, routes, gateways, leafs }: CountsByKind): number {
 function byKind({ clients, routes, gateways, leafs }: CountsByKind): CountsByKind {
   return { clients, routes, gateways, leafs };
 }
+
+/** Figures that only a router has. A tunnel shows them as 0, because tools expect nats-server's fields. */
+export function routerCounts(core: AnyCore) {
+  if (core.isTunnel)
+    return { clients: 0, leafs: 0, routes: 0, servers: 0, subscriptions: 0, fastMessages: 0 };
+  return {
+    clients: core.clients.all.size,
+    leafs: linkedLeafs(core).length,
+    routes: core.routes.ready.length,
+    /** The other servers of the cluster. */
+    servers: core.routes.servers.length,
+    subscriptions: countSubscriptions(core, ""),
+    fastMessages: core.fastPath?.messages ?? 0,
+  };
+}
+
+type RouterCounts = ReturnType<typeof routerCounts>;

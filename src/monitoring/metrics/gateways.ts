@@ -4,6 +4,8 @@
 import type { Millis } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import { regionOf } from "../../lib/region-name.ts";
+import type { Losses } from "../../sending/losses.ts";
+import type { LinkOptions } from "../../sending/options.ts";
 import type { AnyCore } from "../../server/any-core.ts";
 import type { RegionRemote } from "../../server/region-view.ts";
 import type { Direction, RegionConnection } from "../../server/statistics/region-connection.ts";
@@ -11,7 +13,6 @@ import type { Session } from "../../sessions/common/session.ts";
 import { outageOfRemote, remoteState } from "../../status/remote-state.ts";
 import type { Sliced } from "../common/slices.ts";
 import type { MetricsWriter } from "./catalogue.ts";
-import { scrapeLanes } from "./lanes.ts";
 import { type Labels, labelsOf, withLabels } from "./text.ts";
 
 /** Maximum number of gateways with series; the others are counted as left out. */
@@ -145,4 +146,31 @@ export function pendingAgeSeconds(sessions: readonly Session[], now: Millis): nu
   let millis = 0;
   for (const { pendingAge, egress } of sessions) millis = Math.max(millis, pendingAge.millis(egress, now));
   return millis / 1_000;
+}
+
+/** Configured lanes have series whether the link is connected or not. */
+export function scrapeLanes(
+  scrape: MetricsWriter,
+  kind: "gateway" | "leaf",
+  of: Labels,
+  { lanes }: LinkOptions,
+  open: readonly Session[],
+  losses: Losses,
+): void {
+  const waiting = new Map(lanes.map(({ name }) => [name, { bytes: 0, millis: 0 }]));
+  for (const queue of open.flatMap(({ egress }) => egress.queue ?? [])) {
+    for (const lane of queue.lanes) {
+      const { bytes, millis } = waiting.get(lane.options.name) ?? { bytes: 0, millis: 0 };
+      const longest = Math.max(millis, lane.ageMillis(queue.host.now()));
+      waiting.set(lane.options.name, { bytes: bytes + lane.bytes, millis: longest });
+    }
+  }
+  for (const [lane, { bytes, millis }] of waiting) {
+    scrape.add(`isthmus_${kind}_lane_pending_bytes`, withLabels(of, { lane }), bytes);
+    scrape.add(`isthmus_${kind}_lane_pending_age_seconds`, withLabels(of, { lane }), millis / 1_000);
+  }
+  for (const { lane, account, cause, messages } of losses.counts()) {
+    const labels = kind === "leaf" ? { lane, cause } : { lane, account, cause };
+    scrape.add(`isthmus_${kind}_lane_dropped_messages_total`, withLabels(of, labels), messages);
+  }
 }

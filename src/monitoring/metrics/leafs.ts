@@ -1,5 +1,5 @@
-// Metrics of leaf node connections. Connections of one peer to one account share a series, also after a
-// reconnect; entries of `remotes` have series whether they are connected or not.
+// Metrics of leaf node connections and routes. Connections of one peer to one account share a series, also
+// after a reconnect; entries of `remotes` have series whether they are connected or not.
 
 import { NEVER } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
@@ -11,8 +11,7 @@ import type { LeafSession } from "../../sessions/leaf/session.ts";
 import { remoteState } from "../../status/remote-state.ts";
 import { forEachInSlices, type Sliced } from "../common/slices.ts";
 import type { MetricsWriter } from "./catalogue.ts";
-import { pendingAgeSeconds, pendingBytes, rttSeconds, stillOpen } from "./gateways.ts";
-import { scrapeLanes } from "./lanes.ts";
+import { pendingAgeSeconds, pendingBytes, rttSeconds, scrapeLanes, stillOpen } from "./gateways.ts";
 import { type Labels, labelsOf, withLabels } from "./text.ts";
 
 /** Maximum number of leaf nodes, and of entries of `remotes`, with series. */
@@ -80,7 +79,7 @@ function scrapeTraffic(scrape: MetricsWriter, of: Labels, totals: LinkTotals): v
   scrape.add("isthmus_leaf_refused_messages_total", of, totals.counters[Count.Refused]!);
 }
 
-export function scrapeCompression(
+function scrapeCompression(
   scrape: MetricsWriter,
   name: "isthmus_leaf_compression_bytes_total" | "isthmus_route_compression_bytes_total",
   of: Labels,
@@ -105,4 +104,17 @@ function scrapeRemote(scrape: MetricsWriter, remote: LeafRemote): void {
   }
   scrape.add("isthmus_leaf_remote_reconnects_total", of, remote.reconnects);
   scrape.add("isthmus_leaf_remote_resumptions_total", of, remote.resumptions);
+}
+
+export function scrapeRoutes(scrape: MetricsWriter, core: Core, past: PastTraffic): void {
+  const servers = new Map<string, LinkTotals>();
+  for (const [server, totals] of past.routes) servers.set(server, new LinkTotals(totals));
+  for (const session of core.routes.all) {
+    if (!session.ready) continue;
+    const totals = servers.get(session.serverName) ?? new LinkTotals();
+    servers.set(session.serverName, totals);
+    totals.add(session);
+  }
+  for (const [server, totals] of [...servers].slice(0, LEAF_SERIES_MAX))
+    scrapeCompression(scrape, "isthmus_route_compression_bytes_total", labelsOf({ server }), totals);
 }

@@ -5,13 +5,10 @@ import type { MonitorListener, MonitorSource } from "../common/source.ts";
 import { scrapeAccounts } from "./accounts.ts";
 import { METRICS } from "./catalogue.ts";
 import { scrapeGateways } from "./gateways.ts";
-import { scrapeLeafs } from "./leafs.ts";
+import { scrapeLeafs, scrapeRoutes } from "./leafs.ts";
 import { scrapeLinks } from "./links.ts";
-import { scrapeLosses } from "./losses.ts";
-import { scrapeProblems } from "./problems.ts";
 import { scrapeProcess } from "./process.ts";
-import { scrapeRegions } from "./regions.ts";
-import { scrapeRoutes } from "./routes.ts";
+import { scrapeLosses, scrapeProblems, scrapeRegions } from "./regions.ts";
 import { MetricsText } from "./text.ts";
 
 /** A connection may close between two slices. Each series therefore adds up the closed and the open

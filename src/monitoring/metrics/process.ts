@@ -8,7 +8,7 @@ import type { AnyCore } from "../../server/any-core.ts";
 import type { PastTraffic } from "../../server/statistics/totals.ts";
 import type { MonitorListener, MonitorSource } from "../common/source.ts";
 import { whyNotReady } from "../endpoints/healthz.ts";
-import { routerCounts } from "../endpoints/router-counts.ts";
+import { routerCounts } from "../endpoints/varz.ts";
 import type { MetricsWriter } from "./catalogue.ts";
 import { labelsOf, NO_LABELS } from "./text.ts";
 

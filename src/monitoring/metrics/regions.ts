@@ -1,8 +1,16 @@
-// Metrics of whole regions: whether the others can be reached, and which server of ours is active.
+// Metrics of whole regions: whether the others can be reached, which server of ours is active, and the
+// problems and losses that `isthmus status` shows.
 
 import { regionOf } from "../../lib/region-name.ts";
+import { LOSS_COUNTS, lossCountsOf } from "../../monitoring-api/losses.ts";
+import type { RegionProblem } from "../../monitoring-api/shapes/statusz.ts";
 import type { AnyCore } from "../../server/any-core.ts";
 import { CHANGE_REASONS, type ChangeCause, type PairStatus } from "../../sidecar/failover/status.ts";
+import { problemsOfRegions, reportsByRegion } from "../../status/problems/all-regions.ts";
+import { isKnownKind } from "../../status/problems/kinds.ts";
+import { type ProblemSource, problemsOfServer } from "../../status/problems/problems.ts";
+import { lossesOfRegions } from "../../status/problems/region-losses.ts";
+import type { MonitorSource } from "../common/source.ts";
 import { whyInactive } from "../endpoints/region.ts";
 import type { MetricsWriter } from "./catalogue.ts";
 import { gatewayLabels } from "./gateways.ts";
@@ -26,5 +34,32 @@ function scrapeOwnRegion(scrape: MetricsWriter, status: PairStatus): void {
   for (const reason of Object.keys(CHANGE_REASONS) as ChangeCause[]) {
     const count = status.changes[reason] ?? 0;
     if (reason !== "start") scrape.add("isthmus_region_changes_total", withLabels(own, { reason }), count);
+  }
+}
+
+/**
+ * Peers cannot create arbitrary labels here: a region's name comes from its connection, not from its report,
+ * and all unknown kinds become "other".
+ */
+export function scrapeProblems(scrape: MetricsWriter, source: ProblemSource): void {
+  const reports = reportsByRegion(source.core, problemsOfServer(source));
+  const { problems, notices = [] } = problemsOfRegions(source.core, reports, source.lasting);
+  const labels = ({ region, kind }: RegionProblem) => ({ region, kind: isKnownKind(kind) ? kind : "other" });
+  const bySeverity = Map.groupBy(problems, (each) =>
+    labelsOf({ ...labels(each), severity: each.critical ? "critical" : "warning" }),
+  );
+  for (const [series, { length }] of bySeverity) scrape.add("isthmus_problems", series, length);
+  for (const [series, { length }] of Map.groupBy(notices, (each) => labelsOf(labels(each))))
+    scrape.add("isthmus_notices", series, length);
+}
+
+/**
+ * Peers cannot create arbitrary labels here: a region's name comes from its connection, not from its report.
+ */
+export function scrapeLosses(scrape: MetricsWriter, { core, incidents }: MonitorSource): void {
+  const byRegion = Map.groupBy(lossesOfRegions(core, incidents.recent), ({ region }) => region);
+  for (const region of new Set([core.regions.own, ...byRegion.keys()])) {
+    const counts = lossCountsOf(byRegion.get(region) ?? []);
+    for (const name of LOSS_COUNTS) scrape.add(`isthmus_${name}`, labelsOf({ region }), counts[name]);
   }
 }

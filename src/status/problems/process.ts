@@ -1,13 +1,31 @@
 // Problems of the process around the core: its files, its certificates, and what a reload has done.
 
+import type { Change } from "../../config/plan.ts";
 import type { Running } from "../../config/running.ts";
 import { dayText, type Millis } from "../../lib/clock.ts";
 import { timeText } from "../../lib/go-time.ts";
 import type { AnyCore } from "../../server/any-core.ts";
 import { EXPIRY_WARNING_MILLIS } from "../../server/auth/credentials-problems.ts";
+import type { RouteFault } from "../delivery/route-watch.ts";
+import type { RefusedLogin } from "../login-probes.ts";
+import type { TrafficStop } from "../stopped-traffic.ts";
 import type { Found } from "./kinds.ts";
-import type { SelfCheckResults } from "./self-check-results.ts";
 import { routeProblems } from "./tunnel.ts";
+
+/** What the server finds out about itself in the background; see appliance/self-checks.ts. */
+export interface SelfCheckResults {
+  /** Why the configuration or certificates on disk cannot be used. No text quotes a file. */
+  readonly unusableFiles: readonly string[];
+  /** What a reload would change. */
+  readonly pendingChanges: readonly Change[];
+  /** The edited keys of a tunnel's nats.conf that only a restart of the nats-server applies. */
+  readonly waitingKeys: readonly string[];
+  readonly refusedLogins: readonly RefusedLogin[];
+  readonly routeFaults: readonly RouteFault[];
+  readonly stoppedTraffic: readonly TrafficStop[];
+  /** How often this server's certificates or CAs have changed since its start. */
+  readonly certificateChanges: number;
+}
 
 /** `date`: the current time in milliseconds since 1970. */
 export function* processProblems({ reloadFailed, notAfter }: Running, date: Millis): Iterable<Found> {
