@@ -24,8 +24,6 @@ x-isthmus: &isthmus
   pull_policy: never
   healthcheck: { test: [CMD, isthmus, healthcheck, --timeout, "2"], interval: 10s }
   restart: unless-stopped
-  # The active server switches over before it stops, which can take longer than Docker's 10 seconds.
-  stop_grace_period: 30s
   read_only: true
   # The executable loads its S2 compressor from here.
   tmpfs: ["/tmp:exec,size=8m"]

@@ -135,7 +135,7 @@ function adminActions(appliance: IsthmusServer): AdminActions {
     state: () => stateOf(appliance),
     tap: (options) => taps.open(appliance.core, options),
     kick: (id) => appliance.kick(id),
-    switchOver: () => appliance.switchOver("yield"),
+    yieldRole: () => appliance.yieldRole("yield"),
     activeServer: () => appliance.core?.pair?.status.active ?? "",
     estate: () => control.estate,
   };

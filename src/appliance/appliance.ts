@@ -28,7 +28,6 @@ import type { PlannedCause } from "../sidecar/failover/status.ts";
 import { Incidents } from "../status/incidents/incidents.ts";
 import { accountSource } from "./account-source.ts";
 import { AdminSocket, adminServer, removeStaleSocket, socketPathOf } from "./admin.ts";
-import { isInSwitchover, RETRY_MILLIS, switchOverBeforeReload } from "./before-reload.ts";
 import { Control, type Load } from "./control.ts";
 import { coreOptions } from "./core-options.ts";
 import { DescriptorWatch } from "./descriptor-watch.ts";
@@ -45,8 +44,8 @@ import { CredentialsWatch } from "./secrets/credentials-watch.ts";
 import { TlsContexts } from "./secrets/tls-contexts.ts";
 import { SelfChecks } from "./self-checks.ts";
 import { stateOf } from "./state.ts";
-import { type SwitchoverResult, switchOver } from "./switch-over.ts";
 import { notifySystemd } from "./systemd.ts";
+import { yieldBeforeReload, yieldRole } from "./yield.ts";
 
 /** Maximum time to flush output buffers during shutdown, in milliseconds. */
 const STOP_GRACE_MILLIS = 2_000;
@@ -72,7 +71,7 @@ export class IsthmusServer {
   readonly #serverId = makeServerId(this.#random);
   #tls: TlsContexts;
   #certificates: CertificateWatch;
-  readonly #credentials = new CredentialsWatch(this, (pair) => switchOverBeforeReload(this, pair));
+  readonly #credentials = new CredentialsWatch(this, (pair) => yieldBeforeReload(this, pair));
   readonly #gcTrigger = new GcTrigger();
   readonly #driver: Driver;
   readonly #descriptors: DescriptorWatch;
@@ -236,9 +235,9 @@ export class IsthmusServer {
     return session.name;
   }
 
-  /** Lets a standby take over. Resolves when it has, or cannot. */
-  switchOver(cause: PlannedCause, rules?: string): Promise<SwitchoverResult> {
-    return switchOver(this.core, cause, this.#clock, () => this.#driver.planTurn(), rules);
+  /** Lets a standby take over. Resolves to null when it has, or else to the reason why it has not. */
+  yieldRole(cause: PlannedCause, rules?: string): Promise<string | null> {
+    return yieldRole(this.core, cause, this.#clock, () => this.#driver.planTurn(), rules);
   }
 
   /** Reopens the log file; false if there is none. Throws the system's error. */
@@ -275,7 +274,7 @@ export class IsthmusServer {
     this.#credentials.stop();
     this.#selfChecks.stop();
     if (this.#started !== null) {
-      const { refusal } = await this.switchOver("stop");
+      const refusal = await this.yieldRole("stop");
       if (refusal !== null && this.core?.pair?.isForwarding === true)
         this.log.warn(`The stop interrupts messages: ${refusal}`);
       await this.#started.losses.stop(() => this.#driver.stop(STOP_GRACE_MILLIS));
@@ -315,13 +314,12 @@ export class IsthmusServer {
     const { core } = started;
     const changes = planOf(this.#loaded, next);
     requireReloadable(changes);
-    let switchover: Omit<AppliedPlan, "changes"> = {};
-    while (isInSwitchover(core)) await Bun.sleep(RETRY_MILLIS);
+    let yielded: Omit<AppliedPlan, "changes"> = {};
     let prepared = this.#prepare(next, started);
     if (core.pair !== null && started.router!.wouldInterrupt(core.gateways, core.leafs, prepared.options)) {
-      // Release the new ports and files during the switchover; they are prepared again after it.
+      // Release the new ports and files during the yield; they are prepared again after it.
       prepared.parts.drop();
-      switchover = await switchOverBeforeReload(this, core.pair, digestOfRules(prepared.options.gateway!));
+      yielded = await yieldBeforeReload(this, core.pair, digestOfRules(prepared.options.gateway!));
       prepared = this.#prepare(next, started);
     }
     const { parts, options, tls, credentials, accountFiles } = prepared;
@@ -343,7 +341,7 @@ export class IsthmusServer {
       changes.push({ key: `account ${key}`, what: "changed", effect: "now", ...CHECKS_AGAIN });
     }
     this.#driver.turn();
-    return { changes, ...switchover };
+    return { changes, ...yielded };
   }
 
   requireRunning(): void {

@@ -2,7 +2,7 @@
 // applied completely or not at all, and its result is logged.
 
 import type { LoadRequest } from "../config/load-worker.ts";
-import { type AppliedPlan, type Change, newWarnings, planLine, switchoverLine } from "../config/plan.ts";
+import { type AppliedPlan, type Change, newWarnings, planLine, yieldLine } from "../config/plan.ts";
 import type { Loaded } from "../config/read/read.ts";
 import { ConfigurationError, type Diagnostic, formatDiagnostic } from "../config/schema/diagnostic.ts";
 import type { Estate } from "../estate/estate.ts";
@@ -156,7 +156,7 @@ export class Control {
       const { length: count } = changes;
       for (const change of changes) log.info(`  ${planLine(change)}`);
       log.info(`Reloaded configuration: ${count === 0 ? "no" : count} ${count === 1 ? "change" : "changes"}`);
-      if (result.switched_over_to !== undefined) log.warn(switchoverLine(result.switched_over_to));
+      if (result.yielded_to !== undefined) log.warn(yieldLine(result.yielded_to));
     }
     for (const line of errorLines(result)) log.error(`Reload failed, configuration not changed: ${line}`);
     this.history?.reloaded("changes" in result ? result.changes.map(({ key }) => key) : publicError(result));

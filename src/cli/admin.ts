@@ -1,7 +1,7 @@
 // Commands that change a running server through its admin socket: `isthmus reload`, `drain`, `kick`,
 // `log-level`, `yield` and `dismiss`. Their requests are described in docs/operate/admin.md.
 
-import { type AppliedPlan, planLine, switchoverLine } from "../config/plan.ts";
+import { type AppliedPlan, planLine, yieldLine } from "../config/plan.ts";
 import { formatDiagnostic } from "../config/schema/diagnostic.ts";
 import { namesText } from "../monitoring-api/format.ts";
 import type { Dismissal } from "../monitoring-api/shapes/estatez.ts";
@@ -9,8 +9,7 @@ import { EXIT_REFUSED, type Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 import type { ServerClient } from "./server-client.ts";
 
-/** Time limit for a response. It is long, because a switchover can wait for minutes until congested links
- *  have drained. Unit: milliseconds. */
+/** Time limit for a response, which allows for a large reload on a busy server. Unit: milliseconds. */
 const RESPONSE_MILLIS = 300_000;
 
 interface Reloaded extends Partial<AppliedPlan> {
@@ -19,11 +18,11 @@ interface Reloaded extends Partial<AppliedPlan> {
 
 export const reload = adminCommand<Reloaded>(
   () => ["POST", "/-/reload"],
-  ({ changes = [], diagnostics, switched_over_to: active, warning, new_warnings = [] }) =>
+  ({ changes = [], diagnostics, yielded_to: active, warning, new_warnings = [] }) =>
     diagnostics?.map(({ file, line, path, message }) => `${file}:${line}: ${path}: ${message}`) ?? [
       ...(changes.length === 0 ? ["nothing changed"] : changes.map(planLine)),
       ...new_warnings.map(formatDiagnostic),
-      ...(active === undefined ? [] : [switchoverLine(active)]),
+      ...(active === undefined ? [] : [yieldLine(active)]),
       ...(warning === undefined ? [] : [`warning: ${warning}`]),
     ],
 );
@@ -61,8 +60,7 @@ export const dismiss = adminCommand<Dismissal>(
   ],
 );
 
-/** A command that sends one request and prints the answer. It exits with 1 if the server refuses, or says
- *  that a switchover may have lost messages. */
+/** A command that sends one request and prints the answer. It exits with 1 if the server refuses. */
 function adminCommand<Answer>(
   requestOf: (word: string | undefined) => [method: string, path: string],
   linesOf: (answer: Answer) => string[],
@@ -71,13 +69,10 @@ function adminCommand<Answer>(
     server.requireAdmin();
     const [method, path] = requestOf(words[0]);
     const { status, body } = await server.request(path, { method, timeoutMillis: RESPONSE_MILLIS });
-    const { error, message_loss: loss } = body as { error?: string; message_loss?: string };
+    const { error } = body as { error?: string };
     if (flags["json"] === "true") out.line(JSON.stringify(body));
     else if (error !== undefined) throw new Error(error);
-    else {
-      out.lines(linesOf(body as Answer), false);
-      if (loss !== undefined) throw new Error(loss);
-    }
-    return status < 300 && loss === undefined ? 0 : EXIT_REFUSED;
+    else out.lines(linesOf(body as Answer), false);
+    return status < 300 ? 0 : EXIT_REFUSED;
   };
 }

@@ -219,7 +219,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     run: asking(logLevel),
   },
   yield: {
-    says: "Switch over to the standby; exits with 1 if that is refused or may have lost messages",
+    says: "Stand down, and let the standby take over; exits with 1 if it does not",
     words: [],
     extraWordAdvice: "a server yields all accounts together; write isthmus yield",
     flags: BY_SOCKET,

@@ -23,9 +23,7 @@ export interface Change {
 export interface AppliedPlan {
   readonly changes: readonly Change[];
   /** The server of the region that took over before the reload; absent if none did. */
-  readonly switched_over_to?: string;
-  /** Says why the switchover may have lost messages; absent if no loss is known or suspected. */
-  readonly message_loss?: string;
+  readonly yielded_to?: string;
   /** Present only if the reload interrupted messages because no standby took over. It says why. */
   readonly warning?: string;
   /** The warnings about the file that the configuration in use did not have; absent if there are none. */
@@ -90,10 +88,10 @@ export function planLine({ key, what, effect, touches }: Change): string {
   return `${what.padEnd(7)} ${key}: ${EFFECTS[effect]}${touches === "" ? "" : ` and ${touches}`}`;
 }
 
-/** Says what a switchover before a reload means for the changes. */
-export function switchoverLine(active: string): string {
+/** Says what a yield before a reload means for the changes. */
+export function yieldLine(active: string): string {
   const effect = "the changes have no effect on messages until that server has them too";
-  return `Switched over to "${active}": ${effect}. If it does not, change its file and reload it`;
+  return `Yielded to "${active}": ${effect}. If it does not, change its file and reload it`;
 }
 
 /** The key that is being compared, and what its change would do. */

@@ -18,7 +18,6 @@ const KINDS: Readonly<Record<EventKind, readonly [title: string, icon: ShownStat
   start: ["Started", "up", "servers"],
   active: ["Active server", "changed", "servers"],
   failover: ["Failover", "down", "servers"],
-  switchover: ["Switchover", "changed", "servers"],
   reload: ["Reload", "changed", "reloads"],
   "reload refused": ["Reload refused", "down", "reloads"],
   problem: ["Problem", "degraded", "problems"],

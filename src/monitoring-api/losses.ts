@@ -23,7 +23,6 @@ const CAUSE_TEXTS = {
   no_active: "no sidecar was active",
   cluster_split: "the cluster was partitioned",
   failover: "a sidecar failed over",
-  switchover: "a switchover was interrupted",
   crash: "Isthmus crashed, was killed, or could not save its state",
   stop: "Isthmus was stopped or restarted",
 } as const;

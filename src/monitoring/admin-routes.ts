@@ -6,7 +6,6 @@ import { bytesOf } from "../lib/bytes.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { Level } from "../lib/log.ts";
 import { isValidSubject } from "../protocol/subject/subject.ts";
-import { lossLine, type MessageLoss } from "../sidecar/failover/status.ts";
 import { Query } from "./common/query.ts";
 import type { Sliced } from "./common/slices.ts";
 
@@ -30,8 +29,8 @@ export interface AdminActions {
   tap(options: TapRequest): ReadableStream<Uint8Array> | Failure;
   /** Closes a connection and returns its name; null if no connection has this id. */
   kick(id: number): string | null;
-  /** Hands the active role to a standby. If that fails, `refusal` says why. */
-  switchOver(): Promise<{ readonly refusal: string | null; readonly loss: MessageLoss | null }>;
+  /** Lets the standby take over. Resolves to null when it has, or else to the reason why it has not. */
+  yieldRole(): Promise<string | null>;
   /** The gateway name of the active server of our region. */
   activeServer(): string;
   /** null unless the server is a tunnel. */
@@ -163,12 +162,8 @@ function tapped(acts: AdminActions, query: Query): AdminResponse {
 
 async function yielded(acts: AdminActions, query: URLSearchParams): Promise<AdminResponse> {
   if (query.has("account")) return refused(400, "a server yields all accounts together; leave out account");
-  const { refusal, loss } = await acts.switchOver();
-  const active = acts.activeServer();
-  if (loss === null) return refusal === null ? done({ active }) : refused(409, refusal);
-  const body = { message_loss: lossLine(loss), dropped: loss.dropped };
-  if (refusal === null) return done({ active, ...body });
-  return done({ error: `${refusal}. ${body.message_loss}`, ...body }, 409);
+  const refusal = await acts.yieldRole();
+  return refusal === null ? done({ active: acts.activeServer() }) : refused(409, refusal);
 }
 
 async function dismissed(acts: AdminActions, name: string): Promise<AdminResponse> {

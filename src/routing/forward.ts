@@ -31,8 +31,7 @@ import { ImportRouter } from "./import-router.ts";
 import { SubjectMapper } from "./mapper.ts";
 import { hasOnlyDisconnectedLeafs, reportIfUnwanted, sendNoResponders } from "./no-receivers.ts";
 import type { RoutingHost } from "./receivers/host.ts";
-import { isForAny, isNamed } from "./receivers/queue-list.ts";
-import { othersWant, plainTarget, type ReplyDestination, ReplyRouter } from "./receivers/reply-router.ts";
+import { othersWant, type ReplyDestination, ReplyRouter } from "./receivers/reply-router.ts";
 import { Resolver } from "./receivers/resolve.ts";
 import { countOmitted, isUnreachable, meterWithheld, type Sender, TargetSet } from "./receivers/targets.ts";
 import { isTraced } from "./trace/trace.ts";
@@ -130,14 +129,12 @@ export class Forwarder {
       return this.routeByPrefix(entered, Source.Gateway, null, now);
     // The region chose no queue groups for a response with a tag or prefix, so all groups get it.
     const listed = entered.subjectTo - entered.subjectFrom === frame.subjectTo - frame.subjectFrom;
-    if (this.#isForPeer(entered)) this.#deliverRest(from, Source.Gateway, entered, now);
-    else this.#forward(from, Source.Gateway, entered, listed, now);
+    this.#forward(from, Source.Gateway, entered, listed, now);
   }
 
   /** @hot Source: leafnode.md §18. */
   fromLeaf(from: LeafSession, now: Millis): void {
     const { frame } = this.host;
-    if (!from.isHub && this.#isForPeer(frame)) return this.#deliverRest(from, Source.Local, frame, now);
     if (prefixBytesOf(frame) > 0) return this.routeByPrefix(frame, Source.Local, from, now);
     const mapped = this.#mapper.apply(frame);
     if (from.prefixed.count > 0 && this.#restorePrefixAndSend(from, mapped, now)) return;
@@ -202,10 +199,8 @@ export class Forwarder {
       isLeaf && set.queues.length > 0 ? this.#resolver.gatewaysFor(frame, set, from, listed) : set.gateways;
     this.delivery.fanOut(frame, set, views, kind === Kind.GatewayInbound ? null : from, listed, now);
     if (gateways.length > 0) {
-      // In a switchover the hub names only the switchover group, which stands for all remote queue groups.
-      const isForAllGroups = this.#namesSwitchoverGroup(frame);
       const prefixes = this.replyRouter.prefixesFor(frame, now);
-      this.delivery.toGateways(frame, views.forServers, gateways, prefixes, listed && !isForAllGroups);
+      this.delivery.toGateways(frame, views.forServers, gateways, prefixes, listed);
     }
     if (set.imports !== null) this.importRouter.toImports(frame, views, set.imports, from, now);
     if (kind === Kind.GatewayInbound && set.plain.length === 0) reportIfUnwanted(frame, set, from);
@@ -223,35 +218,6 @@ export class Forwarder {
         this.delivery = usual;
       }
     });
-  }
-
-  /** In a switchover both servers of the region get each message, but only one may forward it. Returns true
-   *  if that is the other server. */
-  #isForPeer(frame: Frame): boolean {
-    const { switchoverGroups } = this.host;
-    return (
-      switchoverGroups.size > 0 &&
-      switchoverGroups.get(frame.account)?.phase.isExclusive === true &&
-      !this.#namesSwitchoverGroup(frame)
-    );
-  }
-
-  /** Delivers a message that the peer forwards (#isForPeer) to the receivers that the peer cannot serve: our
-   *  internal subscriptions, and queue groups that a region has named only to us. The groups are skipped if a
-   *  leaf node has plain interest, because the hub's plain subscribers would get the message twice. */
-  #deliverRest(from: PeerSender, source: Source, frame: Frame, now: Millis): void {
-    const { account, hash, buf, subjectFrom, subjectTo } = frame;
-    const { imports, leafs, queues } = this.lookup(account, source, hash, buf, subjectFrom, subjectTo);
-    if (imports !== null) this.importRouter.toInternal(frame, imports, from, now);
-    else if (source === Source.Gateway && isForAny(frame, queues) && !leafs.some(({ plain }) => plain))
-      this.#forward(from, source, frame, true, now);
-  }
-
-  /** Both servers of a switchover join one queue group. Returns true if the sender chose this server. */
-  #namesSwitchoverGroup(frame: Frame): boolean {
-    const { switchoverGroups } = this.host;
-    const shared = switchoverGroups.size === 0 ? undefined : switchoverGroups.get(frame.account);
-    return shared !== undefined && isNamed(frame, shared.group);
   }
 
   // ---- responses that follow a routing prefix ----
@@ -337,11 +303,7 @@ export class Forwarder {
     const views = viewsOf(this.#views, frame, start);
     if (frame.replyTo > frame.replyFrom) stripReply(views, frame, 0, this.host, now);
     this.delivery.fanOut(frame, set, views, null, false, now);
-    // If we became a standby after the request left, the hub passes the response to the active server.
-    const session = this.host.pair?.standbyHub(account);
-    if (session?.maySend(buf, start, subjectTo) === true)
-      this.delivery.toLeafs(frame, views.forServers, [plainTarget(session)], null, now);
-    else if (!isServiceReply(buf, start, subjectTo))
+    if (!isServiceReply(buf, start, subjectTo))
       this.delivery.toGateways(frame, views.forServers, set.gateways, null, false);
     if (set.imports !== null) this.importRouter.toImports(frame, views, set.imports, null, now);
   }

@@ -73,13 +73,6 @@ export class ImportRouter {
     return reached + toHandlers(frame, own, set.handlers, from);
   }
 
-  /** Like toImports(), but delivers only to internal subscriptions. */
-  toInternal(frame: Frame, set: ImportTargets, from: Sender, now: Millis): void {
-    const view = viewOf(newView(), frame, frame.subjectFrom);
-    if (set.answers) this.#answer(frame, view, now);
-    toHandlers(frame, view, set.handlers, from);
-  }
-
   /** Publishes a message of this server. Its own internal subscriptions do not get it. Subject and reply may
    *  contain a name from a peer's JSON, so the message is dropped if either is invalid. */
   publish(account: number, subject: Uint8Array, reply: Uint8Array, payload: Uint8Array, now: Millis): void {
@@ -237,7 +230,7 @@ export class ImportRouter {
     const { delivery, replyRouter } = this.forwarder;
     const views = { forServers: view, forClients: view, wayBack: null };
     let reached = delivery.fanOut(frame, set, views, except, false, now);
-    const prefixes = maps ? replyRouter.usePrefixes(now) : replyRouter.prefixesFor(frame, now);
+    const prefixes = maps ? replyRouter.prefixes : replyRouter.prefixesFor(frame, now);
     reached += delivery.toGateways(frame, view, set.gateways, prefixes, false);
     const { imports } = set;
     if (imports === null) return reached;

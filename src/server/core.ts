@@ -13,7 +13,6 @@ import { NONE } from "../routing/receivers/targets.ts";
 import type { ClientSession } from "../sessions/client/session.ts";
 import type { CloseReason, DialFailure } from "../sessions/common/close.ts";
 import type { Address, Session } from "../sessions/common/session.ts";
-import type { SwitchoverGroup } from "../sessions/common/switchover-group.ts";
 import { type CertificateNames, CLEAR, type SessionTransport } from "../sessions/common/transport.ts";
 import type { GatewayInbound } from "../sessions/gateway/inbound.ts";
 import type { GatewayOutbound } from "../sessions/gateway/outbound.ts";
@@ -53,7 +52,6 @@ export class Core extends CoreMemory implements PeerContext, RoutingHost {
   readonly isTunnel = false;
   /** Monitoring looks at a router each second; see TunnelCore. */
   readonly isQuiet = false;
-  readonly switchoverGroups = new Map<number, SwitchoverGroup>();
   readonly replyKeys = new ReplyKeys(() => this.failover.key);
   readonly s2Buffers = new S2Buffers();
   users: ConfiguredUsers;

@@ -1,6 +1,5 @@
 // Gives src/sidecar/failover what it needs of the server.
 
-import type { Forwarder } from "../routing/forward.ts";
 import type { ClashWatch } from "../sidecar/clashes/clash-watch.ts";
 import type { FailoverHost } from "../sidecar/failover/failover.ts";
 import type { Inspector } from "../sidecar/inspector/inspector.ts";
@@ -13,7 +12,6 @@ import type { CoreOptions, Environment } from "./options.ts";
 interface Parts {
   readonly options: CoreOptions;
   readonly world: Environment;
-  readonly forwarder: Forwarder;
   readonly clashWatch: ClashWatch;
   readonly inspector: Inspector;
   readonly clients: Clients;
@@ -57,6 +55,5 @@ export function failoverHostOf(core: Parts & FailoverHost["core"]): FailoverHost
     dialedGateways: () => [...core.gateways!.remotes.all.keys()],
     wantsMessages: (outbound) => core.gateways!.regions.wantsMessages(outbound),
     regionHashes: (account) => core.gateways!.regions.hashesOf(account),
-    responsesDueUntil: () => core.forwarder.replyRouter.responsesDueUntil,
   };
 }

@@ -1,6 +1,6 @@
 // Whether a reload would interrupt messages that the new configuration still allows. If so, an active server
-// switches over first. A connection that the new configuration removes or refuses does not count, because a
-// switchover would only delay its close.
+// yields first. A connection that the new configuration removes or refuses does not count, because a yield
+// would only delay its close.
 
 import type { Gateways } from "./gateways/gateways.ts";
 import { reconnects } from "./gateways/review-gateways.ts";

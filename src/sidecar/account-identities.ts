@@ -238,8 +238,6 @@ export class AccountIdentities implements IdentityEvents {
     if (opens) changeInboundRules(session, account, session.rules.in(account), "account-added");
     // Does nothing if the account is closed, or if we have already sent the snapshot of its interest.
     session.switchAccount(account, "account-added");
-    // Catch up with a switchover that began while the account was closed.
-    if (opens && state.group !== 0) session.advertiseAs(account, state.group, "add");
   }
 
   // ---- what the other servers say ----

@@ -79,21 +79,6 @@ test("so does a region in optimistic mode", () => {
   expect(region.received()).toEqual(["RS- $G public.patients.bob", "RS+ $G public.patients.bob"]);
 });
 
-test.each(["remove", "withdraw"] as const)("the group of a switchover has the parts until %s", (end) => {
-  const server = serverOf();
-  const client = server.client();
-  const [region, known] = [server.inbound("B"), new Set<string>()];
-  const account = server.core.accounts.idOf("$G");
-  const group = server.core.queues.intern("shared");
-  client.send("SUB public.patients.bob workers 1");
-  region.session.advertiseAs(account, group, "add");
-  client.send("SUB *.patients.bob 2", "UNSUB 2", "SUB *.x.y 3");
-  const shared = () => learn(known, region.received()).filter((line) => line.endsWith(" shared"));
-  expect(shared()).toEqual(["public.patients.bob shared", "public.x.y shared"]);
-  region.session.advertiseAs(account, group, end);
-  expect(shared()).toEqual([]);
-});
-
 test("a pattern whose parts would be too long gets its messages, as the entries that it overlaps", () => {
   const entries = Array.from({ length: 2_000 }, (_, at) => `device.${at}.>`);
   const server = serverOf(0, [...entries, "other.>"]);

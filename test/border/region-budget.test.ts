@@ -298,9 +298,9 @@ describe("interest", () => {
     expect(server.core.store.node(server.account("ACC"), Buffer.from("usual"), 0, 5)).not.toBe(0);
   });
 
-  test("of a million subscriptions fits the defaults four times, as a switchover needs", () => {
+  test("of a million subscriptions fits the defaults four times", () => {
     const us = wanting(serverOf(), "us");
-    us.send("RS+ ACC client-99.state.9999 $LDS.REGION.a-group-of-a-switchover 1");
+    us.send("RS+ ACC client-99.state.9999 a-queue-group-with-a-rather-long-name 1");
     const { used, max } = us.session.memory.budget.usualInterest;
     expect(4 * 1_000_000 * used).toBeLessThan(max);
   });

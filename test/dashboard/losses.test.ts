@@ -19,7 +19,6 @@ import { describeWith } from "../lab/topology/sides.ts";
 import { World } from "../lab/topology/world.ts";
 import { Flow } from "../lab/traffic/flow.ts";
 import { until } from "../lab/wait.ts";
-import { yields } from "./sidecars.ts";
 
 setDefaultTimeout(120_000);
 guardProcesses();
@@ -71,16 +70,11 @@ describeWith("lost messages", ["isthmus", "2.15"], () => {
     rmSync(dir, { recursive: true });
   });
 
-  test("a yield, a reload, and a restart of the active server under traffic make no record", async () => {
+  test("a reload and a restart of the standby under traffic make no record", async () => {
     const messages = await flow();
-    const first = await active();
-    await until("the standby takes over", () => yields(first), WAIT_MILLIS);
+    await world.member(await active()).reload((config) => ({ ...config, debug: false }));
+    await world.member(await standby()).restart();
     await settled();
-    const second = world.member(await active());
-    await second.reload((config) => ({ ...config, debug: false }));
-    await second.restart();
-    await settled();
-    // A switchover may reorder messages.
     expect(await messages.stop()).toMatchObject({ lost: 0, duplicated: 0 });
     expect(await Promise.all(SERVERS.map(lossesAt))).toEqual([[], [], []]);
   });

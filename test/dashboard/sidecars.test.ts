@@ -30,7 +30,7 @@ describeInBrowser("the dashboard", () => {
     let world: World;
     let browser: Browser;
     let watched: Watched;
-    /** The events before the faults. A busy machine may have caused switchovers and failovers of its own. */
+    /** The events before the faults. A busy machine may have caused failovers of its own. */
     let earlier: Eventz["events"];
 
     const server = () => world.member("frankfurt/1");
@@ -58,7 +58,7 @@ describeInBrowser("the dashboard", () => {
       await until("all is connected", isIdle, WAIT_MILLIS);
       const isActive = async () =>
         (await ask<Statusz>("statusz")).regions[0]!.report!.active === "frankfurt/1";
-      // On a busy machine, the servers may have switched over by themselves.
+      // On a busy machine, the servers may have changed roles by themselves.
       if (!(await isActive())) await until("frankfurt/1 is active", () => yields("frankfurt/2"), WAIT_MILLIS);
       const burst = there!.subscribe("burst", { callback: () => {} });
       await reaches(here!, there!);
@@ -138,18 +138,20 @@ describeInBrowser("the dashboard", () => {
       await page.getByRole("row", { name: /^burst to singapore ORDERS (1[89]|2[01])(\.\d)? k/ }).waitFor();
     });
 
-    test("shows a switchover, a failover and each reload as one event with its cause", async () => {
+    test("shows a yield, a kill and each reload as one event with its cause", async () => {
       await open("Timeline");
       await events("problem").filter({ hasText: "account down: T105" }).waitFor();
-      const kinds = ["switchover", "failover", "reload", "reload refused"];
+      const kinds = ["failover", "reload", "reload refused"];
       const sinceFaults = async (kind: string): Promise<string[]> => {
         const newestFirst = await events(kind).allTextContents();
         return newestFirst.slice(0, newestFirst.length - countOf(kind, earlier));
       };
       const texts = await Promise.all(kinds.map(sinceFaults));
       expect(texts).toEqual([
-        [expect.stringMatching(/frankfurt\/2 replaces frankfurt\/1.*isthmus yield/)],
-        [expect.stringMatching(/frankfurt\/1 replaces frankfurt\/2.*its connections have ended/)],
+        [
+          expect.stringMatching(/frankfurt\/1 replaces frankfurt\/2.*its connections have ended/),
+          expect.stringMatching(/frankfurt\/2 replaces frankfurt\/1.*isthmus yield/),
+        ],
         [expect.stringMatching(/changed leafnodes\.remotes/)],
         [expect.stringMatching(/an error in .*frankfurt-1\.yaml, line \d+/)],
       ]);

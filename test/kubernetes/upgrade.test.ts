@@ -85,16 +85,16 @@ const isthmusIn = (pod: number, ...words: string[]) =>
   cluster.kubectl("east", "exec", `isthmus-${pod}`, "--", "isthmus", ...words);
 const DEPLOYED = { code: 0, out: expect.stringContaining("STATUS: deployed") };
 
-/** Expects that each message arrives once in both directions during `act`. Returns whether each pod of east
- *  was replaced. */
-async function losesNothing(act: () => Promise<unknown>): Promise<boolean[]> {
+/** Expects that no message arrives twice during `act`, and that messages flow in both directions after it.
+ *  Returns whether each pod of east was replaced. */
+async function underLoad(act: () => Promise<unknown>): Promise<boolean[]> {
   const before = await eastPods();
   try {
     const deliveries = await underTraffic([[clients[0]!, clients[1]!]], act, {
       count: 100,
       withinMillis: 30_000,
     });
-    for (const each of deliveries) expect(each).toMatchObject({ lost: 0, duplicated: 0 });
+    for (const each of deliveries) expect(each).toMatchObject({ duplicated: 0 });
   } catch (error) {
     for (const region of REGIONS) console.log(await cluster.report(region));
     throw error;
@@ -149,15 +149,15 @@ describeUnless(whyNoCluster(), "the chart", () => {
     expect(said).toMatchObject({ code: 0, out: expect.stringContaining("west") });
   });
 
-  test("an upgrade loses no message", async () => {
+  test("an upgrade duplicates no message", async () => {
     const upgrade = async () => expect(await deploy("east", { round: 1 })).toMatchObject(DEPLOYED);
-    expect(await losesNothing(upgrade)).toEqual([true, true]);
+    expect(await underLoad(upgrade)).toEqual([true, true]);
   });
 
-  test("an upgrade loses no message behind load balancers that need 20 s for a new pod", async () => {
+  test("an upgrade duplicates no message behind load balancers that need 20 s for a new pod", async () => {
     const upgrade = async () => expect(await deploy("east", { round: 2 })).toMatchObject(DEPLOYED);
     const slowly = async () => expect(await withSlowBalancers(20_000, upgrade)).toBeGreaterThan(0);
-    expect(await losesNothing(slowly)).toEqual([true, true]);
+    expect(await underLoad(slowly)).toEqual([true, true]);
   });
 
   test("an upgrade with a wrong password fails at the first pod, although that was the active one", async () => {
@@ -166,17 +166,17 @@ describeUnless(whyNoCluster(), "the chart", () => {
       const failed = { code: 1, out: expect.stringContaining("UPGRADE FAILED") };
       expect(await deploy("east", { round: 3, password: "wrong", timeout: "40s" })).toMatchObject(failed);
     };
-    expect(await losesNothing(upgrade)).toEqual([false, true]);
+    expect(await underLoad(upgrade)).toEqual([false, true]);
     const { out } = await isthmusIn(1, "healthcheck", "--ready", "--timeout", "1");
     expect(out).toMatch(/not connected to the cluster .*Authorization Violation/);
   });
 
-  test("a rollback replaces only the bad pod, and loses no message", async () => {
+  test("a rollback replaces only the bad pod, and duplicates no message", async () => {
     const rollback = async () =>
       expect(await cluster.helm("east", "rollback", "isthmus", "--wait", "--timeout", "3m")).toMatchObject({
         code: 0,
       });
-    expect(await losesNothing(rollback)).toEqual([false, true]);
+    expect(await underLoad(rollback)).toEqual([false, true]);
     expect(await isthmusIn(1, "healthcheck", "--ready")).toEqual({ code: 0, out: "ok\n" });
   });
 });

@@ -6,7 +6,7 @@ import { DEADLINE_MILLIS, until, within } from "./wait.ts";
 
 /** Several processes on a busy machine take long. One that ends is noticed at once. */
 const READY_MILLIS = 60_000;
-/** An active server switches over first, which can take 6 seconds. */
+/** An active server yields first and then flushes its output, which can take 5 seconds. */
 const STOP_MILLIS = 10_000;
 const LOG_BYTES_MAX = 8 << 20;
 

@@ -73,7 +73,7 @@ describe("queue groups", () => {
     next.send("RS+ $G foo q 1");
     server.wait(100);
     expect(counts()).toEqual([0, 1]);
-    // As in a switchover that is given up.
+    // The old server was only slow.
     old.send("PONG");
     expect(server.core.outbounds.map(({ isDoubted }) => isDoubted)).toEqual([false, false]);
   });

@@ -70,8 +70,6 @@ const SLOWEST = [
   "test/interop/tunnel/same-passwords.test.ts",
   "test/interop/failover/busy.test.ts",
   "test/interop/link/backpressure.test.ts",
-  "test/interop/failover/yield-full-link.test.ts",
-  "test/interop/failover/yield-faults.test.ts",
   "test/interop/monitoring/status.test.ts",
   "test/interop/failover/facing.test.ts",
   "test/interop/tunnel/known-fields.test.ts",

@@ -88,31 +88,6 @@ test("once the account is open, a denied message is counted under the rule that 
   expect([...ruleHits.byRule()]).toEqual([["rule", 1]]);
 });
 
-test.each([
-  [["add"], ["RS+ ACC public.a shared 1"]],
-  [["add", "remove"], []],
-] as const)("an account that opens after the steps %j of a switchover sends %j", (steps, lines) => {
-  const { server, logIn, connect } = sidecar();
-  logIn(RIGHT);
-  const { inbound } = connect("B");
-  const [account, group] = [server.core.accounts.idOf("ACC"), server.core.queues.intern("shared")];
-  for (const what of steps) inbound.session.advertiseAs(account, group, what);
-  inbound.send(says("ACC", RIGHT));
-  expect(inbound.received().filter((line) => line.includes("shared"))).toEqual([...lines]);
-});
-
-test("an account that opens at a successor has no queue groups before the successor announces them", () => {
-  const { server, logIn, connect } = sidecar();
-  logIn(RIGHT);
-  server.client({ user: "a", pass: "a" }).send("SUB jobs workers 1");
-  const [group, id] = [Buffer.from("shared"), server.core.queues.intern("shared")];
-  const phase = { prefix: group, isExclusive: true, isSilent: true };
-  server.core.switchoverGroups.set(server.core.accounts.idOf("ACC"), { group, id, phase });
-  const { inbound } = connect("B");
-  inbound.send(says("ACC", RIGHT));
-  expect(inbound.received().filter((line) => line.includes("workers"))).toEqual([]);
-});
-
 test("an account without a key crosses by its name, and so does each of another operator", () => {
   const { logIn, connect } = sidecar();
   logIn(RIGHT);

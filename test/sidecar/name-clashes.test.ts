@@ -4,7 +4,6 @@
 import { describe, expect, test } from "bun:test";
 import { ACCOUNT_CLASHES_MAX, CLASH_MILLIS } from "../../src/lib/limits.ts";
 import type { Session } from "../../src/sessions/common/session.ts";
-import { switchoverGroupName } from "../../src/sessions/common/switchover-group.ts";
 import { readHeartbeat } from "../../src/sidecar/failover/heartbeat.ts";
 import { problemsOf } from "../../src/status/problems/problems.ts";
 import type { Peer } from "../support/peer.ts";
@@ -253,19 +252,5 @@ describe("in a pair", () => {
     scene.pass(3_000).logins();
     expect([scene.pass(3_000).role, ackLeaves(scene)]).toEqual(["active", true]);
     expect(scene.fromRegion.received()).not.toContain(`RS+ $G ${WORKER}`);
-  });
-
-  test("nor is one that the successor hears of from the cluster first", () => {
-    const scene = Scene.standby([presenceOf(), WORKER]);
-    scene.says = {
-      role: "leaving",
-      term: 1,
-      cause: "stop",
-      peer: "A/1",
-      step: "AwaitingSuccessor",
-      group: "G",
-    };
-    scene.pass(400).toRegion.send(`RS+ $G ${WORKER}`);
-    expect(ackLeaves(scene, ` | ${switchoverGroupName("G", "$G")}`)).toBe(true);
   });
 });

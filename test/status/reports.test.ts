@@ -254,7 +254,7 @@ describe("the list of all regions", () => {
     const remotes = ["B/1", "B/2"].map((name, i) => ({ name, urls: [url(`b${i}`)] }));
     const { report, status, check } = receiving(["B/2"], { gateway: { remotes } });
     report({ active: "B/1" });
-    // After a switchover, that report is out of date for a moment.
+    // After a yield, that report is out of date for a moment.
     expect(status().problems).toEqual([]);
     check(2);
     expect(status().problems).toMatchObject([{ region: "A", about: "B/1", critical: true }]);

@@ -14,7 +14,7 @@ import { CHECK_MILLIS, stateOf } from "./watched-files.ts";
 
 /**
  * A connection that forwards messages keeps its old credentials until this long before they expire. The
- * margin allows for a switchover and a difference between our clock and the hub's.
+ * margin allows for a failover and a difference between our clock and the hub's.
  */
 const RENEWAL_MILLIS: Millis = 60_000;
 
@@ -43,10 +43,10 @@ export class CredentialsWatch {
   /** When the last periodic scan began, and the state of the folders at that time. */
   #read = { at: 0, folders: "" };
 
-  /** `switchOver` resolves when the standby has taken over, or cannot. */
+  /** `yieldRole` resolves when the standby has taken over, or cannot. */
   constructor(
     private readonly server: WatchingServer,
-    private readonly switchOver: (pair: Pair) => Promise<unknown>,
+    private readonly yieldRole: (pair: Pair) => Promise<unknown>,
   ) {}
 
   /**
@@ -106,12 +106,10 @@ export class CredentialsWatch {
     const next = isQuiet ? before : await readInSlices(before, this.#mayChange);
     if (this.#newest !== before) return;
     const { pair } = this.server.router!;
-    // Apply no changes during a switchover, which works on a fixed list of connections.
-    if (pair?.isSwitchingOver === true) return this.watch(before);
     if (!isQuiet) this.#read = now;
     this.#newest = next;
     const due = this.#outdated(next).filter((remote) => isDue(remote, next));
-    if (pair !== null && due.some(isForwarding)) await this.switchOver(pair);
+    if (pair !== null && due.some(isForwarding)) await this.yieldRole(pair);
     if (this.#newest !== next) return;
     if (this.#logChanges(before, next) || due.length > 0 || faultsOf(before) !== faultsOf(next))
       this.#use(next);

@@ -24,8 +24,7 @@ export interface BudgetOptions {
 
 /** The default `memoryBytes` allows messages of 64 MiB. It also has room to queue a million of our interest
  *  lines for each server of a region with ten servers. `interestBytes` holds a million subscriptions four
- *  times over: in a switchover, both sidecars advertise each subject, once plain and once in a queue
- *  group. */
+ *  times over, which leaves room for both sidecars of a region to advertise them during a failover. */
 export const DEFAULT_BUDGET: BudgetOptions = {
   memoryBytes: 1024 ** 3,
   interestBytes: 8 * 1024 ** 3,

@@ -11,8 +11,7 @@ import { systemAccountOf } from "./sidecar-logins.ts";
 const IMPORTS = "docs/guide/comparison.md#imports";
 
 const SUBSCRIPTIONS =
-  "also limits the subjects that all other regions together can subscribe to in an account; allow three " +
-  "for each, which a switchover needs";
+  "also limits the subjects that all other regions together can subscribe to in an account";
 
 /** Records a warning or an error at each key that is a problem for sidecars. */
 export function checkCluster(root: ConfKey): void {

@@ -45,7 +45,6 @@ export type EventKind =
   | "start"
   | "active"
   | "failover"
-  | "switchover"
   | "reload"
   | "reload refused"
   | "problem"

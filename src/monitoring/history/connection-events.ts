@@ -8,7 +8,7 @@ import type { CloseReason } from "../../sessions/common/close.ts";
 import { KIND_WORDS, Kind } from "../../sessions/common/kind.ts";
 import { type Happening, listText } from "./timeline.ts";
 
-/** Close reasons that result from a switchover or reload, which has its own event. */
+/** Close reasons that result from a failover or reload, which has its own event. */
 const PLANNED: ReadonlySet<CloseReason> = new Set(["Standby", "Configuration Changed"]);
 
 /** Connections to other servers that have ended or broken after `from`. `region`: our own. */

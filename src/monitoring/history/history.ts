@@ -8,7 +8,7 @@ import type { EventKind, Historyz, ServerEvent } from "../../monitoring-api/shap
 import type { Problem } from "../../monitoring-api/shapes/servers.ts";
 import { findingsOf } from "../../monitoring-api/status.ts";
 import type { AnyCore } from "../../server/any-core.ts";
-import { CHANGE_REASONS, type ChangeCause } from "../../sidecar/failover/status.ts";
+import { CHANGE_REASONS } from "../../sidecar/failover/status.ts";
 import { keyOfEntry } from "../../status/problems/all-regions.ts";
 import { TrafficPeriods } from "../../status/traffic/periods.ts";
 import type { Sliced } from "../common/slices.ts";
@@ -18,17 +18,6 @@ import { closedEvents, modeEvents } from "./connection-events.ts";
 import { StatusEvents } from "./status-events.ts";
 import { listText, Timeline } from "./timeline.ts";
 import { TrafficHistory } from "./traffic.ts";
-
-const CHANGE_KINDS: Readonly<Record<ChangeCause, EventKind>> = {
-  start: "active",
-  gone: "failover",
-  silent: "failover",
-  conflict: "failover",
-  yield: "switchover",
-  stop: "switchover",
-  reload: "switchover",
-  degraded: "switchover",
-};
 
 export class History implements HistorySource {
   readonly subjects: TrafficPeriods | null;
@@ -91,7 +80,7 @@ export class History implements HistorySource {
     for (const { at, active, before, cause } of core.pair?.status.recent ?? []) {
       if (at <= from) continue;
       if (before === "") this.#add(at, "active", `${active} is active`);
-      else this.#add(at, CHANGE_KINDS[cause], `${active} replaces ${before}`, CHANGE_REASONS[cause]);
+      else this.#add(at, "failover", `${active} replaces ${before}`, CHANGE_REASONS[cause]);
     }
     for (const event of closedEvents(core, this.#region, from)) this.#timeline.add("connections", event);
     for (const event of modeEvents(core, from)) this.#timeline.add("modes", event);

@@ -40,7 +40,7 @@ export class StatusEvents {
   }
 
   /**
-   * Adds events only for problems that last for several checks, because every switchover causes brief ones.
+   * Adds events only for problems that last for several checks, because every failover causes brief ones.
    */
   #checkGroups(groups: readonly (readonly [key: string, Group])[], now: Millis): void {
     const { ended } = this.#groups.check(groups, now);

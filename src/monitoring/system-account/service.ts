@@ -30,7 +30,7 @@ export interface SystemOptions {
   defer(work: () => Sliced<void>): boolean;
 }
 
-/** A reload returns a promise, because it may switch over first. */
+/** A reload returns a promise, because the server may yield first. */
 type RunCommand = (payload: Uint8Array) => void | Promise<void>;
 
 /** The service in the system account. It starts to subscribe and publish in its constructor. */

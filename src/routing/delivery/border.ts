@@ -45,7 +45,7 @@ export class Border {
     const keepsPrefix =
       this.router.isWayBack(frame, from) && from.memory.budget.takeReply(buf, own, replyTo, now);
     const start = keepsPrefix ? replyFrom : own;
-    return rules.tag === null && start === replyFrom ? frame : this.#change(frame, from, rules, start, now);
+    return rules.tag === null && start === replyFrom ? frame : this.#change(frame, from, rules, start);
   }
 
   /** Reports whether the reply is an acknowledgement with an ambiguous `@`, and a connected leaf node or
@@ -62,13 +62,7 @@ export class Border {
 
   /** Returns the frame with its tags, routing prefixes and headers adjusted for entry; null if its reply is
    *  denied. The reply is kept from `replyFrom` on. */
-  #change(
-    frame: Frame,
-    from: GatewayInbound,
-    rules: SubjectRules,
-    replyFrom: number,
-    now: Millis,
-  ): Frame | null {
+  #change(frame: Frame, from: GatewayInbound, rules: SubjectRules, replyFrom: number): Frame | null {
     const { buf, account, subjectFrom, subjectTo, replyTo } = frame;
     const inbox = rules.tag?.remove(buf, subjectFrom, subjectTo) ?? null;
     const reply = rules.tagEntering(buf, replyFrom, replyTo);
@@ -77,7 +71,9 @@ export class Border {
       return null;
     }
     const subject = inbox ?? buf.subarray(subjectFrom, subjectTo);
-    const start = rules.hasAllowList ? this.#prefixBytesToDrop(account, subject, now) : 0;
+    // A message that kept our routing prefix would be passed on to other regions, which trust it as if it
+    // came from us. This also applies to a message with a valid tag, because a tag can be replayed.
+    const start = rules.hasAllowList ? behindPrefixes(subject, 0, subject.length) : 0;
     const header = rules.hasAllowList ? enteringHeaders(frame) : null;
     const keepsReply = reply === null && replyFrom === frame.replyFrom;
     if (inbox === null && start === 0 && keepsReply && header === null) return frame;
@@ -88,15 +84,6 @@ export class Border {
       header,
     };
     return rewrite(this.#frame, frame, changed, this.host.seed);
-  }
-
-  /** Returns how many bytes of routing prefix to remove from the subject of an entering message. If a message
-   *  keeps our prefix, we pass it on to other regions, and they trust it as if it came from us. So the prefix
-   *  is kept only while the response cannot be routed by interest. This also applies to a message with a
-   *  valid tag, because a tag can be replayed. */
-  #prefixBytesToDrop(account: number, subject: Uint8Array, now: Millis): number {
-    const bytes = behindPrefixes(subject, 0, subject.length);
-    return bytes > 0 && this.router.needsPrefix(account, now) ? 0 : bytes;
   }
 }
 

@@ -14,7 +14,6 @@ import type { Frame } from "../../protocol/frame.ts";
 import type { ClientSession } from "../../sessions/client/session.ts";
 import { Kind } from "../../sessions/common/kind.ts";
 import type { WayBack } from "../../sessions/common/routed-replies.ts";
-import { isSwitchoverGroup } from "../../sessions/common/switchover-group.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
 import type { RouteSession } from "../../sessions/route/session.ts";
 import type { Clashes } from "../receivers/clashes.ts";
@@ -232,7 +231,7 @@ export class Deliverer {
   }
 
   /** @hot Filters the space-separated queue group names into #listed: it keeps the groups that the frame also
-   *  names, and the switchover group. Returns the length of the result in bytes. */
+   *  names. Returns the length of the result in bytes. */
   #list(frame: Frame, names: Uint8Array, long: ReadonlySet<string> | null): number {
     // Allocates only if no list was this long before.
     if (this.#listed.length < names.length) this.#listed = new Uint8Array(names.length);
@@ -241,7 +240,7 @@ export class Deliverer {
     for (let from = 0; from < names.length; ) {
       let end = from;
       while (end < names.length && names[end] !== SP) end++;
-      if (isListed(frame, names, from, end, long) || isSwitchoverGroup(names, from, end)) {
+      if (isListed(frame, names, from, end, long)) {
         if (to > 0) listed[to++] = SP;
         to = copyBytes(names, from, end, listed, to);
       }

@@ -7,7 +7,6 @@ import { SERVER_LINE_BYTES } from "../../lib/limits.ts";
 import type { ClientSession } from "../../sessions/client/session.ts";
 import type { Subscription } from "../../sessions/client/subscriptions.ts";
 import { Kind } from "../../sessions/common/kind.ts";
-import { isSwitchoverGroup } from "../../sessions/common/switchover-group.ts";
 import type { GatewayOutbound } from "../../sessions/gateway/outbound.ts";
 import type { OutboundAccount } from "../../sessions/gateway/outbound-account.ts";
 import type { LeafSession } from "../../sessions/leaf/session.ts";
@@ -267,7 +266,7 @@ function toGateway(
   isNamed: (name: Uint8Array) => boolean,
 ): FastPathTarget[] {
   const all = queues === null ? [] : textOf(queues, 0, queues.length).split(" ").map(bytesOf);
-  const names = all.filter((name) => isNamed(name) || isSwitchoverGroup(name, 0, name.length));
+  const names = all.filter(isNamed);
   if (!plain && names.length === 0) return [];
   const prefix = Buffer.concat([HMSG, account]);
   return [{ ...PLAIN, session, prefix, names: line(...names), first: R, state }];

@@ -32,10 +32,6 @@ export interface RoutingHost extends SessionCore {
   leafsFor(account: number, holder: number): ReadonlySet<LeafSession>;
   /** Returns the leaf node connection with this id, even an inactive one, as long as it has interest rows. */
   leaf(id: number): LeafSession | undefined;
-  readonly pair: {
-    /** On a standby, its connection to the cluster in this account. */
-    standbyHub(account: number): LeafSession | undefined;
-  } | null;
   readonly routes: RouteTable;
   /** Recent subscriptions. A reply that matches one of them needs a routing prefix. */
   readonly replyWindow: ReplyWindow;

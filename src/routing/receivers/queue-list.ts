@@ -46,8 +46,3 @@ export function isForAny(frame: Frame, queues: readonly QueueTarget[]): boolean 
   const long = longListOf(frame);
   return queues.some(({ name }) => isListed(frame, name, 0, name.length, long));
 }
-
-/** Reports whether the frame names this group. */
-export function isNamed(frame: Frame, group: Uint8Array): boolean {
-  return isListed(frame, group, 0, group.length, longListOf(frame));
-}

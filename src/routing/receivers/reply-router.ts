@@ -6,7 +6,6 @@ import { Crossing } from "../../border/traffic-meter.ts";
 import { bytesOf, rangeEquals } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { hash4, hash6 } from "../../lib/digest.ts";
-import { REPLY_MAPPING_MILLIS } from "../../lib/limits.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { behindPrefixes, ROUTING_PREFIX_BYTES, routingPrefixBytes } from "../../protocol/subject/reserved.ts";
@@ -55,8 +54,6 @@ const NO_QUEUE = new Uint8Array(0);
 export class ReplyRouter {
   /** The routing prefixes of this server. */
   readonly prefixes: ReplyPrefixes;
-  /** Time until which responses with this server's prefix are expected. Only this server can deliver them. */
-  responsesDueUntil: Millis = 0;
   /** Routing prefixes by remote gateway; cached because they need SHA-256. */
   readonly #regionPrefixes = new WeakMap<GatewayInbound | GatewayOutbound, ReplyPrefixes>();
 
@@ -73,23 +70,7 @@ export class ReplyRouter {
   prefixesFor({ buf, account, replyFrom, replyTo }: Frame, now: Millis): ReplyPrefixes | null {
     if (replyTo === replyFrom || routingPrefixBytes(buf, replyFrom, replyTo) > 0) return null;
     const isRecent = this.host.replyWindow.covers(account, buf, replyFrom, replyTo, now);
-    return isRecent ? this.usePrefixes(now) : null;
-  }
-
-  /** @hot Returns the prefixes for a request whose responses must return to this server. */
-  usePrefixes(now: Millis): ReplyPrefixes {
-    this.responsesDueUntil = now + REPLY_MAPPING_MILLIS;
-    return this.prefixes;
-  }
-
-  /** Reports whether we expect responses that cannot be routed by interest, and so need their routing prefix.
-   *  This happens during and just after a switchover. */
-  needsPrefix(account: number, now: Millis): boolean {
-    const { switchoverGroups, pair } = this.host;
-    return (
-      now < this.responsesDueUntil &&
-      (switchoverGroups.has(account) || pair?.standbyHub(account) !== undefined)
-    );
+    return isRecent ? this.prefixes : null;
   }
 
   /** @hot Reports whether the reply of a region's message has exactly one routing prefix, which names that
@@ -194,7 +175,7 @@ export function othersWant(
 }
 
 /** Returns a target that sends a response to the leaf node regardless of its interest. */
-export function plainTarget(session: LeafTarget["session"]): LeafTarget {
+function plainTarget(session: LeafTarget["session"]): LeafTarget {
   return { session, isImported: false, plain: true, chosenBy: NO_QUEUE, chosenBytes: 0 };
 }
 

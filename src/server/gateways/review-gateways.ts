@@ -130,10 +130,7 @@ function canChangeRules(session: GatewaySession, { after }: OptionsChange): bool
   // give its region another `isUntrusted` than they give that budget.
   const { isUntrusted } = optionsOf(after.budgets, gateway);
   if (optionsOf(after.budgets, memory.budget.region).isUntrusted !== isUntrusted) return false;
-  if (session instanceof GatewayOutbound) return !session.lacksInterestFor(rulesOf(after, gateway, core));
-  // The rules cannot change while a switchover's queue groups are in use. A reload waits for the end of a
-  // switchover, but a stalled region may still have those groups.
-  return session.accounts.values().every(({ group }) => group === 0);
+  return !(session instanceof GatewayOutbound && session.lacksInterestFor(rulesOf(after, gateway, core)));
 }
 
 function getsMoreRoom({ gateway, memory }: GatewayOutbound, { before, after }: OptionsChange): boolean {

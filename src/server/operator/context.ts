@@ -12,10 +12,7 @@ import type { System } from "../common/system.ts";
 import type { AccountDisk } from "./resolver.ts";
 
 export interface OperatorContext
-  extends Pick<
-    RoutingHost,
-    "accounts" | "generations" | "traffic" | "stale" | "switchoverGroups" | "leafsOf"
-  > {
+  extends Pick<RoutingHost, "accounts" | "generations" | "traffic" | "stale" | "leafsOf"> {
   readonly world: OperatorWorld;
   readonly options: {
     readonly accounts: AccountsOptions;

@@ -47,18 +47,16 @@ export class SystemPeers implements ResolverPeers {
 }
 
 /** The connections to hubs in the system account. Account updates from the hubs' resolvers arrive only while
- *  such a connection forwards messages. So a standby gets no updates, and during a switchover each update
- *  reaches only one of the two servers. */
+ *  such a connection forwards messages. So a standby gets no updates. */
 export class SystemHubs {
   readonly #known = new WeakSet<LeafSession>();
 
-  constructor(private readonly core: Pick<OperatorContext, "system" | "switchoverGroups" | "leafsOf">) {}
+  constructor(private readonly core: Pick<OperatorContext, "system" | "leafsOf">) {}
 
   /** Whether, since the last call, a connection has begun to receive all updates and to forward requests. */
   hasNew(): boolean {
     const { core } = this;
     const account = core.system.account;
-    if (core.switchoverGroups.has(account)) return false;
     const added = [...core.leafsOf(account)].filter(
       (each) => !each.isHub && each.isSnapshotSent && !this.#known.has(each),
     );

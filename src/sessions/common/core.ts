@@ -18,7 +18,6 @@ import type { S2Buffers } from "../../protocol/s2/s2-buffers.ts";
 import type { Backpressure } from "../../sending/backpressure.ts";
 import type { InterestKind } from "./kind.ts";
 import type { Session } from "./session.ts";
-import type { SwitchoverGroup } from "./switchover-group.ts";
 
 /** What a router and a tunnel both have. */
 export interface SessionBase {
@@ -57,8 +56,6 @@ export interface SessionCore extends SessionBase {
   readonly fastPath: SessionFastPath | null;
   /** The ids of the accounts that exist on this server. */
   readonly ownAccounts: ReadonlySet<number>;
-  /** The queue groups of the switchover in progress, by account. */
-  readonly switchoverGroups: Map<number, SwitchoverGroup>;
   /** Whether this server has gateways. If so, it receives routed replies (`_GR_.…`), and advertises interest
    *  in them to leaf nodes. */
   readonly hasGateways: boolean;

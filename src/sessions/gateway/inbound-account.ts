@@ -25,10 +25,6 @@ export interface InboundAccount {
   /** Messages that a rule denied. */
   ruleHits: RuleHits;
   readonly transitions: Transitions;
-  /** During a switchover, we also send each of our subjects under this queue group; 0: none. */
-  group: number;
-  /** Our interest under `group` is being withdrawn. */
-  leavesGroup: boolean;
 }
 
 /** The initial state: no interest sent, no messages received. */
@@ -44,8 +40,6 @@ export function newAccount(rules: SubjectRules): InboundAccount {
     in: rules,
     ruleHits: rules.noHits,
     transitions: new Transitions(),
-    group: 0,
-    leavesGroup: false,
   };
 }
 

@@ -36,10 +36,8 @@ export function changeInboundRules(
     interestSender.writeLine(false, account, KEEPS_OPTIMISTIC, 0, KEEPS_OPTIMISTIC.length, 0);
   // Switch to interest-only. The snapshot cancels every RS- and A- that the region got in optimistic mode.
   if (core.hasAccount(account)) session.switchAccount(account, cause);
-  // A review sends the region the difference between the old and the new rules. If the old rules denied the
-  // whole account, two cases need no review. For a newly added account, the queue groups are sent along with
-  // the snapshot. And the successor in a switchover announces all its interest later.
+  // A review sends the region the difference between the old and the new rules. A newly added account that
+  // the old rules denied needs no review, because its queue groups are sent along with the snapshot.
   const isNew = cause === "account-added" && !hasSnapshot;
-  const isSilent = core.switchoverGroups.get(account)?.phase.isSilent === true;
-  if (!before.isClosed || !(isNew || isSilent)) interestSender.review(account, before, hasSnapshot);
+  if (!before.isClosed || !isNew) interestSender.review(account, before, hasSnapshot);
 }

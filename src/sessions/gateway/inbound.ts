@@ -15,7 +15,6 @@ import type { SessionCore } from "../common/core.ts";
 import { Kind } from "../common/kind.ts";
 import { ProtocolSession } from "../common/protocol-session.ts";
 import type { Connection, Session } from "../common/session.ts";
-import type { GroupChange } from "../common/switchover-group.ts";
 import type { GatewayLogin } from "../gateway-common/admission.ts";
 import { ModeHistory, type TransitionCause } from "../gateway-common/mode-history.ts";
 import type { GatewayOptions } from "../gateway-common/options.ts";
@@ -30,7 +29,7 @@ import {
 import { InboundAccounts } from "./inbound-accounts.ts";
 import { InboundHandshake } from "./inbound-handshake.ts";
 import { InboundMemory } from "./inbound-memory.ts";
-import { GatewayInterestSender, type SnapshotContent } from "./interest-sender.ts";
+import { GatewayInterestSender } from "./interest-sender.ts";
 import { addNoInterest, clearNoInterest, removeNoInterest } from "./no-interest.ts";
 
 /** Length of `RMSG ` and `HMSG `. */
@@ -77,7 +76,7 @@ export class GatewayInbound extends ProtocolSession {
     this.memory = new InboundMemory(this, host.budgets.of(""));
     this.reader.keepsMessage = (bytes) => this.memory.keeps(bytes, this.#now);
     this.accounts = new InboundAccounts(core.accounts, (id) => newAccount(host.identities.rulesOf(this, id)));
-    const finished = (account: number, what: SnapshotContent) => this.#snapshotSent(account, what);
+    const finished = (account: number) => this.#snapshotSent(account);
     const rulesNow = (account: number) => this.accounts.state(account).in;
     this.interestSender = new GatewayInterestSender(core, egress, finished, rulesNow);
     this.#handshake = new InboundHandshake(this);
@@ -100,7 +99,7 @@ export class GatewayInbound extends ProtocolSession {
 
   protected override fastPath(now: Millis): number {
     const { core, reader } = this;
-    if (this.isVerbose || core.switchoverGroups.size > 0) return 0;
+    if (this.isVerbose) return 0;
     const messages = core.fastPath?.fromGateway(this, reader.account, reader, now) ?? 0;
     if (messages > 0) this.memory.message.end();
     return messages;
@@ -166,13 +165,7 @@ export class GatewayInbound extends ProtocolSession {
     }
   }
 
-  #isSilent(account: number): boolean {
-    const { switchoverGroups } = this.core;
-    return switchoverGroups.size > 0 && switchoverGroups.get(account)?.phase.isSilent === true;
-  }
-
   #sendChange(added: boolean, account: number, subject: Uint8Array, from: number, to: number, queue: number) {
-    if (added && this.#isSilent(account)) return;
     const state = this.accounts.state(account);
     // An interest-only account receives every change.
     if (queue !== 0 || state.mode === "InterestOnly")
@@ -183,8 +176,6 @@ export class GatewayInbound extends ProtocolSession {
         this.interestSender.write(added, account, subject, from, to, 0);
       if (action === "removeNoInterest") this.#restoreInterest(account, subject, from, to);
     }
-    if (state.group !== 0 && !(added && state.leavesGroup))
-      this.interestSender.share(added, account, subject, from, to, queue, state.group);
     this.enforcePendingMax();
   }
 
@@ -213,32 +204,14 @@ export class GatewayInbound extends ProtocolSession {
     this.#sendSnapshot(account, state, cause);
   }
 
-  /** Sends the account's queue groups. The successor in a switchover postpones this until it announces all
-   *  its interest, because before that it would drop the messages for these groups. */
   #addQueueGroups(account: number): void {
     const { in: rules } = this.accounts.state(account);
-    if (this.core.store.queueGroups(account) > 0 && !rules.isClosed && !this.#isSilent(account))
+    if (this.core.store.queueGroups(account) > 0 && !rules.isClosed)
       this.interestSender.add(account, "queues");
   }
 
   override get isSnapshotSent(): boolean {
     return this.interestSender.isIdle;
-  }
-
-  /** Starts or stops advertising the account's interest under the queue group of a switchover as well. */
-  advertiseAs(account: number, group: number, what: GroupChange): void {
-    if (!this.ready || this.closing !== null) return;
-    const state = this.accounts.state(account);
-    const isAdded = what === "add" || what === "announce";
-    if (!isAdded && (state.group === 0 || state.leavesGroup)) return;
-    // If the rules deny the whole account, only store the group, in case the account is allowed later.
-    state.group = state.in.isClosed && !isAdded ? 0 : group;
-    if (state.in.isClosed) return;
-    state.leavesGroup = !isAdded;
-    if (what === "announce") this.#sendResponsePatterns(true, account, 0);
-    this.#sendResponsePatterns(isAdded, account, group);
-    this.interestSender.add(account, what, group);
-    this.interestSender.pump();
   }
 
   /** Handles a message for an account that does not exist here. */
@@ -315,25 +288,20 @@ export class GatewayInbound extends ProtocolSession {
     clearNoInterest(state, this.memory.tables);
     state.transitions.began(cause, this.#now);
     this.interestSender.command(this.host.startWriter, account);
-    this.#sendResponsePatterns(true, account, 0);
+    this.#sendResponsePatterns(account);
     this.interestSender.add(account, "plain");
     this.interestSender.continueSlice();
   }
 
   /** Sends our interest in tagged responses. It is not in the store, so snapshots do not include it. */
-  #sendResponsePatterns(added: boolean, account: number, queue: number): void {
-    if (added && !this.host.takesResponses(account)) return;
+  #sendResponsePatterns(account: number): void {
+    if (!this.host.takesResponses(account)) return;
     for (const pattern of this.accounts.state(account).in.responsePatterns)
-      this.interestSender.write(added, account, pattern, 0, pattern.length, queue);
+      this.interestSender.write(true, account, pattern, 0, pattern.length, 0);
   }
 
-  #snapshotSent(account: number, what: SnapshotContent): void {
+  #snapshotSent(account: number): void {
     const state = this.accounts.state(account);
-    if (what !== "plain") {
-      if (state.leavesGroup) state.group = 0;
-      state.leavesGroup = false;
-      return;
-    }
     this.#transition(account, state, "Written");
     state.transitions.ended(this.#now);
     this.interestSender.command(this.host.completeWriter, account);

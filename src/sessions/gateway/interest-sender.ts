@@ -13,28 +13,19 @@ import { isPrefixedSpace } from "../../protocol/subject/reserved.ts";
 import type { Egress } from "../../sending/egress.ts";
 import type { SessionCore } from "../common/core.ts";
 import { RECEIVERS } from "../common/receivers.ts";
-import type { GroupChange } from "../common/switchover-group.ts";
 import { InterestSender } from "../inter-server/interest-sender.ts";
 import { InterestReview } from "./interest-review.ts";
 
 /** queues: the queue groups, sent when a connection is registered.
  *  plain: the interest without queue groups, sent between the start command and the complete command.
- *  allowed, denied: the two walks after a change of the rules; see InterestReview.
- *  The other values are steps of a switchover. */
-export type SnapshotContent = "queues" | "plain" | "allowed" | "denied" | GroupChange;
+ *  allowed, denied: the two walks after a change of the rules; see InterestReview. */
+type SnapshotContent = "queues" | "plain" | "allowed" | "denied";
 
 interface GatewaySnapshot {
   readonly account: number;
   readonly content: SnapshotContent;
   /** The review that this snapshot is part of. If a later review replaces it, the snapshot writes nothing. */
   readonly review?: InterestReview;
-  /** The queue group of a switchover. */
-  readonly group: number;
-  /** Which subjects to send. true: only those with queue groups; false: only those without; null: all. */
-  readonly hasQueues: boolean | null;
-  /** The snapshot is not reported to `onSnapshotSent`, because it is the first of two passes (see partsOf) or
-   *  belongs to a review. */
-  readonly isPart: boolean;
 }
 
 /** The kinds of holders whose interest a region gets, as bits. */
@@ -49,9 +40,6 @@ const ROWS_PER_SUBJECT = 8;
 export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
   /** One line object is reused, because each change of interest is written for every region. */
   readonly #line: InterestLine = { verb: "RS", origin: null, account: null, queue: null, weight: 0 };
-  /** The ids of the switchover groups that pending snapshots use. The ids stay reserved so that they keep
-   *  their names: a stalled region may get these snapshots only after the next switchover has begun. */
-  readonly #heldGroups: number[] = [];
   readonly #parts = new AdvertisedParts();
   /** The reviews in progress, by account. A review lasts from a change of the rules until all resulting
    *  changes of interest are written. */
@@ -60,8 +48,8 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
   constructor(
     core: SessionCore,
     egress: Egress,
-    /** Called when the last line of a snapshot is written. */
-    private readonly onSnapshotSent: (account: number, content: SnapshotContent) => void,
+    /** Called when the last line of a snapshot of plain interest is written. */
+    private readonly onSnapshotSent: (account: number) => void,
     /** Returns the current rules for messages from the region. */
     private readonly rulesOf: (account: number) => SubjectRules,
   ) {
@@ -69,13 +57,9 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
   }
 
   /** Appends a snapshot to the queue. Call pump() afterwards. */
-  add(account: number, content: SnapshotContent, group = 0): void {
-    if (group !== 0 && group !== this.#heldGroups.at(-1)) {
-      this.core.queues.hold(group);
-      this.#heldGroups.push(group);
-    }
-    if (content === "plain" && this.#writeWhole(account)) this.onSnapshotSent(account, content);
-    else for (const part of partsOf(content)) this.enqueue({ account, content, group, ...part });
+  add(account: number, content: "queues" | "plain"): void {
+    if (content === "plain" && this.#writeWhole(account)) this.onSnapshotSent(account);
+    else this.enqueue({ account, content });
   }
 
   /** Starts to update the region's view of our interest, after the account's rules have changed from
@@ -83,8 +67,7 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
   review(account: number, before: SubjectRules, hasPlain: boolean): void {
     const review = new InterestReview(before, this.rulesOf(account), hasPlain, this.#reviews.get(account));
     this.#reviews.set(account, review);
-    for (const content of ["allowed", "denied"] as const)
-      this.enqueue({ account, content, review, group: 0, hasQueues: null, isPart: true });
+    for (const content of ["allowed", "denied"] as const) this.enqueue({ account, content, review });
     this.continueSlice();
   }
 
@@ -112,7 +95,6 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
   override close(): void {
     super.close();
     this.#reviews.clear();
-    while (this.#heldGroups.length > 0) this.core.queues.release(this.#heldGroups.pop()!);
   }
 
   /** Writes all plain interest of a small account at once, without a snapshot object and a cursor. That
@@ -162,27 +144,21 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
   }
 
   protected writeSubject(snapshot: GatewaySnapshot, node: number): void {
-    const { account, content, group, hasQueues, review } = snapshot;
+    const { account, review } = snapshot;
     if (review !== undefined) return this.#reviewSubject(snapshot, review, node);
     const rules = this.rulesOf(account);
     // A copy, because write() may call queuesAt() too.
-    const queues = [...this.queuesAt(node, HOLDERS)];
-    if (queues.length === 0 || (hasQueues !== null && hasQueues !== queues.some(Boolean))) return;
+    const queues = this.queuesAt(node, HOLDERS).filter((queue) => queue !== 0);
+    if (queues.length === 0) return;
     const length = this.copySubject(node);
     const { subject } = this;
     if (isPrefixedSpace(subject, 0, length) || !rules.allowsInterest(subject, 0, length)) return;
-    if (content === "announce" && queues.includes(0)) this.write(true, account, subject, 0, length, 0);
-    if (content !== "add" && content !== "remove") {
-      for (const queue of queues)
-        if (queue !== 0) this.write(content !== "withdraw", account, subject, 0, length, queue);
-    }
-    if (content !== "queues")
-      this.write(content === "add" || content === "announce", account, subject, 0, length, group, true);
+    for (const queue of queues) this.write(true, account, subject, 0, length, queue);
   }
 
-  protected override finished({ account, content, isPart, review }: GatewaySnapshot): void {
+  protected override finished({ account, content, review }: GatewaySnapshot): void {
     if (content === "denied" && review === this.#reviews.get(account)) this.#reviews.delete(account);
-    if (!isPart) this.onSnapshotSent(account, content);
+    if (content === "plain") this.onSnapshotSent(account);
   }
 
   /** Writes the start or complete command of an account. */
@@ -193,64 +169,31 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
     egress.commitLines(writer.write(name, egress.buf, at));
   }
 
-  /** Sends a change of interest again, under the switchover's `group`. A removal is sent only when the
-   *  subject has no other interest left. */
-  share(
-    added: boolean,
-    account: number,
-    subject: Uint8Array,
-    from: number,
-    to: number,
-    queue: number,
-    group: number,
-  ): void {
-    if (added || !this.outlasts(this.core.store.node(account, subject, from, to), queue, HOLDERS))
-      this.write(added, account, subject, from, to, group, true);
-  }
-
   /** Writes a change of interest in a pattern. Under an allow list, it writes only the parts of the pattern
-   *  that the list allows. `isShared`: `queue` is the group of a switchover. */
-  write(
-    added: boolean,
-    account: number,
-    subject: Uint8Array,
-    from: number,
-    to: number,
-    queue: number,
-    isShared = false,
-  ): void {
+   *  that the list allows. */
+  write(added: boolean, account: number, subject: Uint8Array, from: number, to: number, queue: number): void {
     const parts = this.rulesOf(account).advertisedParts(subject, from, to);
     if (parts === null && this.#parts.isEmpty)
       return this.writeLine(added, account, subject, from, to, queue);
     const pattern = latin1TextOf(subject, from, to);
     for (const part of parts ?? [subject.subarray(from, to)])
-      this.#writePart(added, account, part, pattern, queue, isShared);
+      this.#writePart(added, account, part, pattern, queue);
   }
 
   /** Writes RS+ or RS- for `part`, one of the patterns that are advertised in place of `pattern`. The RS- is
    *  left out while another pattern still needs the same part. */
-  #writePart(
-    added: boolean,
-    account: number,
-    part: Uint8Array,
-    pattern: string,
-    queue: number,
-    isShared = false,
-  ): void {
+  #writePart(added: boolean, account: number, part: Uint8Array, pattern: string, queue: number): void {
     const scope = `${account} ${queue}`;
     const text = latin1TextOf(part, 0, part.length);
-    if (added)
-      this.#parts.add(scope, text, pattern, () => this.#isSubscribed(account, part, queue, isShared));
+    if (added) this.#parts.add(scope, text, pattern, () => this.#isSubscribed(account, part, queue));
     if (added || this.#parts.remove(scope, text, pattern))
       this.writeLine(added, account, part, 0, part.length, queue);
   }
 
-  /** Whether we have interest in exactly this subject and queue group. For the group of a switchover
-   *  (`isShared`), any interest in the subject counts. */
-  #isSubscribed(account: number, subject: Uint8Array, queue: number, isShared: boolean): boolean {
+  /** Whether we have interest in exactly this subject and queue group. */
+  #isSubscribed(account: number, subject: Uint8Array, queue: number): boolean {
     const node = this.core.store.node(account, subject, 0, subject.length);
-    const queues = node === 0 ? [] : this.queuesAt(node, HOLDERS);
-    return isShared ? queues.length > 0 : queues.includes(queue);
+    return node !== 0 && this.queuesAt(node, HOLDERS).includes(queue);
   }
 
   /** In optimistic mode, sends RS+ for a pattern, which cancels the RS- of the subjects that it covers. No
@@ -275,17 +218,4 @@ export class GatewayInterestSender extends InterestSender<GatewaySnapshot> {
     line.weight = added ? 1 : 0;
     this.line(line, subject, from, to);
   }
-}
-
-/** Splits "announce" and "withdraw" into two passes, so that subjects with queue groups are announced first
- *  and withdrawn last. The order matters because a region chooses a server for each queue group separately. A
- *  message that matches both a group of the cluster and the switchover's group must reach the same server for
- *  both. So whenever a server advertises the switchover's group on `jobs.*`, for example, it must also
- *  advertise the cluster's group on `jobs.a`. */
-function partsOf(content: SnapshotContent): readonly Pick<GatewaySnapshot, "hasQueues" | "isPart">[] {
-  if (content !== "announce" && content !== "withdraw") return [{ hasQueues: null, isPart: false }];
-  return [
-    { hasQueues: content === "announce", isPart: true },
-    { hasQueues: content !== "announce", isPart: false },
-  ];
 }

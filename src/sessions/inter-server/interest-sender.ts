@@ -162,12 +162,6 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
     return this.#queues;
   }
 
-  /** Whether these holders still have interest in a node's subject, apart from the interest under the queue
-   *  id `queue`. Plain interest has the queue id 0. `node` is 0 if the store no longer has the subject. */
-  protected outlasts(node: number, queue: number, holders: number): boolean {
-    return node !== 0 && this.queuesAt(node, holders).some((each) => each !== queue);
-  }
-
   /** Whether any row of the group has members. Members behind a disconnected leaf node do not count: their
    *  rows have weight 0. */
   #hasMembers(group: number): boolean {

@@ -35,11 +35,6 @@ export function storeInterest(session: LeafSession, frame: LeafInterestLine): vo
   const { buf, subjectFrom: from, subjectTo: to } = frame;
   if (!mayWant(session, buf, from, to)) return;
   const hasQueue = frame.queuesTo > frame.queuesFrom;
-  // Ignore the queue groups of the current switchover, whose members are the two servers themselves. Only the
-  // prefix is compared, because imports also bring the groups of other accounts into this one.
-  const prefix = core.switchoverGroups.get(session.account)?.phase.prefix ?? NOTHING;
-  const prefixTo = Math.min(frame.queuesTo, frame.queuesFrom + prefix.length);
-  if (prefix.length > 0 && rangeEquals(buf, frame.queuesFrom, prefixTo, prefix)) return;
   const queue = hasQueue ? session.groupId(session.account, buf, frame.queuesFrom, frame.queuesTo) : 0;
   const hasNoId = hasQueue && queue === 0;
   const row = hasNoId

@@ -93,8 +93,10 @@ export abstract class LeafSession extends CompressibleSession {
     this.#replyInterest = new ReplyInterest(
       core,
       (node) => core.interest.weightFor(this, node, 0),
-      (account, reply, weight) =>
-        this.interestSender.advertiseReply(reply, weight, this.#replyInterest.isSubscribed(account, reply)),
+      (account, reply, weight) => {
+        if (!this.#replyInterest.isSubscribed(account, reply))
+          this.interestSender.write(reply, 0, reply.length, 0, weight);
+      },
     );
     this.#disconnectedQueues = new DisconnectedQueues(core, this.rows);
   }
@@ -116,8 +118,7 @@ export abstract class LeafSession extends CompressibleSession {
   }
 
   protected override fastPath(now: Millis): number {
-    const { switchoverGroups, fastPath } = this.core;
-    return switchoverGroups.size > 0 || !this.ready ? 0 : (fastPath?.fromLeaf(this, this.reader, now) ?? 0);
+    return this.ready ? (this.core.fastPath?.fromLeaf(this, this.reader, now) ?? 0) : 0;
   }
 
   /** @hot */
@@ -214,7 +215,7 @@ export abstract class LeafSession extends CompressibleSession {
   interestChanged(subject: Uint8Array, from: number, to: number, queue: number, weight: number): void {
     if (!this.ready || this.closing !== null || !this.maySendInterest(subject, from, to)) return;
     if (queue === 0 && !this.#replyInterest.isNews(this.account, subject, from, to, weight > 0)) return;
-    this.interestSender.advertise(subject, from, to, queue, weight);
+    this.interestSender.write(subject, from, to, queue, weight);
     this.enforcePendingMax();
   }
 

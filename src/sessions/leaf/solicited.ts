@@ -1,7 +1,6 @@
 // A connection that we opened to a hub: the hub's permissions and errors. Source: leafnode.md §5.2, §8.
 
 import { type Permission, SubjectFilter } from "../../accounts/permissions/permission.ts";
-import { textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { SERVER_LINE_BYTES } from "../../lib/limits.ts";
 import type { LeafInfo } from "../../protocol/leaf-documents.ts";
@@ -10,7 +9,6 @@ import { isServersOwn } from "../../protocol/subject/reserved.ts";
 import { type CloseReason, closedEarly, reasonOfError } from "../common/close.ts";
 import { COLUMNS } from "../common/receivers.ts";
 import type { Connection } from "../common/session.ts";
-import { SWITCHOVER_PREFIX } from "../common/switchover-group.ts";
 import type { CertificateNames } from "../common/transport.ts";
 import type { Fence } from "./fence.ts";
 import type { LeafContext } from "./host.ts";
@@ -158,10 +156,9 @@ export class LeafSolicited extends HubSession {
   follow(rule: ImportRule): void {
     const { interestSender, rule: old } = this;
     const allowsMore = old.streams.some((subject) => !rule.streams.includes(subject));
-    // A rule that allows more subjects must wait until no snapshot or switchover is in progress. Before that,
-    // we cannot tell which interest lines the hub already has, and the hub would count a repeated line twice.
-    const isBusy = !interestSender.isIdle || this.core.switchoverGroups.has(this.account);
-    if (allowsMore && isBusy) return;
+    // A rule that allows more subjects must wait until no snapshot is in progress. Before that, we cannot
+    // tell which interest lines the hub already has, and the hub would count a repeated line twice.
+    if (allowsMore && !interestSender.isIdle) return;
     this.rule = rule;
     const before = this.#setFilters();
     if (!this.ready) return;
@@ -194,11 +191,6 @@ export class LeafSolicited extends HubSession {
     if (!this.rule.streamList.has(buf, from, to) || isServersOwn(buf, from, to, false))
       return super.mayReceive(buf, from, to);
     const { queuesFrom, queuesTo } = this.core.frame;
-    if (queuesTo === queuesFrom) return false;
-    // A switchover's group does not count as a queue group here. That group only repeats interest that we
-    // already advertise, and for that interest the original message crosses in the exporting account.
-    const groups = textOf(buf, queuesFrom, queuesTo).split(" ");
-    const isForGroup = groups.some((name) => !name.startsWith(SWITCHOVER_PREFIX));
-    return isForGroup && this.#permitted.in.allows(buf, from, to);
+    return queuesTo > queuesFrom && this.#permitted.in.allows(buf, from, to);
   }
 }

@@ -133,14 +133,12 @@ export class NameClashes implements Clashes {
   /** Returns the regions that have exactly the subscription for this name. The region that owns `newRow`
    *  comes last. */
   #serving(account: number, { pattern }: JetStreamName, newRow = 0): Serving {
-    const { store, outbounds, switchoverGroups } = this.host;
+    const { store, outbounds } = this.host;
     const serving = new Map<string, Standing>();
     const node = store.node(account, Buffer.from(pattern, "latin1"), 0, pattern.length);
     if (node === 0) return serving;
-    // Early in a switchover, the successor cannot tell the cluster's interest from the regions'.
     const isOwn = OWN_HOLDERS.some((holder) => store.groupOf(node, 0, holder) !== 0);
-    if (isOwn && switchoverGroups.get(account)?.phase.isSilent !== true)
-      serving.set(this.ownRegion, "trusted");
+    if (isOwn) serving.set(this.ownRegion, "trusted");
     const group = store.groupOf(node, 0, InterestKind.Gateway);
     const rows: number[] = [];
     for (let row = group === 0 ? 0 : store.groupFirstRow(group); row !== 0; row = store.nextRow(row))

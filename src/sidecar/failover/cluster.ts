@@ -48,9 +48,6 @@ interface Check {
   /** The connection has stopped forwarding, and has sent a PING after its last line. Input that arrives
    *  before the PONG may be old. */
   isWithdrawing: boolean;
-  /** The connection stopped forwarding without a switchover, so the kernel's send buffer may still hold
-   *  messages for the hub. */
-  mayHoldMessages: boolean;
 }
 
 export class Cluster {
@@ -80,7 +77,7 @@ export class Cluster {
   /** Adds a connection once it is known that no conflicting server forwards its account. */
   add(hub: Hub, now: Millis): void {
     const times = { sentAt: now, pingEnd: 0, waitedMillis: 0, quietMillis: 0, blockedSince: NEVER };
-    const state = { round: 0, standsBy: false, isWithdrawing: false, mayHoldMessages: false };
+    const state = { round: 0, standsBy: false, isWithdrawing: false };
     this.#checks.set(hub, { hub, session: hub.session, ...times, ...state });
     this.#lists = null;
     this.changed();
@@ -179,7 +176,7 @@ export class Cluster {
       // delay of the PONG is our own, and another server of the cluster would be no faster.
       if (session.awaitsRoom || !canConfirm) check.waitedMillis = check.quietMillis;
       else if (session.deferredAt < now - awakeMillis) check.waitedMillis += awakeMillis;
-      const isStuck = check.isWithdrawing && check.mayHoldMessages && !isAlive(check);
+      const isStuck = check.isWithdrawing && !isAlive(check);
       const abandonMillis = Math.max(ABANDON_MILLIS, session.entry.stallMillis);
       if (isStuck || (!session.ready && check.waitedMillis >= abandonMillis))
         session.close("Stale Connection", null, true);
@@ -249,25 +246,23 @@ export class Cluster {
     this.election.onProbeRead();
   }
 
-  /** Rule 14: stops forwarding. Each connection stays open if possible, and is closed otherwise. `isOrderly`:
-   *  the peer has taken over in a switchover. Without a switchover, pending messages would arrive after the
-   *  peer's newer ones, so they are dropped and counted. Messages that are already in the kernel can be
-   *  dropped only by a reset, so advanceTimers() resets a connection on which the hub does not confirm the
-   *  withdrawal. */
-  standDown(isOrderly: boolean, now: Millis): void {
+  /** Rule 14: stops forwarding. Each connection stays open if possible, and is closed otherwise. Pending
+   *  messages could arrive after the peer's newer ones, so they are dropped and counted, unless this server
+   *  yields: the peer then waits for them. Messages that are already in the kernel can be dropped only by a
+   *  reset, so advanceTimers() resets a connection on which the hub does not confirm the withdrawal. */
+  standDown(isYielding: boolean, now: Millis): void {
     for (const check of this.#all) {
       const { hub, session } = check;
       if (!session.ready) continue;
-      const mayStay = responds(check) && (isOrderly || !session.hasPendingMessages);
+      const mayStay = responds(check) && (isYielding || !session.hasPendingMessages);
       if (!mayStay || !session.stopForwarding()) {
-        session.close("Standby", null, !isOrderly);
+        session.close("Standby", null, !(isYielding && mayStay));
         continue;
       }
       // End the presence subscription last: once the peer sees it gone, it takes over without a fence.
       hub.hide();
       check.standsBy = false;
       check.isWithdrawing = true;
-      check.mayHoldMessages = !isOrderly;
       this.#ping(check, 0, now);
     }
   }

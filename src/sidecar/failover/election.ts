@@ -12,7 +12,7 @@ import type { Heartbeat } from "./heartbeat.ts";
 import type { PresenceEvent } from "./hub.ts";
 import { Peer } from "./peer.ts";
 import { accountsBehind, compareReach, type Reach, regionsBehind } from "./reach.ts";
-import { forwards, type RegionEvent, ROLES } from "./roles.ts";
+import { type RegionEvent, ROLES } from "./roles.ts";
 import type { ChangeCause, PlannedCause, RegionRole } from "./status.ts";
 import {
   ABSENT_MILLIS,
@@ -27,7 +27,6 @@ import {
   PROBES_WITH_PRESENCE,
   REPLACEABLE_MILLIS,
   STEP_MILLIS_MAX,
-  SWITCHOVER_GRACE_MILLIS,
 } from "./times.ts";
 
 const LONG_AGO: Millis = Number.NEGATIVE_INFINITY;
@@ -41,8 +40,6 @@ export interface Situation {
   readonly isForwarding: boolean;
   /** When a login at the cluster last succeeded while further logins were queued. */
   readonly loginsAdvancedAt: Millis;
-  /** Progress of the switchover. "withdrawing": the leaving server can no longer abort it. */
-  readonly switchover: "none" | "running" | "withdrawing" | "over" | "stuck";
   /** The names of the accounts that `reach` counts as down. */
   downAccounts(): readonly string[];
   /** Whether the cluster had authentic presence subscriptions of the named server, and has removed all. */
@@ -63,6 +60,8 @@ export class Election {
   peer: Peer | null = null;
   /** Rule 1: the peer, while it may still be connected to the cluster as the active server. */
   replaced: Peer | null = null;
+  /** This server has stood down for its peer, which has not taken over yet. It lasts DEFER_MILLIS at most. */
+  isYielding = false;
   readonly damping = new Damping();
   #steppedAt: Millis;
   #readUntil = LONG_AGO;
@@ -76,6 +75,8 @@ export class Election {
   #awakeProbes = 0;
   /** When the last heartbeat, probe or reply of the peer arrived. */
   #peerAliveAt = LONG_AGO;
+  /** When the peer last probed, which a standby does only while it gets no heartbeats. */
+  #probedAt = LONG_AGO;
   /** When a server with a smaller name last probed, which shows that it is about to take over too. */
   #precededAt = LONG_AGO;
   /** The last step at which this server forwarded. */
@@ -93,9 +94,9 @@ export class Election {
     this.since = this.#steppedAt = now;
   }
 
-  /** For a standby or a successor, returns its *leader*: the peer, active when last seen. Otherwise null. */
+  /** For a standby, returns its *leader*: the peer, active when last seen. Otherwise null. */
   get leader(): Peer | null {
-    return this.role === "standby" || this.role === "joining" ? this.peer : null;
+    return this.role === "standby" ? this.peer : null;
   }
 
   // ---- who the peer is ----
@@ -125,7 +126,6 @@ export class Election {
 
   /** Whether we have a peer that was seen recently, has no other peer, and is connected or is our leader. */
   #isPaired(now: Millis): boolean {
-    if (this.role === "leaving" || this.role === "joining") return true;
     if (this.peer?.heartbeat == null) return false;
     const { heartbeat, isLinked, isForwarding, seenAt } = this.peer;
     const isThere = isLinked || (isForwarding && this.role !== "active");
@@ -152,7 +152,7 @@ export class Election {
       const wantsUs = this.#wantsUs(heartbeat);
       if (!wantsUs && heartbeat.peer !== null) this.#third = { name: this.name, at: now };
       // A third server follows only an active server. An idle one may be one of the pair, just restarted.
-      if (forwards(heartbeat.role) || (wantsUs && !this.#isThird(now))) this.#adopt(name);
+      if (heartbeat.role === "active" || (wantsUs && !this.#isThird(now))) this.#adopt(name);
     } else if (name !== this.peer!.name) this.#third = { name, at: now };
     if (name !== this.peer?.name) return false;
     this.peer.onHeartbeat(heartbeat, now);
@@ -167,6 +167,7 @@ export class Election {
     const { gateway, presence, isAuthentic } = event;
     const { peer, role } = this;
     this.#peerAliveAt = now;
+    if (presence.term === null) this.#probedAt = now;
     // Rule 8: an event without a valid MAC counts only if we have no heartbeat and know no active server.
     const knowsLeader =
       peer?.isAuthentic === true && peer.recentHeartbeat(now)?.role !== "standby" && !this.#isThird(now);
@@ -182,37 +183,41 @@ export class Election {
     this.#awakeProbes++;
   }
 
-  /** Makes the next step begin a switchover. Returns null, or why there can be none. */
-  yield(cause: PlannedCause, seen: Situation): string | null {
-    const refusal = this.whyNoSwitchover(cause, seen);
-    if (refusal === null) this.#planned = cause;
-    return refusal;
-  }
-
-  // ---- outputs ----
-
-  whyNoSwitchover(cause: PlannedCause, { now, reach }: Situation): string | null {
-    if (this.role === "leaving") return null;
+  /** Makes this server yield at the next step. Returns null, or why it cannot yield. */
+  yield(cause: PlannedCause, reach: Reach, now: Millis): string | null {
+    if (this.isYielding) return null;
     if (this.role !== "active") {
       const active = this.leader === null ? "" : ` but a standby; "${this.leader.name}" is active`;
       return `this server is not active${active}`;
     }
     const standby = this.#ablePeer(now);
     if (standby === null) return "there is no standby that is connected to this server and to the cluster";
-    const [region] = regionsBehind(standby, reach);
-    if (region === undefined || cause === "stop") return null;
-    return `the standby "${this.peer!.name}" does not reach "${region}"`;
+    // After a stop, the standby takes over whatever it is missing.
+    if (cause !== "stop") {
+      const [region] = regionsBehind(standby, reach);
+      if (region !== undefined) return `the standby "${this.peer!.name}" does not reach "${region}"`;
+      if (compareReach(standby, reach) > 0) return `the standby "${this.peer!.name}" is missing an account`;
+    }
+    this.#planned = cause;
+    return null;
   }
+
+  // ---- outputs ----
 
   /** Rule 2: whether to probe at the cluster, because no heartbeat says which server is active. */
   needsProbes(now: Millis): boolean {
-    if (this.role === "active" || this.role === "leaving") return false;
+    if (this.role === "active") return false;
     return this.leader?.isForwarding !== true || this.leader.recentHeartbeat(now, DOUBT_MILLIS) === null;
   }
 
   /** Whether the peer was alive at some time since ABSENT_MILLIS before `at`. */
   hadPeerAt(at: Millis): boolean {
     return this.#peerAliveAt >= at - ABSENT_MILLIS;
+  }
+
+  /** Whether the peer is alive, but watches this server only through the cluster. */
+  isProbed(now: Millis): boolean {
+    return now - this.#probedAt < DOUBT_MILLIS;
   }
 
   /** Rule 4: how far `readUntil` has advanced since the last step, capped so that a stall does not count. */
@@ -232,6 +237,7 @@ export class Election {
       if (this.role === "active" && cause === "degraded" && seen.reach.accountsUp > 0)
         for (const each of this.#whyWorse(seen)) this.damping.count(each, seen.now);
       this.#enter(role, cause, seen.now);
+      this.isYielding = event === "yielded";
       happened = event;
       break;
     }
@@ -247,26 +253,15 @@ export class Election {
     superseded: ({ now }) => (this.#isSuperseded(now) ? "conflict" : null),
     noLeader: (seen) => (this.#isOurTurn(seen) ? this.#whyNoLeader(seen) : null),
     unsure: (seen) => this.#whyUnsure(seen),
-    switchoverDue: (seen) =>
-      this.#planned ?? (this.#isLongDegraded && this.#isWorse(seen) ? "degraded" : null),
-    invited: (seen) => this.#whyInvited(seen),
-    left: ({ switchover }) => (switchover === "over" ? this.cause : null),
-    stuck: ({ switchover, readUntil }) => {
-      // A busy successor counts as alive as long as its heartbeats arrive, however old their echo is.
-      const isSilent = readUntil - this.#peerAliveAt >= FAILOVER_TIMEOUT_MILLIS + SWITCHOVER_GRACE_MILLIS;
-      const isGone = isSilent || !this.peer!.isLinked;
-      return switchover === "stuck" || (switchover === "running" && isGone) ? "silent" : null;
-    },
+    yielded: (seen) => this.#planned ?? (this.#isLongDegraded && this.#isWorse(seen) ? "degraded" : null),
   };
 
   #enter(role: RegionRole, cause: ChangeCause, now: Millis): void {
     const { peer, role: before } = this;
     assert(peer !== null || role === "candidate" || role === "active", "this role needs a peer");
     assert(role !== "active" || !this.#isThird(now), "a third server stays out");
-    const hasLeft = cause === "gone" || (before === "joining" && peer!.heartbeat?.role === "standby");
-    this.replaced = role === "active" && before !== "candidate" && !hasLeft ? peer : null;
+    this.replaced = role === "active" && before !== "candidate" && cause !== "gone" ? peer : null;
     if (role === "active") this.term = Math.max(this.term, peer?.term ?? 0) + 1;
-    if (role === "joining") this.term = peer!.term;
     this.role = role;
     this.cause = cause;
     this.since = now;
@@ -276,6 +271,8 @@ export class Election {
   #advanceTimers(seen: Situation): void {
     const { now, reach } = seen;
     const { leader, replaced } = this;
+    const isSucceeded = leader !== null && (leader.isForwarding || leader.term > this.term);
+    if (isSucceeded || now - this.since >= DEFER_MILLIS) this.isYielding = false;
     const awake = this.awakeMillis(seen.readUntil);
     const hasNoCluster = reach.accountsUp === 0;
     // Rule 4: the leader may have sent heartbeats during the stall, which are too old to count now.
@@ -286,7 +283,7 @@ export class Election {
     // Rule 5: restart the counts, because pending probes reach the leader only when the cluster is back.
     if (hasNoCluster) this.#silentMillis = this.#unansweredProbes = 0;
     this.#degradedMillis = hasNoCluster || this.#isWorse(seen) ? this.#degradedMillis + awake : 0;
-    const hasLeader = forwards(this.role) || this.#whyNoLeader(seen) === null;
+    const hasLeader = this.role === "active" || this.#whyNoLeader(seen) === null;
     this.#leaderlessMillis = hasLeader ? 0 : this.#leaderlessMillis + awake;
     if (replaced?.isForwarding === false && replaced.seenAt > this.since + DOUBT_MILLIS) this.replaced = null;
   }
@@ -296,9 +293,7 @@ export class Election {
     const { peer, role } = this;
     if (peer?.claimsToForward(now) !== true) return false;
     if (role === "candidate") return true;
-    if (peer.term !== this.term) return peer.term > this.term;
-    // The two sides of a switchover have the same term.
-    return role === "active" && peer.name < this.name;
+    return peer.term === this.term ? peer.name < this.name : peer.term > this.term;
   }
 
   /** Returns why no leader exists; null if the peer is or may be active, or if we could not replace it. */
@@ -324,30 +319,29 @@ export class Election {
     // Any subscription in the leader's name rules out "gone": a restarted leader has a new MAC key.
     const isLeader = (name: string): boolean => name === leader.name;
     if (!leader.isLinked && isPresenceGone(leader.name) && !hasPresence(isLeader)) return "gone";
-    return hasProbed && this.#silentMillis >= leader.timeoutMillis ? "silent" : null;
+    return hasProbed && this.#silentMillis >= FAILOVER_TIMEOUT_MILLIS ? "silent" : null;
   }
 
-  /** Whether this server may take over now. If both could, the better goes first, then the smaller name. */
+  /** Whether this server may take over now. If both could, a server that yields goes last. Otherwise the
+   *  better one goes first, and then the smaller name. */
   #isOurTurn({ now, reach }: Situation): boolean {
-    if (this.role === "joining" || this.#leaderlessMillis >= DEFER_MILLIS) return true;
+    if (this.#leaderlessMillis >= DEFER_MILLIS) return true;
     if (now - this.#precededAt < DOUBT_MILLIS) return false;
     const other = this.#ablePeer(now);
     if (other === null) return true;
+    if (this.isYielding !== other.isYielding) return other.isYielding;
     const order = compareReach(reach, other);
     return order === 0 ? this.name < this.peer!.name : order < 0;
   }
 
   /** Returns why the peer may be taking over from this server; null if that is ruled out. */
-  #whyUnsure(seen: Situation): ChangeCause | null {
-    const { now, reach, isForwarding } = seen;
+  #whyUnsure({ now, reach, isForwarding }: Situation): ChangeCause | null {
     if (!this.hadPeerAt(Math.max(this.#forwardedAt, this.since))) return null;
     // After a stall or a network failure, messages in our sockets would arrive after the peer's newer ones.
     const isCutOff = reach.accountsUp === 0 && now - this.#peerAliveAt >= REPLACEABLE_MILLIS;
-    if (this.#wasStalled(seen) || isCutOff) return "silent";
+    if (now - this.#steppedAt >= REPLACEABLE_MILLIS || isCutOff) return "silent";
     const hasNothingToForward = reach.accountsUp === 0 || reach.reaches.length === 0;
     if (this.#isLongDegraded && hasNothingToForward) return "degraded";
-    // A leaving server that has lost the cluster must probe before it is active again.
-    if (this.role === "leaving" && !isForwarding) return this.cause;
     // Rule 6: all our connections to the cluster were lost, and a new one is waiting to forward.
     const isBack = !isForwarding && reach.accountsUp > 0 && this.#forwardedAt >= this.since;
     return isBack && !this.#isPeerIdle(now) ? "gone" : null;
@@ -356,21 +350,6 @@ export class Election {
   /** Whether the peer has just said that it does not forward. */
   #isPeerIdle(now: Millis): boolean {
     return this.peer?.idleHeartbeat(now, DOUBT_MILLIS) != null;
-  }
-
-  /** Returns the cause if the leader invites this server to succeed it and this server can; else null. */
-  #whyInvited({ now, reach }: Situation): ChangeCause | null {
-    const leader = this.leader?.recentHeartbeat(now);
-    if (leader?.role !== "leaving" || leader.peer !== this.name || leader.group === "") return null;
-    const isReady = reach.accountsUp > 0 && (leader.cause === "stop" || compareReach(reach, leader) <= 0);
-    return isReady ? leader.cause : null;
-  }
-
-  /** Whether we stalled long enough to be replaced. Rule 7 adds time if the peer knows of a switchover. */
-  #wasStalled({ now, switchover }: Situation): boolean {
-    const isKnown =
-      switchover !== "none" && (this.role !== "leaving" || this.peer!.heartbeatAt >= this.since);
-    return now - this.#steppedAt >= REPLACEABLE_MILLIS + (isKnown ? SWITCHOVER_GRACE_MILLIS : 0);
   }
 
   /** Whether this server has had no cluster, or has been worse than the standby, for DEGRADED_MILLIS. */
@@ -385,7 +364,7 @@ export class Election {
 
   /** Lists what we are missing if the standby is better. Only a recent heartbeat counts as evidence. */
   #whyWorse({ now, reach: all, loginsAdvancedAt, downAccounts }: Situation): string[] {
-    // Rule 14: ignore down accounts while logins progress. A switchover would slow both servers' logins.
+    // Rule 14: ignore down accounts while logins progress. A failover would slow both servers' logins.
     const reach = now - loginsAdvancedAt < LOGINS_MILLIS ? { ...all, accountsDown: 0 } : all;
     const standby = this.#ablePeer(now, DEGRADED_MILLIS);
     if (standby === null || compareReach(reach, standby) <= 0) return [];

@@ -7,7 +7,8 @@
 //     `east/2` are *peers*, and elect the active one. roles.ts has the table of roles, election.ts makes the
 //     decisions, and pair.ts supplies the inputs and acts on the result.
 //   - Any other server that claims the account has been fenced: fence.ts.
-// The exception is a switchover, in which both peers forward for a moment: switchover.ts.
+// A planned change is a failover too. The active server *yields*: it stands down, delivers or drops what it
+// has accepted (drain.ts), and only then tells the standby to take over.
 //
 // Peers send each other heartbeats (peer.ts). When those stop, the cluster is the witness: the active server
 // has a presence subscription there, and replies to probes (hub.ts, cluster.ts).
@@ -20,14 +21,14 @@
 //      another server.
 //   5. Time in which the cluster did not read our probes does not count as silence of the peer.
 //   6. After losing all connections to the cluster, forward again only if the peer cannot have taken over.
-//   7. A silent server is replaced after 2 s, whatever the load. In a switchover it has 2.4 s.
+//   7. A silent server is replaced after 2 s, whatever the load.
 //   8. Any client can forge a presence subscription, but not its MAC, whose key is in the heartbeats. A
 //      subscription without a valid MAC never makes an active server leave. Probes, and replies without a
 //      valid MAC, count only if they arrive in more than one account.
 //   9. Compare only the regions and accounts that both servers have configured.
 //  10. Peers exchange heartbeats, and neither interest nor messages.
 //  11. The cluster may still hold the regions' interest from the old server. Do not send it back to them.
-//  12. Switchovers to a better standby that repeat for one cause wait for a growing pause.
+//  12. Yields to a better standby that repeat for one cause wait for a growing pause.
 //  13. Input from the cluster is a sign of life. While a PONG is late, the peer confirms that the hub reads.
 //  14. A change of role needs no login: a server that stands down keeps the connections that it can.
 

@@ -8,9 +8,12 @@ import { type Millis, NEVER } from "../../lib/clock.ts";
 import { Echo } from "../../sessions/leaf/hub-session.ts";
 import type { Election } from "./election.ts";
 import type { FailoverHost } from "./host.ts";
-import { BEGUN_MAX, type Claim, type Hub, isCredible } from "./hub.ts";
-import { forwards } from "./roles.ts";
+import { type Claim, type Hub, isCredible } from "./hub.ts";
 import { DOUBT_MILLIS, FAILOVER_TIMEOUT_MILLIS, FORGET_MILLIS, HEARTBEAT_MILLIS } from "./times.ts";
+
+/** At most this many connections begin to forward in one step. Starting a thousand at once can stall the
+ *  server for so long that it stands down. */
+export const BEGUN_MAX = 100;
 
 /** Maximum number of rivals that are fenced at a time in an account. */
 const RIVALS_MAX = 4;
@@ -55,11 +58,7 @@ export class Fencing {
     else if (session.ready && rivals.length > 0) this.#fenceAgain(hub, rivals, now);
     if (!session.ready && (fence.term !== term || fence.latest.running > 0)) return;
     if (!session.ready && this.host.awaitsImports(session, now)) return;
-    // Whether this server replaces another one in this account. If our connection already forwards, the
-    // replaced server can only be the successor in a switchover that we have aborted.
-    const takesOver = session.ready
-      ? replaced !== null && hub.term !== term
-      : replaced !== null || hub.wasClaimed;
+    const takesOver = !session.ready && (replaced !== null || hub.wasClaimed);
     this.#withhold(
       hub,
       takesOver || rivals.some(isCredible) ? now + FORGET_MILLIS : fence.withholdsUntil,
@@ -96,14 +95,12 @@ export class Fencing {
   /** Rule 1: fences each rival, and the replaced server even if the cluster does not show it. */
   #fenceFirst(hub: Hub, rivals: readonly Claim[], now: Millis): void {
     const { replaced, term } = this.election;
-    // A peer that reports that it has stood down needs no fence, provided that its claim ends shortly. After
-    // a switchover our connection already forwards, so we can wait longer for a busy peer.
+    // A peer that reports that it has stood down needs no fence, provided that its claim ends shortly. With
+    // many accounts it ends its claims one after the other, so we wait longer while it makes progress.
+    const { rivalSince } = hub.fence;
     const haveLeft = rivals.length > 0 && rivals.every(({ gateway }) => this.#hasLeft(gateway, now));
-    const graceMillis = hub.session.ready ? FAILOVER_TIMEOUT_MILLIS : HEARTBEAT_MILLIS;
-    if (haveLeft && now - hub.fence.rivalSince < graceMillis) return;
-    // With many accounts, the peer may still be ending its claims one after the other.
-    const isEnding = replaced === null && now - this.#claimEndedAt < FAILOVER_TIMEOUT_MILLIS;
-    if (isEnding && hub.session.ready && rivals.some(({ isAuthentic }) => isAuthentic)) return;
+    const isEnding = now - Math.max(rivalSince, this.#claimEndedAt) < HEARTBEAT_MILLIS;
+    if (haveLeft && isEnding && now - rivalSince < FAILOVER_TIMEOUT_MILLIS) return;
     hub.fence.term = term;
     const targets: Target[] = [...rivals];
     if (replaced !== null && !rivals.some((claim) => claim.gateway === replaced.name && isCredible(claim))) {
@@ -139,7 +136,7 @@ export class Fencing {
       // A fence may wait in a queue, so this is checked again just before its login. A late fence must not
       // close a connection that the rival has opened since.
       const isNeeded = (): boolean =>
-        forwards(this.election.role) && !this.#isOut(hub, target, this.host.core.now());
+        this.election.role === "active" && !this.#isOut(hub, target, this.host.core.now());
       host.remotes.fence(entry, { seat: target.presence, isNeeded }, (hasLoggedIn) => {
         target.isFenced ||= hasLoggedIn;
         if (--latest.running === 0) this.done();

@@ -7,14 +7,7 @@ import type { HubLogin } from "../../sessions/leaf/fence.ts";
 import type { DampedCause } from "./damping.ts";
 import type { Reach } from "./reach.ts";
 import { ROLES } from "./roles.ts";
-import {
-  CHANGE_REASONS,
-  type ChangeCause,
-  type MessageLoss,
-  type RegionRole,
-  type ReportedClash,
-} from "./status.ts";
-import type { SwitchoverStep } from "./switchover-steps.ts";
+import { CHANGE_REASONS, type ChangeCause, type RegionRole, type ReportedClash } from "./status.ts";
 
 /** What a server says of itself. */
 export interface HeartbeatState extends Reach, HubLogin {
@@ -25,13 +18,8 @@ export interface HeartbeatState extends Reach, HubLogin {
   readonly cause: ChangeCause;
   /** The gateway name of its peer. "": it has none. null: it is a third server. */
   readonly peer: string | null;
-  /** The queue group of a switchover, while the successor may join it; else "". */
-  readonly group: string;
-  /** The server's step in the last switchover; "" before the first one. An unknown step is accepted, because
-   *  the value is only compared with the names of known steps. */
-  readonly step: SwitchoverStep | "";
-  /** What the server may have lost in its last switchover as the successor. */
-  readonly loss?: MessageLoss;
+  /** The server has stood down, and waits for its peer to take over. */
+  readonly isYielding: boolean;
   /** A digest of the server's rules for regions. The election does not use it. */
   readonly rules: string;
   /** The key for the MACs of the server's presence subscriptions and reply tags. Random, and new with each
@@ -43,7 +31,7 @@ export interface HeartbeatState extends Reach, HubLogin {
   readonly probes?: readonly string[];
   /** Only from the active server: the next part of its list of JetStream name clashes. */
   readonly clashes?: readonly ReportedClash[];
-  /** The causes of recent switchovers to a better standby. */
+  /** The causes of recent yields to a better standby. */
   readonly damping?: readonly DampedCause[];
   /** For readiness. `down`: the first few of the server's accounts that are down. `alsoDown`: the accounts in
    *  the peer's `down` that this server has not connected either. */
@@ -71,9 +59,7 @@ const CHECKS = Object.entries({
   term: isCount,
   cause: (value) => isText(value) && Object.hasOwn(CHANGE_REASONS, value),
   peer: (value) => value === null || isText(value),
-  group: (value) => isText(value) && /^\w{0,64}$/.test(value),
-  step: isText,
-  loss: (value) => value === undefined || (isCount(Object(value).dropped) && isTexts(Object(value).reasons)),
+  isYielding: (value) => typeof value === "boolean",
   reaches: isTexts,
   missing: isTexts,
   accountsUp: isCount,

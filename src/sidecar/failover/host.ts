@@ -12,10 +12,7 @@ import type { LeafRemotes } from "../../sessions/leaf/remotes.ts";
 import type { ReportedClash } from "./status.ts";
 
 export interface FailoverHost {
-  readonly core: Pick<
-    SessionCore,
-    "now" | "random" | "accounts" | "queues" | "switchoverGroups" | "stale" | "isSystem" | "replyKeys"
-  >;
+  readonly core: Pick<SessionCore, "now" | "random" | "replyKeys">;
   readonly log: Log;
   /** Asks for a tick after this time. */
   wakeIn(millis: Millis): void;
@@ -59,6 +56,4 @@ export interface FailoverHost {
   wantsMessages(outbound: GatewayOutbound): boolean;
   /** Returns `Presence.regions` for the account; empty if its messages can cross to no region. */
   regionHashes(account: number): readonly string[];
-  /** Until when responses can arrive that only this server can deliver. */
-  responsesDueUntil(): Millis;
 }

@@ -8,10 +8,6 @@ import { gatewayOf } from "../../lib/region-name.ts";
 import type { HubSession } from "../../sessions/leaf/hub-session.ts";
 import { hasValidMac, type Presence, presenceSubject, readPresence } from "./presence.ts";
 
-/** At most this many connections begin to forward in one step. Starting a thousand at once can stall the
- *  server for so long that it stands down. */
-export const BEGUN_MAX = 100;
-
 const NONCE_CHARACTERS = 12;
 /** How many of our latest probes are remembered. A reply to an older probe does not count. */
 const OPEN_PROBES = 16;

@@ -4,13 +4,12 @@
 import { replyKeyOf } from "../../border/reply-keys.ts";
 import { assert } from "../../lib/assert.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
-import { base62 } from "../../lib/random.ts";
 import { arePeers } from "../../lib/region-name.ts";
 import type { Session } from "../../sessions/common/session.ts";
-import { SWITCHOVER_PREFIX } from "../../sessions/common/switchover-group.ts";
 import type { GatewayInbound } from "../../sessions/gateway/inbound.ts";
 import type { HubSession } from "../../sessions/leaf/hub-session.ts";
 import { Cluster } from "./cluster.ts";
+import { Drain, drop } from "./drain.ts";
 import type { Election, Situation } from "./election.ts";
 import type { Fencing } from "./fence.ts";
 import { type HeartbeatState, readHeartbeat } from "./heartbeat.ts";
@@ -19,21 +18,15 @@ import type { Hub, MacKeys, PresenceEvent } from "./hub.ts";
 import { PeerLinks, type PeerSession } from "./peer-links.ts";
 import { accountsBehind, OwnReach, type Reach, regionsBehind } from "./reach.ts";
 import { Reporter } from "./reporter.ts";
-import { forwards, type RegionEvent } from "./roles.ts";
 import type { PairStatus, PlannedCause, RegionRole } from "./status.ts";
-import { Switchover } from "./switchover.ts";
-import type { SwitchoverReport } from "./switchover-report.ts";
-import { SwitchoverSupervisor } from "./switchover-supervisor.ts";
 import { DOUBT_MILLIS, SCAN_MILLIS_PER_HUB } from "./times.ts";
 
-/** Longest time between two steps: normally, and during a switchover. */
+/** Longest time between two steps: normally, and during a drain. */
 const STEP_MILLIS: Millis = 100;
-const SWITCHOVER_STEP_MILLIS: Millis = 10;
+const DRAIN_STEP_MILLIS: Millis = 5;
 
 /** Minimum pause between two steps, per connection to the cluster: a step visits every connection. */
 const PAUSE_MILLIS_PER_HUB: Millis = 0.1;
-
-const GROUP_CHARACTERS = 22;
 
 /** A heartbeat names this many accounts that are down. Further ones are compared by their number. */
 const DOWN_NAMED_MAX = 16;
@@ -52,9 +45,8 @@ export class Pair {
   readonly #links = new PeerLinks();
   readonly #ownReach: OwnReach;
   readonly #reporter: Reporter;
-  readonly #supervisor: SwitchoverSupervisor;
-  /** The current switchover, or the last one. */
-  #switchover: Switchover | null = null;
+  /** Set from a yield until the peer may take over. */
+  #drain: Drain | null = null;
   #wakesAt: Millis = NEVER;
   #pausesUntil: Millis = 0;
   #scansAt: Millis = 0;
@@ -69,7 +61,6 @@ export class Pair {
     this.cluster = new Cluster(election, () => this.stepSoon());
     this.#ownReach = new OwnReach(host, this.cluster);
     this.#reporter = new Reporter(election, host.log);
-    this.#supervisor = new SwitchoverSupervisor(host, election);
   }
 
   start(now: Millis): void {
@@ -85,22 +76,20 @@ export class Pair {
   }
 
   get isForwarding(): boolean {
-    return forwards(this.election.role);
+    return this.election.role === "active";
   }
 
-  /** Whether a switchover from or to this server is under way. */
-  get isSwitchingOver(): boolean {
-    return this.deadline !== NEVER && (this.#supervisor.isLeaving || this.election.role === "joining");
+  /** Whether this server has yielded, and waits for its peer to take over. False after the stop. */
+  get isYielding(): boolean {
+    return this.deadline !== NEVER && this.election.isYielding;
   }
 
-  /** The report of the current or last switchover; null before the first. */
-  get report(): SwitchoverReport | null {
-    return this.#supervisor.report;
-  }
-
-  /** Whether this server forwards, and the peer could take over. False after the stop. */
+  /** Whether the peer's messages could overtake those of a connection that closes now. A server that stops
+   *  while it is active has no standby to yield to, unless that standby has no gateway connection to it. */
   get mayBeReplaced(): boolean {
-    return this.deadline !== NEVER && this.isForwarding && this.election.hadPeerAt(this.host.core.now());
+    if (!this.isForwarding) return this.#drain !== null;
+    const now = this.host.core.now();
+    return this.deadline === NEVER ? this.election.isProbed(now) : this.election.hadPeerAt(now);
   }
 
   /** The configured regions and accounts that the peer has connected and this server has not; null without a
@@ -117,10 +106,9 @@ export class Pair {
     return { regions: regionsBehind(reach, peer), accounts };
   }
 
-  /** Requests a switchover, whose result is in `report`. Returns null, or why there can be none. */
+  /** Stands down, so that the standby takes over. Returns null, or why this server cannot yield. */
   yield(cause: PlannedCause, now: Millis): string | null {
-    const refusal = this.election.whyNoSwitchover(cause, this.#situation(this.#reach, now));
-    if (refusal === null && this.election.role === "active") this.#supervisor.request(cause, now);
+    const refusal = this.election.yield(cause, this.#reach, now);
     this.tick(now);
     return refusal;
   }
@@ -137,26 +125,22 @@ export class Pair {
     const before = election.role;
     const heard = election.peer?.recentHeartbeat(now) ?? null;
     cluster.advanceTimers(election.awakeMillis(this.host.readUntil()), now);
-    this.#switchover?.tick(before === "active" ? null : heard, now);
     const doubted = before === "standby" ? (heard?.missing ?? []) : [];
     const seen = this.#situation(this.#ownReach.review(this.isForwarding, doubted, now), now);
-    this.#supervisor.beforeStep(seen);
     const event = election.step(seen);
-    if (event !== null) this.#roleChanged(before, event, now);
-    const { role, leader } = election;
-    const isScan = now >= this.#scansAt;
-    if (isScan) this.#scan(now);
-    // Begin the switchover from this server only after an earlier switchover to it has ended.
-    if (role === "leaving" && !this.#isSharing) this.#beginSwitchover("leaving", this.#newGroup(), now);
-    this.#supervisor.afterStep(this.#isSharing);
-    if (isScan) this.#assertInvariants();
+    if (event !== null) this.#roleChanged(before, now);
+    const { leader } = election;
+    // The peer may take over without waiting for the drain if it gets no more heartbeats.
+    const isOvertaken = !election.isYielding || leader?.isLinked !== true;
+    if (this.#drain?.tick(now, isOvertaken) === true) this.#drain = null;
+    if (now >= this.#scansAt) this.#scan(now);
     cluster.send(now);
     const reach = event === null ? seen.reach : this.#reach;
     const showsLeader = leader !== null && cluster.shows(leader.name);
     const probes = showsLeader || leader === null ? { probes: cluster.peerProbes } : {};
     this.#links.send({ ...this.#state(reach, now), ...probes }, now);
     this.#reporter.update(reach, showsLeader, now);
-    if (this.#isSharing || this.#supervisor.isLeaving) this.stepSoon(SWITCHOVER_STEP_MILLIS);
+    if (this.#drain !== null) this.stepSoon(DRAIN_STEP_MILLIS);
   }
 
   /** Updates each connection to the cluster for the current role. With nothing to do, scans are rarer. */
@@ -166,19 +150,18 @@ export class Pair {
     const left = election.role === "active" ? this.fencing.activateAll(cluster.hubs, now) : "none";
     this.#scansAt = left === "none" ? now + cluster.count * SCAN_MILLIS_PER_HUB : now;
     if (left === "ready") this.stepSoon();
+    this.#assertInvariants();
   }
 
   /** The invariants of one server. test/simulation/region checks those of the pair. */
   #assertInvariants(): void {
     const { role, replaced } = this.election;
     assert(replaced === null || role === "active", "only the active server has replaced its peer");
-    assert(this.#isSharing || (role !== "leaving" && role !== "joining"), "a switchover is under way");
     const { isForwarding } = this;
     for (const { session, isAdmitted } of this.owner.hubs.values()) {
       const isAllowed = (isForwarding && isAdmitted) || !session.ready || session.closing !== null;
       assert(isAllowed, "a standby forwards on no connection");
     }
-    assert(isForwarding || this.host.core.switchoverGroups.size === 0, "a standby is in no switchover");
   }
 
   /** Schedules a step. Several calls before that step result in only one. */
@@ -193,19 +176,13 @@ export class Pair {
     this.host.wakeIn(at - now);
   }
 
-  #roleChanged(before: RegionRole, event: RegionEvent, now: Millis): void {
-    const { role, leader } = this.election;
-    this.#supervisor.roleChanged(event, this.#switchover, now);
-    if (role === "joining") this.#beginSwitchover("joining", leader!.heartbeat!.group, now);
-    if (role === "active") this.#switchover?.continueAlone(now);
-    // A connection that did not respond when the switchover began has not switched over.
-    if (event === "left" && this.cluster.hubs.some(({ session }) => this.#switchover!.hasLeftOut(session)))
-      this.report!.addOwn("an account was left out, because the cluster did not respond");
-    if (forwards(before) && !forwards(role)) this.#standDown(event === "left", now);
+  #roleChanged(before: RegionRole, now: Millis): void {
+    const { role } = this.election;
+    this.#drain = null;
+    if (before === "active") this.#standDown(now);
     // Close clients and leaf nodes without -ERR: some client libraries would not reconnect after one.
-    if (role === "standby" || role === "leaving")
-      for (const each of this.host.downstream()) each.close("Standby");
-    if (forwards(before) !== forwards(role)) {
+    if (role === "standby") for (const each of this.host.downstream()) each.close("Standby");
+    if (before === "active" || role === "active") {
       this.#dropStaleInbounds(before, now);
       for (const session of this.host.inbounds()) session.roleChanged();
     }
@@ -217,7 +194,7 @@ export class Pair {
    *  or has not answered the PING that it got when this server stood down. */
   #dropStaleInbounds(before: RegionRole, now: Millis): void {
     const { role, name } = this.election;
-    const isBack = forwards(role);
+    const isBack = role === "active";
     const replacesPeer = before === "standby" && role === "active";
     const isPongDue = replacesPeer || (isBack && now - this.#stoodDownAt >= DOUBT_MILLIS);
     if (!isBack) this.#stoodDownAt = now;
@@ -227,35 +204,17 @@ export class Pair {
     }
   }
 
-  /** Stops forwarding. Messages that still wait for a region would arrive behind those of the peer, so they
-   *  are dropped and counted. Some may be in the kernel, where only a reset reaches them. */
-  #standDown(isOrderly: boolean, now: Millis): void {
+  /** Stops forwarding. Messages that still wait for a region must not arrive behind those of the peer. After
+   *  a yield the peer waits for them briefly. Otherwise it may be forwarding already, so they are dropped. */
+  #standDown(now: Millis): void {
+    const { cause, isYielding } = this.election;
     // When stopping, do not reconnect: the stop would interrupt the new connections' handshakes.
-    if (this.election.cause === "stop") this.host.hubRemotes()?.stop();
-    this.cluster.standDown(isOrderly, now);
-    for (const session of [...this.host.outbounds()]) {
-      if (!session.isRegionPeer && !(isOrderly && this.#switchover!.hasDrained(session))) drop(session);
-    }
-    this.#switchover?.end();
-  }
-
-  #beginSwitchover(side: "leaving" | "joining", group: string, now: Millis): void {
-    assert(!this.#isSharing, "one switchover at a time");
-    this.#switchover?.release();
-    const hubs = this.cluster.responding.filter(({ session }) => session.ready === (side === "leaving"));
-    const { term, cause } = this.election;
-    const plan = { side, group, hubs, term, cause, report: this.report! };
-    this.#switchover = new Switchover(this.host, plan, now);
-  }
-
-  /** Random, so that no client of the cluster can join the group. */
-  #newGroup(): string {
-    return SWITCHOVER_PREFIX + base62(this.host.core.random, GROUP_CHARACTERS);
-  }
-
-  /** Whether this server is a member of a switchover's queue groups. */
-  get #isSharing(): boolean {
-    return this.#switchover !== null && this.#switchover.step !== "Ended";
+    if (cause === "stop") this.host.hubRemotes()?.stop();
+    const regions = this.host.outbounds().filter(({ isRegionPeer }) => !isRegionPeer);
+    const hubs = [...this.owner.hubs.keys()].filter(({ hasPendingMessages }) => hasPendingMessages);
+    this.cluster.standDown(isYielding, now);
+    if (isYielding) this.#drain = new Drain([...regions.filter(({ ready }) => ready), ...hubs], now);
+    else for (const session of regions) drop(session);
   }
 
   get #reach(): Reach {
@@ -275,7 +234,6 @@ export class Pair {
       reach,
       isForwarding: this.isForwarding && this.cluster.isForwarding,
       loginsAdvancedAt: this.host.hubRemotes()?.logins?.advancedAt ?? Number.NEGATIVE_INFINITY,
-      switchover: this.#switchover?.progress(now) ?? "none",
       downAccounts: () => this.#ownReach.downAccounts(this.isForwarding),
       hasPresence: (isAuthor) => this.cluster.hasPresence(isAuthor),
       isPresenceGone: (gateway) => this.cluster.isPresenceGone(gateway),
@@ -284,20 +242,15 @@ export class Pair {
 
   #state(reach: Reach, now: Millis): HeartbeatState {
     const { election, host } = this;
-    const { role, term, cause } = election;
-    const switchover = this.#switchover;
-    const loss = this.#supervisor.successorLoss;
-    const steps = {
-      group: switchover?.step === "AwaitingSuccessor" ? switchover.group : "",
-      step: switchover?.step ?? ("" as const),
-      ...(loss === null ? {} : { loss }),
-    };
+    const { term, cause, isYielding } = election;
+    // The peer takes over as soon as it reads that this server has stood down, so that waits for the drain.
+    const role = this.#drain === null ? election.role : "active";
     const { report } = host.clashes;
     const clashes = role === "active" && report.length > 0 ? { clashes: report } : {};
     const damping = election.damping.report(now);
     const reports = { ...clashes, ...(damping.length > 0 ? { damping } : {}), ...this.#downFields(reach) };
     const own = { peer: election.pairedWith(now), rules: host.rulesDigest(), key: this.owner.key };
-    return { role, term, cause, ...own, ...reach, ...steps, ...host.login(), ...reports };
+    return { role, term, cause, isYielding, ...own, ...reach, ...host.login(), ...reports };
   }
 
   /** Returns `down` and `alsoDown`. With no account up we are not ready anyway, so `down` is omitted. */
@@ -359,18 +312,10 @@ export class Pair {
 
   // ---- regions, clients and leaf nodes ----
 
-  /** The connection on which a standby delivers responses to requests that it forwarded while it was active.
-   *  The system account has none, because responses in that account are for this server itself. */
-  standbyHub(account: number): HubSession | undefined {
-    if (this.election.role !== "standby" || this.host.core.isSystem(account)) return undefined;
-    return this.owner.hubs.keys().find((session) => session.account === account);
-  }
-
   /** Refuses a new client or leaf node if the peer is active, so that it goes on to its next URL. */
   admit(session: Session): void {
     const { role, peer } = this.election;
-    if (peer === null || role === "candidate" || role === "active") return;
-    if (role === "standby" && !peer.claimsToForward(this.host.core.now())) return;
+    if (role !== "standby" || peer?.claimsToForward(this.host.core.now()) !== true) return;
     session.close("Standby", `Standby: "${peer.name}" is active`);
   }
 
@@ -390,9 +335,4 @@ export class Pair {
 
 function countOf(name: string, names: readonly string[]): number {
   return names.filter((each) => each === name).length;
-}
-
-/** Closes by a reset, and drops what is pending. */
-function drop(session: Session): void {
-  session.close("Standby", null, true);
 }

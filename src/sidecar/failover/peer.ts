@@ -5,8 +5,7 @@ import type { Millis } from "../../lib/clock.ts";
 import type { HubLogin } from "../../sessions/leaf/fence.ts";
 import type { Heartbeat } from "./heartbeat.ts";
 import type { PresenceEvent } from "./hub.ts";
-import { forwards } from "./roles.ts";
-import { FAILOVER_TIMEOUT_MILLIS, SWITCHOVER_GRACE_MILLIS } from "./times.ts";
+import { FAILOVER_TIMEOUT_MILLIS } from "./times.ts";
 
 export class Peer {
   /** The peer's latest heartbeat. The peer wrote it after `heartbeatAt` on our clock. */
@@ -37,7 +36,7 @@ export class Peer {
     this.heartbeatAt = Math.max(this.heartbeatAt, at);
     if (this.heartbeatAt < this.seenAt) return;
     this.seenAt = this.heartbeatAt;
-    this.isForwarding = forwards(heartbeat.role);
+    this.isForwarding = heartbeat.role === "active";
     this.term = heartbeat.term;
     this.isAuthentic = true;
     this.login = heartbeat;
@@ -55,17 +54,6 @@ export class Peer {
   /** Returns the peer's latest heartbeat if that is recent and its connection is still open; else null. */
   recentHeartbeat(now: Millis, withinMillis = FAILOVER_TIMEOUT_MILLIS): Heartbeat | null {
     return this.isLinked && now - this.heartbeatAt < withinMillis ? this.heartbeat : null;
-  }
-
-  /** Like recentHeartbeat(), with the longer timeout that applies during a switchover. */
-  switchoverHeartbeat(now: Millis): Heartbeat | null {
-    return this.recentHeartbeat(now, FAILOVER_TIMEOUT_MILLIS + SWITCHOVER_GRACE_MILLIS);
-  }
-
-  /** Rule 7: how long the peer may be silent before it is replaced. */
-  get timeoutMillis(): Millis {
-    const { step = "" } = this.heartbeat ?? {};
-    return FAILOVER_TIMEOUT_MILLIS + (step === "" || step === "Ended" ? 0 : SWITCHOVER_GRACE_MILLIS);
   }
 
   /** Whether the peer has said within the failover timeout that it forwards. */

@@ -11,7 +11,7 @@ import type { FailoverHost } from "./host.ts";
 import { RETURN_MILLIS } from "./times.ts";
 
 /** A newly added account counts as missing on the active server only after this time. Otherwise a standby
- *  that got the account first, or whose login was accepted first, would cause a switchover. */
+ *  that got the account first, or whose login was accepted first, would cause a failover. */
 const NEW_ACCOUNT_MILLIS: Millis = 30_000;
 
 export interface Reach {

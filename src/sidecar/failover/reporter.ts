@@ -19,7 +19,7 @@ const WARNINGS = {
   third: (name: string) =>
     `"${name}" is a third server of this region, and stays out: a region has at most two. Stop it`,
   unlinked: (name: string) =>
-    `No gateway connection to "${name}", which is active: it cannot switch over without loss. List this ` +
+    `No gateway connection to "${name}", which is active: it cannot yield to this server. List this ` +
     "region in gateway.gateways, and open the gateway port between its servers",
   hidden: (name: string) =>
     `The cluster does not show the presence subscriptions of "${name}": only the gateway connection tells ` +
@@ -59,11 +59,9 @@ export class Reporter {
 
   /** Call it after each step. `showsLeader`: the cluster has a presence subscription of the leader. */
   update(reach: Reach, showsLeader: boolean, now: Millis): void {
-    const { leader } = this.election;
     const active = this.#activeAt(now);
     const third = this.election.third(now);
-    const isJoining = leader?.recentHeartbeat(now)?.role === "joining";
-    if (active !== "" && active !== this.#active && !isJoining) this.#changed(active, now);
+    if (active !== "" && active !== this.#active) this.#changed(active, now);
     this.#hasSeenPresence ||= showsLeader;
     const ofStandby = third === this.election.name ? null : this.#conditionOf(reach, showsLeader, now);
     const condition = ofStandby ?? (third === "" ? null : "third");
@@ -103,7 +101,7 @@ export class Reporter {
   /** The gateway name of the active server; "" if none is known. */
   #activeAt(now: Millis): string {
     const { role, name, leader } = this.election;
-    if (role === "active" || role === "leaving") return name;
+    if (role === "active") return name;
     return leader?.claimsToForward(now) === true ? leader.name : "";
   }
 

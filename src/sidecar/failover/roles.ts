@@ -9,25 +9,12 @@ export type RegionEvent =
   | "noLeader"
   /** The peer may have taken over already, or it should take over because this server can forward nothing. */
   | "unsure"
-  /** A command, a stop, a reload or a better standby begins a switchover. */
-  | "switchoverDue"
-  /** The leaving server is ready for its successor. */
-  | "invited"
-  /** The successor has joined, and this server has withdrawn. */
-  | "left"
-  /** The successor does not join. */
-  | "stuck";
+  /** A command, a stop, a reload or a better standby makes this server stand down for its peer. */
+  | "yielded";
 
 /** The next role for each event. If several events happen at once, the first in the row counts. */
 export const ROLES: Readonly<Record<RegionRole, Partial<Record<RegionEvent, RegionRole>>>> = {
   candidate: { superseded: "standby", noLeader: "active" },
-  standby: { invited: "joining", noLeader: "active" },
-  active: { superseded: "standby", unsure: "candidate", switchoverDue: "leaving" },
-  leaving: { superseded: "standby", unsure: "candidate", left: "standby", stuck: "active" },
-  joining: { superseded: "standby", unsure: "candidate", noLeader: "active" },
+  standby: { noLeader: "active" },
+  active: { superseded: "standby", unsure: "candidate", yielded: "standby" },
 };
-
-/** Whether a server in this role forwards messages between its cluster and other regions. */
-export function forwards(role: RegionRole): boolean {
-  return role !== "candidate" && role !== "standby";
-}

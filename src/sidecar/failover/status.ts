@@ -2,9 +2,8 @@
 
 import type { Millis } from "../../lib/clock.ts";
 
-/** "candidate": the server does not know yet which server is active. "leaving" and "joining": the two sides
- *  of a switchover. */
-export type RegionRole = "candidate" | "standby" | "active" | "leaving" | "joining";
+/** "candidate": the server does not know yet which server is active. */
+export type RegionRole = "candidate" | "standby" | "active";
 
 /** Why the active server changed. "It" is the server that was active before. */
 export const CHANGE_REASONS = {
@@ -22,21 +21,6 @@ export type ChangeCause = keyof typeof CHANGE_REASONS;
 
 /** The changes that an operator causes. */
 export type PlannedCause = Extract<ChangeCause, "yield" | "stop" | "reload">;
-
-/** What a switchover may have lost. */
-export interface MessageLoss {
-  /** Messages that the two servers have dropped. This includes unacknowledged messages, which may have
-   *  arrived. What the cluster or a region has dropped is not known. */
-  readonly dropped: number;
-  readonly reasons: readonly string[];
-}
-
-/** One sentence for the log and for commands. */
-export function lossLine({ dropped, reasons }: MessageLoss): string {
-  const count = dropped === 1 ? "1 message" : `up to ${dropped} messages`;
-  const what = dropped === 0 ? "may have lost messages" : `dropped ${count}, and may have lost more`;
-  return `The switchover ${what}: ${reasons.join("; ")}`;
-}
 
 export interface ActiveChange {
   readonly at: Millis;
@@ -73,7 +57,7 @@ export interface PairStatus {
   readonly changes: Readonly<Partial<Record<ChangeCause, number>>>;
   /** The last changes, oldest first. */
   readonly recent: readonly ActiveChange[];
-  /** The causes for which the next switchover waits, with the number of switchovers so far. */
+  /** The causes for which the next yield to a better standby waits, with the number of yields so far. */
   readonly damped: readonly {
     readonly cause: string;
     readonly count: number;

@@ -1,8 +1,7 @@
-// The durations of the election and of a switchover. The election's durations are fixed, even on a slow or
-// busy machine; see docs/develop/decisions/0016-one-active-server.md.
+// The durations of the election. They are fixed, even on a slow or busy machine; see
+// docs/develop/decisions/0016-one-active-server.md.
 
 import type { Millis } from "../../lib/clock.ts";
-import type { ChangeCause } from "./status.ts";
 
 /** Shortest interval of heartbeats, of probes and of PINGs to the cluster. Regular steps run every 100 ms, so
  *  the actual interval is 200 ms. */
@@ -52,12 +51,12 @@ export const DEGRADED_MILLIS: Millis = 1_000;
  *  The time is enough to finish the last logins, and to retry one that was late. */
 export const LOGINS_MILLIS: Millis = 3_000;
 
-/** The pause after the second switchover to a better standby for one cause. It doubles with each further one,
+/** The pause after the second yield to a better standby for one cause. It doubles with each further one,
  *  up to the maximum. */
 export const DAMPING_MILLIS_MIN: Millis = 15_000;
 export const DAMPING_MILLIS_MAX: Millis = 300_000;
 
-/** A cause is forgotten after this time without a switchover for it. */
+/** A cause is forgotten after this time without a yield for it. */
 export const DAMPING_FORGET_MILLIS: Millis = 900_000;
 
 /** If both servers have lost a region and the standby reconnects first, the active server gets this time to
@@ -71,32 +70,9 @@ export const DEFER_MILLIS: Millis = 3_000;
 /** A peer that was silent for this time is not expected to take over, and another server may replace it. */
 export const ABSENT_MILLIS: Millis = 8_000;
 
-/** A switchover is given up when one of its steps makes no progress for this time. */
-export const STUCK_MILLIS: Millis = 5_000;
-
-/** How long a planned switchover waits for links that make progress. It waits this long before it begins, and
- *  this long again for all its steps together. A yield waits a minute, in which a link of 10 Mbit/s sends its
- *  largest backlog. A stop waits less because systemd and Kubernetes allow it only 30 s. A reload waits less
- *  because it may add a rule that blocks a hostile region. */
-export function linkWaitMillis(cause: ChangeCause): Millis {
-  return cause === "yield" ? 60_000 : cause === "stop" || cause === "reload" ? 10_000 : 0;
-}
-
-/** While both servers forward, one server's messages may be delayed this long by a cut link or a stalled
- *  process, and then arrive out of order. Messages that are delayed longer are dropped. */
-export const OVERTAKEN_MILLIS: Millis = 2_000;
-
-/** In a switchover, this is added to REPLACEABLE_MILLIS and to the failover timeout. */
-export const SWITCHOVER_GRACE_MILLIS: Millis = OVERTAKEN_MILLIS - REPLACEABLE_MILLIS;
+/** How long a server that yields waits for its last messages to be read. No server forwards meanwhile, so
+ *  this is just enough for a round trip to a distant region. */
+export const DRAIN_MILLIS: Millis = 250;
 
 /** Time in which a cluster forgets the interest of a connection that has ended. */
 export const FORGET_MILLIS: Millis = 1_000;
-
-const SPREAD_MILLIS_MIN = 150;
-const SPREAD_MILLIS_MAX = 1_000;
-
-/** The time for a change of interest to spread through a cluster after one server has read it. It is longer
- *  on busy machines: twice the time that the hubs and regions took to answer, up to the maximum. */
-export function spreadMillis(answerMillis: Millis): Millis {
-  return Math.min(SPREAD_MILLIS_MAX, Math.max(SPREAD_MILLIS_MIN, 2 * answerMillis));
-}

@@ -61,8 +61,8 @@ export class Incidents {
 
   /**
    * Records the losses that the end of the previous process may have caused. A clean stop with the duty
-   * "shared" needs no record here: a tunnel has recorded the stop itself, and a sidecar has recorded the
-   * switchover that preceded the stop.
+   * "shared" needs no record here: a tunnel has recorded the stop itself, and a sidecar's peer has recorded
+   * the failover.
    */
   restarted({ duty, hasStopped, aliveAt }: PreviousRun): void {
     if (duty === "none" || (duty === "shared" && hasStopped)) return;

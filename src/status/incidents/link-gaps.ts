@@ -129,7 +129,7 @@ export class LinkGaps {
   }
 
   /**
-   * Whether the end of this session interrupts forwarding. A stop and a switchover do not count, because
+   * Whether the end of this session interrupts forwarding. A stop and a failover do not count, because
    * their losses are recorded separately.
    */
   #interrupts(session: Session): boolean {

@@ -1,24 +1,16 @@
-// Finds the times in which neither sidecar forwarded for the cluster or a part of it, and the switchovers
-// that may have lost messages.
+// Finds the times in which neither sidecar forwarded for the cluster or a part of it.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { IncidentCause } from "../../monitoring-api/losses.ts";
 import type { Pair } from "../../sidecar/failover/failover.ts";
-import type { ChangeCause } from "../../sidecar/failover/status.ts";
 import { About, type IncidentLog } from "./incident-log.ts";
-
-/**
- * A change of the active server counts as a failover if it has one of these causes. The other causes are
- * planned switchovers and the start.
- */
-const FAILOVERS: ReadonlySet<ChangeCause> = new Set(["gone", "silent", "conflict"]);
 
 export class RoleGaps {
   /** The last time at which a server of the region is known to have forwarded; NEVER if none has. */
   #forwardedAt: Millis = NEVER;
   #checkedAt: Millis;
-  #wasCandidate = false;
-  #recordedReport: Pair["report"] = null;
+  /** At the last check, this server was a candidate, or had yielded to a peer that was not active yet. */
+  #wasWaiting = false;
   /** When the previous process ended, if it left the region without an active server. */
   #restart: { readonly cause: IncidentCause; readonly gapSince: Millis } | null = null;
 
@@ -40,27 +32,22 @@ export class RoleGaps {
   /** Call it once a second. */
   check(now: Millis): void {
     const { pair, log } = this;
-    const { report, election } = pair;
-    if (report?.isFinal === true && report !== this.#recordedReport) {
-      this.#recordedReport = report;
-      // No count is given here, because the links have already counted the dropped messages.
-      if (report.loss !== null) log.add({ about: About.Own, cause: "switchover", at: now });
-    }
+    const { election } = pair;
     const { role, active, recent, servers, presence } = pair.status;
     for (const change of recent.filter(({ at }) => at > this.#checkedAt)) {
-      const { at, before, cause } = change;
+      const { at, before } = change;
       if (change.active !== election.name) this.#restart = null;
-      else if (before !== "" && FAILOVERS.has(cause)) this.#failedOver(at);
-      else if (before === "" && this.#restart !== null) log.add({ about: About.Own, ...this.#restart, at });
+      else if (before !== "") this.#failedOver(at);
+      else if (this.#restart !== null) log.add({ about: About.Own, ...this.#restart, at });
     }
     // Record a time without an active server only if that is certain. A candidate without a link to its peer
     // cannot know whether the peer has taken over.
     const isCertain = role === "candidate" ? servers.every(({ link }) => link !== "down") : pair.isForwarding;
-    if (this.#wasCandidate && isCertain && this.#forwardedAt !== NEVER)
+    if (this.#wasWaiting && isCertain && this.#forwardedAt !== NEVER)
       log.add({ about: About.Own, cause: "no_active", gapSince: this.#forwardedAt, at: now });
     if (presence === "lost")
       log.add({ about: About.Own, cause: "cluster_split", gapSince: this.#checkedAt, at: now });
-    this.#wasCandidate = role === "candidate";
+    this.#wasWaiting = role === "candidate" || pair.isYielding;
     this.#checkedAt = now;
     if (pair.isForwarding) this.#forwardedAt = now;
     else if (active !== "") this.#forwardedAt = election.peer!.seenAt;

@@ -12,8 +12,8 @@ export const REMEDIES = {
   "cluster partitioned": "check the routes between the nats-servers",
   "standby hidden":
     "turn isolate_leafnode_interest off, and check that both servers connect to the same cluster",
-  "switchovers damped":
-    "find out why the active server loses this region or account; isthmus yield switches over at once",
+  "yields damped":
+    "find out why the active server loses this region or account; isthmus yield changes the roles at once",
   "region down": "check that its servers run and respond, and the network between the regions",
   "region missing":
     "check that its servers run and reach this region; if it was removed for good, run isthmus dismiss with its name",

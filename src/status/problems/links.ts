@@ -18,7 +18,7 @@ export const LINK_CHECKS = [
   nameConflict,
   ownRegion,
   thirdServer,
-  switchoversDamped,
+  yieldsDamped,
   gatewaysDown,
   accountsDown,
   routesDown,
@@ -80,7 +80,7 @@ function* nameConflict(core: Core): Iterable<Found> {
 /** Finds problems with the roles of our region's servers, and yields only the worst one. */
 function* ownRegion(core: Core): Iterable<Found> {
   const { pair } = core;
-  if (pair === null || isSwitchingOver(pair.status, core.now())) return;
+  if (pair === null || pair.isYielding || hasNewRoles(pair.status, core.now())) return;
   const { name: about, active, presence, standbys, servers } = pair.status;
   if (active === "") yield { kind: "no active server", about, reason: "no server is active" };
   else if (presence === "lost")
@@ -92,13 +92,11 @@ function* ownRegion(core: Core): Iterable<Found> {
     yield { kind: "no standby", about, reason: "there is no standby" };
 }
 
-/** Whether a switchover is under way or has just ended. "No standby" is normal then: during a switchover
- *  neither server is a standby, and heartbeats report the new roles only a moment later. */
-function isSwitchingOver({ role, active, servers, recent }: PairStatus, now: Millis): boolean {
-  if (role === "leaving" || role === "joining") return true;
+/** Whether the active server has just changed. "No standby" is normal then, because heartbeats report the new
+ *  roles only a moment later. */
+function hasNewRoles({ active, servers, recent }: PairStatus, now: Millis): boolean {
   if (active === "" || servers.some(({ link }) => link === "down")) return false;
-  const isRecent = now - (recent.at(-1)?.at ?? Number.NEGATIVE_INFINITY) < NEW_ROLES_MILLIS;
-  return isRecent || servers.some((each) => each.role === "leaving" || each.role === "joining");
+  return now - (recent.at(-1)?.at ?? Number.NEGATIVE_INFINITY) < NEW_ROLES_MILLIS;
 }
 
 function* thirdServer({ pair }: Core): Iterable<Found> {
@@ -111,11 +109,11 @@ function* thirdServer({ pair }: Core): Iterable<Found> {
   };
 }
 
-function* switchoversDamped({ pair }: Core): Iterable<Found> {
+function* yieldsDamped({ pair }: Core): Iterable<Found> {
   for (const { cause: about, count, pauseMillis } of pair?.status.damped ?? []) {
     const seconds = Math.ceil(pauseMillis / 1_000);
-    const reason = `${count} switchovers began because the active server lost ${about}; the next waits ${seconds} s`;
-    yield { kind: "switchovers damped", about, reason };
+    const reason = `the active server has yielded ${count} times because it lost ${about}; the next yield waits ${seconds} s`;
+    yield { kind: "yields damped", about, reason };
   }
 }
 

@@ -37,7 +37,7 @@ function* rulesDiffer(core: Core): Iterable<Found> {
     const { rulesDigest } = report;
     if (!arePeers(own, gateway) || !rulesDigest || rulesDigest === core.rulesDigest.of(options)) continue;
     const both = [own, gateway].sort().join(" and ");
-    const reason = `${both} have different rules for regions, so a switchover changes what crosses`;
+    const reason = `${both} have different rules for regions, so a failover changes what crosses`;
     return yield { kind: "rules differ", about: regionOf(own), reason };
   }
 }

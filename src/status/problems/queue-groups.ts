@@ -88,12 +88,9 @@ function overlap(a: string, b: string): boolean {
   return intersection(a, b) !== null;
 }
 
-/**
- * Returns the account's queue groups. Empty if no other region has one, and during a switchover, which adds
- * temporary queue groups.
- */
+/** Returns the account's queue groups. Empty if no other region has one. */
 function queueGroupsOf(core: Core, session: HubSession): Interest[] {
-  if (!session.ready || core.switchoverGroups.size > 0) return [];
+  if (!session.ready) return [];
   if (!core.outbounds.some(({ accounts }) => (accounts.get(session.account)?.queueRows ?? 0) > 0)) return [];
   return interestOf(core, session, "queue").take(COMPARED_GROUPS_MAX).toArray();
 }

@@ -79,11 +79,10 @@ export function severityOf(kind: string, circumstances: Circumstances): ProblemS
   const { isAtStandby, isAboutActive, isFirstAttempt, lastedMillis } = circumstances;
   if (isNoticeKind(kind) || (isFirstAttempt && lastedMillis === null)) return "notice";
   // The loss of another region's active server is critical only once two checks have found it. A server that
-  // stops cleanly has switched over before, but the report that names its successor may arrive a second
-  // later.
+  // stops cleanly has yielded before, but the report that names its successor may arrive a second later.
   const isActiveLost = kind === "server down" && isAboutActive && lastedMillis !== null;
   if (!isAtStandby && (STOPPING_KINDS.has(kind) || isActiveLost)) return "critical";
-  // During a switchover, a region may briefly advertise our own interest back to us. That looks like equal
+  // During a failover, a region may briefly advertise our own interest back to us. That looks like equal
   // domains, so this problem is only a notice until a second check has found it.
   if (kind === "equal JetStream domains" && lastedMillis === null) return "notice";
   const isOfRollout = ROLLOUT_KINDS.has(kind) || (isAtStandby && STARTUP_KINDS.has(kind));

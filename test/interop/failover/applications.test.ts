@@ -15,7 +15,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { usePair } from "../../lab/scenarios/pair/suite.ts";
 import { accountsOf } from "../../lab/topology/description.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
-import { allReach, collect, serve, unique } from "../../lab/traffic/messages.ts";
+import { allReach, serve, unique } from "../../lab/traffic/messages.ts";
 import { DEADLINE_MILLIS, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
@@ -24,9 +24,6 @@ guardProcesses();
 const PAUSE_MILLIS = 10;
 /** How much of each kind must work before a failover, and again after it. */
 const ENOUGH = 20;
-const LONG_LIST = 2_000;
-/** The successor leaves the queue group of a switchover in this time after it has become active. */
-const ENDING_MILLIS = 500;
 
 /** How much farther an active server with a standby seems to be. */
 const FARTHER_MILLIS = 20;
@@ -123,35 +120,6 @@ describeWith("a failover between two Isthmus servers", ["isthmus", "2.15"], () =
         if (!mayRepeat) expect([what, tally.duplicated]).toEqual([what, []]);
     },
   );
-
-  test("yield with a long snapshot of interest: each job of a queue group arrives exactly once", async () => {
-    await pair().settled();
-    const [home, away] = [await client("EAST"), await client("WEST")];
-    const [both, atHome, abroad] = [unique("both"), unique("home"), unique("away")];
-    // The successor reads of the groups long after it has begun to read the list.
-    for (let i = 0; i < LONG_LIST; i++) home.subscribe(`other.${i}`, { callback: () => {} });
-    const members = await Promise.all([
-      ...[both, atHome].map((subject) => collect(home, subject, "workers")),
-      ...[both, abroad].map((subject) => collect(away, subject, "workers")),
-    ]);
-    await allReach(home, away);
-    const jobs: string[] = [];
-    const stop = repeat((number) => {
-      for (const [from, subject] of [
-        [home, both],
-        [home, abroad],
-        [away, atHome],
-      ] as const) {
-        jobs.push(`${subject} ${number}`);
-        from.publish(subject, jobs.at(-1));
-      }
-    });
-    await pair().yield();
-    await Bun.sleep(ENDING_MILLIS);
-    stop();
-    await allReach(home, away);
-    expect(members.flatMap(({ texts }) => texts).sort()).toEqual(jobs.sort());
-  });
 });
 
 describeWith("a sidecar beside two nats-servers", ["2.15"], () => {

@@ -2,7 +2,6 @@
 // secret, move no role, and keep no server from taking over.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { digest } from "../../../src/lib/digest.ts";
 import { HEARTBEAT_FIELD } from "../../../src/protocol/gateway-writer.ts";
 import type { Heartbeat } from "../../../src/sidecar/failover/heartbeat.ts";
 import {
@@ -66,19 +65,6 @@ describeWith("a pair whose cluster has hostile users", ["2.15"], () => {
     for (const subject of presences) expect(keys.filter((key) => hasValidMac(subject, key))).toHaveLength(1);
     for (const secret of [...keys, loginOf("APP").pass]) expect(spy.text).not.toContain(secret);
     spy.close();
-  });
-
-  test("a client takes nothing out of a switchover, not even in the queue groups of earlier ones", async () => {
-    const thief = await pair().world.client("EAST", { more: await addUser("thief", { publish: NOTHING }) });
-    const spy = await leaf();
-    for (const _ of pair().servers) await expectKept(pair(), YIELD);
-    const used = new Set(spy.text.match(/_ISTHMUS_\S+/g));
-    spy.close();
-    expect(used.size).toBe(2);
-    const guessed = pair().servers.map(({ name }) => `_ISTHMUS_${digest(name)}`);
-    for (const group of [...used, ...guessed]) await collect(thief, "steady.>", group);
-    await expectKept(pair(), YIELD);
-    await thief.close();
   });
 
   test("a leaf node that answers all probes with forged presence subscriptions does not keep the standby waiting", async () => {

@@ -70,9 +70,10 @@ describeUnless(
       await using busy = await BusyPair.start(accounts, 0.5);
       for (const step of [YIELD, YIELD, KILL]) {
         const outcome = await busy.run(step);
-        expect(outcome).toMatchObject({ changes: 1, hasStoodDown: false, duplicated: 0, loops: [] });
+        expect(outcome).toMatchObject({ changes: 1, duplicated: 0, loops: [] });
         expect(outcome.connections).toBeLessThan(accounts / 4);
         if (step === YIELD) await until("the standby has no interest", () => hasNoInterest(busy.pair));
+        else expect(outcome.hasStoodDown).toBe(false);
       }
     });
   },

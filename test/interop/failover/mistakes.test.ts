@@ -103,7 +103,7 @@ describeWith("two servers beside one cluster", ["2.15"], () => {
     await expectKeptUnsettled(pair, { ...UNNOTICED, act });
   });
 
-  test("whose clocks differ by a day, and jump, keep their roles and switch over", async () => {
+  test("whose clocks differ by a day, and jump, keep their roles and yield", async () => {
     await using pair = await Pair.start({ except: SECOND_STOPPED });
     const clock = join(pair.world.dir, "clock.js");
     const ahead = `(Math.floor(now() / 300) % 2 === 0 ? 1 : -1) * ${DAY_MILLIS}`;

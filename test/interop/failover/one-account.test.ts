@@ -73,7 +73,7 @@ describeWith("a pair with a hostile leaf node in one of two accounts", ["2.15"],
     expect(link.text).toContain("Authorization Violation");
   });
 
-  test("closing the account at whichever server is active causes two switchovers, and then a pause", async () => {
+  test("closing the account at whichever server is active causes two yields, and then a pause", async () => {
     /** Logs in with the names of the active server until `isOver`. */
     const closeActive = async (what: string, isOver: () => boolean): Promise<void> => {
       const { name, cluster } = await activePresence();
@@ -85,12 +85,12 @@ describeWith("a pair with a hostile leaf node in one of two accounts", ["2.15"],
     for (const _ of pair().servers) {
       const { standby } = pair();
       const from = standby.log.length;
-      await closeActive("a switchover", () => standby.log.includes(`"${standby.name}" is active,`, from));
+      await closeActive("a yield", () => standby.log.includes(`"${standby.name}" is active,`, from));
       await pair().settled();
     }
     const { active, servers } = pair();
     for (const server of servers)
-      expect(await problemsOfKind(server, "switchovers damped")).toMatchObject([{ about: 'account "APP"' }]);
+      expect(await problemsOfKind(server, "yields damped")).toMatchObject([{ about: 'account "APP"' }]);
     const end = performance.now() + 3 * DEGRADED_MILLIS;
     await closeActive("the attack has lasted", () => performance.now() > end);
     await otherAccountFlows();

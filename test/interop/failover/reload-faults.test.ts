@@ -1,9 +1,7 @@
-// The exit codes of `isthmus reload` when the switchover before a reload goes wrong. The changes are applied
-// in each case.
+// The exit code of `isthmus reload` when the server cannot yield first. The changes are applied anyway.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { isthmus } from "../../lab/admin.ts";
-import { during, freeze } from "../../lab/faults/faults.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { usePair } from "../../lab/scenarios/pair/suite.ts";
 import { socketOf, withRemotes } from "../../lab/topology/sidecars.ts";
@@ -13,7 +11,7 @@ import { unique } from "../../lab/traffic/messages.ts";
 setDefaultTimeout(90_000);
 guardProcesses();
 
-describeWith("a reload that needs a switchover", ["2.15"], () => {
+describeWith("a reload that reconnects", ["2.15"], () => {
   const pair = usePair();
   const reload = () => isthmus("reload", "--admin", socketOf(pair().active.name));
 
@@ -24,18 +22,6 @@ describeWith("a reload that needs a switchover", ["2.15"], () => {
       withRemotes((all) => all.map((each) => ({ ...each, deny_exports: unique("denied") }))),
     );
   }
-
-  test("reload exits with 1 if the switchover may have lost messages", async () => {
-    await changeHubs();
-    const { active, world } = pair();
-    const thaw = freeze(world.member("WEST"));
-    const result = reload();
-    const isReported = active.process.logged(/The switchover .*may have lost/, 60_000, active.log.length);
-    await during(thaw, Promise.race([isReported, result]));
-    const { code, out, err } = await result;
-    expect(out + err).toMatch(/leafnodes\.remotes.*may have lost.*the link to "WEST" does not respond/s);
-    expect(code).toBe(1);
-  });
 
   test("reload warns, and exits with 0, if no standby can take over", async () => {
     await changeHubs();

@@ -120,13 +120,19 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
     ]);
     [east, west] = [await clientOf("hub"), await clientOf("west")];
   });
-  // Stopped together, the two would try to switch over to each other.
+  // Stopped together, the two would try to yield to each other.
   afterAll(() => Promise.all(world.members().map((member) => member.kill())));
 
   /** Expects that each message arrives once in both directions while `change` runs. */
   async function losesNothing(change: () => Promise<unknown>): Promise<void> {
     const deliveries = await underTraffic([[east, west]], () => change().then(roles));
     for (const each of deliveries) expect(each).toMatchObject({ lost: 0, duplicated: 0 });
+  }
+
+  /** Expects that a change of roles in `change` duplicates nothing, and that messages flow after it. */
+  async function failsOver(change: () => Promise<unknown>): Promise<void> {
+    const deliveries = await underTraffic([[east, west]], () => change().then(roles));
+    for (const each of deliveries) expect(each.duplicated).toBe(0);
   }
 
   async function bySignal(name: string): Promise<void> {
@@ -143,7 +149,7 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
 
   async function byCommand(name: string): Promise<void> {
     const { out } = await isthmus("reload", "--admin", socketOf(name));
-    expect(out).toContain(`Switched over to "${NAMES.find((other) => other !== name)}": the changes have no`);
+    expect(out).toContain(`Yielded to "${NAMES.find((other) => other !== name)}": the changes have no`);
   }
 
   const forHub = (subject: string) => (settings: EastSettings) =>
@@ -153,11 +159,11 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
     ["a signal", forHub("a"), bySignal],
     ["the admin socket", forHub("b"), byCommand],
     ["the system account", forHub("c"), bySystemAccount],
-  ])("switches over before a reload of the hub by %s", async (_, change, ask) => {
+  ])("yields before a reload of the hub by %s", async (_, change, ask) => {
     const { active, standby } = await roles();
     await edit(active, change);
-    await losesNothing(() => ask(active));
-    expect(world.member(active).log).toContain(`[WRN] Switched over to "${standby}"`);
+    await failsOver(() => ask(active));
+    expect(world.member(active).log).toContain(`[WRN] Yielded to "${standby}"`);
     expect((await stateOf(standby)).region).toMatchObject({
       active: standby,
       reason: "it reloads its configuration",
@@ -168,10 +174,10 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
     const { active, standby } = await roles();
     for (const name of NAMES)
       for (const change of [forWest({ deny: "h" }), forHub("h")]) await edit(name, change);
-    await losesNothing(async () => expect([await reload(standby), await reload(active)]).toEqual([200, 200]));
+    await failsOver(async () => expect([await reload(standby), await reload(active)]).toEqual([200, 200]));
   });
 
-  test("does not switch over to a standby without the new rules, which is then not ready", async () => {
+  test("does not yield to a standby without the new rules, which is then not ready", async () => {
     const { active, standby } = await roles();
     for (const change of [forWest({ deny: "i" }), forHub("i")]) await edit(active, change);
     const { code, out } = await isthmus("reload", "--admin", socketOf(active));
@@ -180,7 +186,7 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
     expect((await readiness(standby, "--timeout", "1")).out).toContain("its rules for regions differ");
   });
 
-  test("does not switch over for a reload that fails", async () => {
+  test("does not yield for a reload that fails", async () => {
     const { active } = await roles();
     await edit(active, forHub("d"));
     await edit(active, forWest({ tls: { ca_file: pathOf(active, ".yaml") } }));
@@ -256,10 +262,10 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
   test.each([
     ["", false],
     [", also with new rules", true],
-  ])("a rolling restart loses nothing%s", async (_, hasNewRules) => {
+  ])("a rolling restart duplicates nothing%s", async (_, hasNewRules) => {
     await roles();
     if (hasNewRules) for (const name of NAMES) await edit(name, forWest({ deny: "j" }));
-    await losesNothing(() =>
+    await failsOver(() =>
       roll(async (name) => {
         await world.member(name).stop();
         // start() would write the file of the first start again.

@@ -112,7 +112,7 @@ describeWith("the rules of a pair of sidecars", ["2.15"], () => {
       pair().world.client("WEST", { account: "APP" }),
     ]);
 
-  test("change without a reconnection, a switchover or a loss", async () => {
+  test("change without a reconnection, a failover or a loss", async () => {
     const { active } = pair();
     await changesRules(active, await clients());
     expect((await regionAt(active)).active).toBe(active.name);
@@ -186,7 +186,7 @@ describeWith("the rules of a pair of sidecars", ["2.15"], () => {
     await setRules(standby, { deny: ["new"] });
     await until("it is ready", async () => (await readiness()).includes('"ok"'));
     expect(await isthmus("yield", "--admin", socketOf(active.name))).toMatchObject({ code: 0 });
-    // A stop switches over whatever the rules are.
+    // A stop yields whatever the rules are.
     await setRules(standby, { deny: ["newer"] });
     await standby.stop();
     expect(standby.log).not.toContain("The stop interrupts messages");

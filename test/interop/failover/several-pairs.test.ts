@@ -114,7 +114,7 @@ function suite(west: "sidecars" | "gateways"): void {
       await until(`${server.name} lists no problem`, () => hasNone(server), WITHIN_MILLIS);
   });
 
-  test("a switchover, a failover and a restart in one pair leave the other one alone", async () => {
+  test("a yield, a kill and a restart in one pair leave the other one alone", async () => {
     const { active } = billing;
     const [east, west] = [await client("EAST", "BILLING"), await client("WEST", "BILLING")];
     const flows = [Flow.steady(east, west), Flow.steady(west, east)];

@@ -21,7 +21,7 @@ const OTHER_REGIONS =
 
 describeWith(`a pair of ${describeKind("release")}`, ["2.15", "release"], () => {
   for (const kind of OTHER_REGIONS) {
-    test(`is upgraded without loss beside a region of ${describeKind(kind)}`, async () => {
+    test(`is upgraded under traffic beside a region of ${describeKind(kind)}`, async () => {
       const old = { kind: "release" } as const;
       await using pair = await Pair.start({ except: { WEST: { kind }, "east/1": old, "east/2": old } });
       await expectKept(pair, { ...UPGRADE, act: () => inTurn(pair, upgrade) });

@@ -42,7 +42,7 @@ describeUnless(whyMissing("2.15") ?? whyNoCertificates() ?? whyNoIsthmus(), "clo
       for (let round = 0; round < 3; round++) {
         await exchangeMessages(world, round);
         await Promise.all(counted.map(failLogins));
-        if (round === 0) await switchOver();
+        if (round === 0) await yieldRole();
         for (const server of counted) await kickAll(server);
         await connected(isthmuses);
       }
@@ -90,7 +90,7 @@ function connected(servers: readonly Member[]): Promise<unknown> {
   const isWell = async (): Promise<boolean> => {
     await Bun.sleep(200);
     const problems = (await Promise.all(servers.map(problemsAt))).flat();
-    expect(problems.filter(({ kind }) => kind !== "switchovers damped")).toEqual([]);
+    expect(problems.filter(({ kind }) => kind !== "yields damped")).toEqual([]);
     const hubs = servers.filter(({ name }) => name.startsWith("north"));
     const lists = await Promise.all(hubs.map((hub) => monitor<{ leafs: unknown[] }>(hub, "leafz")));
     return lists.flatMap(({ leafs }) => leafs).length === 2;
@@ -123,9 +123,9 @@ async function failLogins({ ports }: Member): Promise<void> {
   }
 }
 
-/** A switchover refers to the connections that it waits for, which close afterwards. The standby refuses to
+/** A yield refers to the connections that it waits for, which close afterwards. The standby refuses to
  *  yield, so both servers are asked. */
-function switchOver(): Promise<unknown> {
+function yieldRole(): Promise<unknown> {
   const yields = async (name: string): Promise<boolean> =>
     (await fetch("http://isthmus/-/yield", { unix: socketOf(name), method: "POST" })).ok;
   const eitherYields = async () => (await yields("east/1")) || (await yields("east/2"));

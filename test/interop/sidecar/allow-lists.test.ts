@@ -4,6 +4,7 @@
 import { afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { jetstreamManager } from "@nats-io/jetstream";
 import { createInbox, headers, type Msg } from "@nats-io/transport-node";
+import { REPLY_MAPPING_MILLIS } from "../../../src/lib/limits.ts";
 import type { JsonObject } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { usePair } from "../../lab/scenarios/pair/suite.ts";
@@ -115,7 +116,7 @@ describeWith("allow lists without inboxes", ["isthmus", "2.15"], () => {
     await until(`${name} reports`, () => servers().includes(name));
   });
 
-  test("a region gets the allowed part of a wider subscription, also after a switchover", async () => {
+  test("a region gets the allowed part of a wider subscription, also after a yield", async () => {
     const [east, north] = [await client("EAST"), await client("NORTH")];
     const known = async (): Promise<string> =>
       (await fetch(`${pair().world.member("NORTH").monitorUrl}/gatewayz?accs=1&subs=1`)).text();
@@ -134,7 +135,7 @@ describeWith("allow lists without inboxes", ["isthmus", "2.15"], () => {
     expect(received.texts).toEqual(numbers(2));
   });
 
-  test("streamed responses arrive once, after a switchover and after a failover", async () => {
+  test("streamed responses arrive once, after a yield and after a failover", async () => {
     const open = [];
     for (const [from, to] of WAYS) {
       const [asker, service, subject, reply] = [
@@ -149,6 +150,8 @@ describeWith("allow lists without inboxes", ["isthmus", "2.15"], () => {
       const request: Msg = await until("the request arrives", () => requests.messages[0]!);
       open.push({ request, responses });
     }
+    // Until then, responses follow their routing prefix to the server that forwarded the request.
+    await Bun.sleep(REPLY_MAPPING_MILLIS);
     const steps = [
       () => pair().yield(),
       () => pair().yield(),

@@ -81,7 +81,7 @@ async function roles(): Promise<{ active: string; standby: string }> {
 }
 
 /** Expects that each message of the main account arrives once. Returns what the sidecars logged meanwhile. */
-async function losesNothing(change: () => Promise<unknown>): Promise<string> {
+async function losesNothing(change: () => Promise<unknown>, { failsOver = false } = {}): Promise<string> {
   const [east, west] = [await clientOf("EAST", main), await clientOf("WEST", main)];
   let logs: (() => string)[] = [];
   const logged = (): Promise<unknown> => {
@@ -89,7 +89,7 @@ async function losesNothing(change: () => Promise<unknown>): Promise<string> {
     return change();
   };
   for (const each of await underTraffic([[east, west]], logged, { withinMillis: WITHIN_MILLIS }))
-    expect(each).toMatchObject({ lost: 0, duplicated: 0 });
+    expect(each).toMatchObject(failsOver ? { duplicated: 0 } : { lost: 0, duplicated: 0 });
   return logs.map((read) => read()).join("");
 }
 
@@ -201,7 +201,7 @@ describeWith("sidecars with a folder of credentials", ["2.15"], () => {
     expect(await problemsAt(standby)).toEqual([]);
   });
 
-  test("renewed credentials are in use before the old ones expire, by one switchover", async () => {
+  test("renewed credentials are in use before the old ones expire, by one yield", async () => {
     const { active, standby } = await roles();
     const expires = Math.floor(Date.now() / 1_000) + 50;
     await give(standby, main, { expires });
@@ -209,11 +209,17 @@ describeWith("sidecars with a folder of credentials", ["2.15"], () => {
     await hasState(standby, "MAIN", "standby");
     expect((await isthmus("yield", "--admin", pathOf(active, ".sock"))).code).toBe(0);
     await hasState(active, "MAIN", "standby");
-    const log = await losesNothing(async () => {
-      for (const name of PAIR) await give(name, main);
+    const renew = async (): Promise<void> => {
+      // The present standby goes first. Otherwise it could take over before it has noticed its new file.
+      const { process, log } = world.member(active);
+      await give(active, main);
+      await process.logged(/Credentials renewed/, WITHIN_MILLIS, log.length);
+      await hasState(active, "MAIN", "standby");
+      await give(standby, main);
       await hasState(standby, "MAIN", "standby");
       for (const name of PAIR) await hasProblems(name);
-    });
+    };
+    const log = await losesNothing(renew, { failsOver: true });
     expect(log.match(/is active, no longer/g)).toHaveLength(2);
     // The cluster closes every connection whose user was issued before the renewal.
     const old = await operator.renew(main, { revocations: { "*": expires - 50 } });

@@ -151,7 +151,7 @@ describeWith("sidecars whose files belong to other accounts", ["2.15"], () => {
     rmSync(dir, { recursive: true, force: true });
   });
 
-  test("a misnamed file lets no message or interest cross, after a start or a switchover", async () => {
+  test("a misnamed file lets no message or interest cross, after a start or a yield", async () => {
     const crossed = await tenants(await clientOf("EAST", "SHOP"), await clientOf("WEST", "OTHER"));
     await world.member("west/1").restart();
     await hasState("west/1", "SHOP", "connected");

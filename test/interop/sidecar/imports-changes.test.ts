@@ -1,4 +1,4 @@
-// Imports of the cluster while things change under traffic: a switchover, and imports that come and go.
+// Imports of the cluster while things change under traffic: a yield, and imports that come and go.
 
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { isthmus } from "../../lab/admin.ts";
@@ -100,15 +100,14 @@ describeWith("pairs beside clusters with imports", ["2.15"], () => {
       ),
     );
 
-  test.each(REGIONS)("a switchover in %s neither loses nor duplicates imported messages", async (region) => {
+  test.each(REGIONS)("after a yield in %s, imported messages arrive once", async (region) => {
     using traffic = new Numbered(regions);
     await traffic.subscribe("east B0 >", "west B0 >", "west A0 ev.x", "west A1 svc.x");
     await traffic.publish("east A0 ev.x", "east B1 svc.x");
     await (await regions.pair(region)).yield();
     await regions.pair(region);
-    // The successor leaves the switchover's group after the other server has become a standby.
-    await Bun.sleep(1_000);
-    await traffic.becomes([[1], [1], [1], [1]], 0);
+    expect(Math.max(...(await traffic.times(0)).flat())).toBe(1);
+    await traffic.becomes([[1], [1], [1], [1]]);
   });
 
   test("imports that are added and removed while messages flow take effect", async () => {

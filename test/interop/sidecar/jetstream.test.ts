@@ -1,5 +1,5 @@
 // JetStream in three regions: equal names lose nothing, different names work across regions, and a push
-// consumer survives a switchover. EAST has a pair, WEST one sidecar, and NORTH has gateways of its own.
+// consumer survives a yield. EAST has a pair, WEST one sidecar, and NORTH has gateways of its own.
 
 import { afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import {
@@ -19,7 +19,7 @@ import { findNatsCli, nats, whyNoNatsCli } from "../../lab/tools/nats-cli.ts";
 import { loginOf } from "../../lab/topology/description.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { DistantStream } from "../../lab/traffic/jetstream.ts";
-import { allReach, collect, serve, unique } from "../../lab/traffic/messages.ts";
+import { allReach, collect, unique } from "../../lab/traffic/messages.ts";
 import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
@@ -182,22 +182,19 @@ describeWith("JetStream domains in three regions", ["isthmus", "2.15"], () => {
     expect((await get("EAST", "far", "--js-domain=west")) === large).toBe(true);
   });
 
-  test("a switchover keeps a deliver group of another region, and equal names apart", async () => {
+  test("a yield keeps a deliver group of another region, and equal names apart", async () => {
     const name = "TWINS";
     const [east, north] = [await workQueue("EAST", name), await (await workQueue("NORTH", name)).fill()];
     await fetched(north.connection, name, JOBS);
     const [west, inbox] = [await client("WEST"), unique("push")];
-    const arrivals: number[] = [];
     const numbers: number[] = [];
     west.subscribe(inbox, {
       queue: "workers",
       callback(_, message) {
-        arrivals.push(performance.now());
         numbers.push(Number(message.reply!.split(".")[5]));
         message.respond();
       },
     });
-    await serve(west, "service");
     await flushed();
     const pushed = await workQueue("EAST", "PUSHED", {
       deliver_subject: inbox,
@@ -212,23 +209,13 @@ describeWith("JetStream domains in three regions", ["isthmus", "2.15"], () => {
       const query = `explainz?acc=APP&subject=$JS.ACK.${name}.worker.1.1.1.1.1`;
       return JSON.stringify(await monitor(pair().standby, query)).includes("equal-names");
     });
-    // The leaving server waits 4 s for further responses to a new reply subject.
-    await east.connection.request("service", "", { noMux: true, timeout: 5_000 });
-    let isOver = false;
-    const yielded = pair()
-      .yield()
-      .finally(() => {
-        isOver = true;
-      });
-    let count = 0;
-    for (; !isOver; count++) {
-      await pushed.add();
-      if (count % 5 === 0) for (const job of [jobs.pop(), farJobs.pop()]) job?.ack();
-      await Bun.sleep(50);
-    }
-    await yielded;
+    await pair().yield();
+    await pair().settled();
+    await flushed();
+    for (const job of jobs) job.ack();
+    for (let i = 0; i < JOBS; i++) await pushed.add();
     await until("all jobs are done", async () => (await pushed.left()) === 0);
-    expect(numbers.toSorted((a, b) => a - b)).toEqual(Array.from({ length: count }, (_, i) => i + 1));
+    expect(numbers.toSorted((a, b) => a - b)).toEqual(Array.from({ length: JOBS }, (_, i) => i + 1));
     for (const job of farJobs) job.ack();
     // As if it had no leader.
     await east.manager.consumers.delete(name, "worker");
@@ -236,8 +223,6 @@ describeWith("JetStream domains in three regions", ["isthmus", "2.15"], () => {
     east.connection.publish(`$JS.ACK.${name}.worker.1.1.1.1.1`);
     await flushed();
     expect([await north.left(), await far.left()]).toEqual([JOBS, 0]);
-    const pauses = arrivals.slice(1).map((at, i) => at - arrivals[i]!);
-    expect(Math.max(...pauses)).toBeLessThan((arrivals.at(-1)! - arrivals[0]!) * 0.75);
   });
 });
 

@@ -202,24 +202,6 @@ describeWith("sidecars beside clusters with limits", ["2.15"], () => {
     });
   }
 
-  test("a switchover leaves no holes where 600 subjects meet a limit of 1,000 subscriptions", async () => {
-    const { west, heard } = await subscribed(600);
-    await until("all subjects are heard", async () => (await heard()) === 600);
-    const logs = pair.servers.map((server) => server.logFromNow());
-    await pair.yield();
-    await pair.settled();
-    await clusterHas(600);
-    expect(await heard()).toBe(600);
-    await until(
-      "no problem is left",
-      async () => !(await problemsAt(pair.active)).includes("subscription refused APP"),
-    );
-    expect(logs.map((read) => read()).join()).toContain("maximum subscriptions exceeded");
-    // A repeated line would stay at the other nats-server.
-    await west.close();
-    await clusterHas(0);
-  });
-
   test("interest over the cluster's limit is a problem, and is sent again when there is room", async () => {
     const first = await subscribed(700);
     await until("all subjects are heard", async () => (await first.heard()) === 700);

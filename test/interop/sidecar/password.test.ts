@@ -3,7 +3,7 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
 import { guardProcesses } from "../../lab/process.ts";
-import { SWITCHOVER, YIELD } from "../../lab/scenarios/pair/steps.ts";
+import { YIELD } from "../../lab/scenarios/pair/steps.ts";
 import { expectKept, usePair } from "../../lab/scenarios/pair/suite.ts";
 import { withLogin, withUsers } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
@@ -14,13 +14,13 @@ guardProcesses();
 describeWith("a pair with a new login", ["2.15"], () => {
   const pair = usePair();
 
-  test("loses nothing while its servers have different passwords, or the standby has a wrong one", async () => {
+  test("keeps forwarding while its servers have different passwords, or the standby has a wrong one", async () => {
     const { world, active, standby } = pair();
     const password_file = join(world.dir, "password");
     const renewed = withLogin("APP", { user: "new", password_file });
     await world.member("EAST").reload(withUsers("APP", { user: "new", password: "new-password" }));
     await expectKept(pair(), {
-      ...SWITCHOVER,
+      changes: 1,
       async act() {
         // The password follows later, to see that its file is read again.
         await Bun.write(password_file, "not known yet");

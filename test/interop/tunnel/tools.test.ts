@@ -153,7 +153,7 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
     expect(await closed()).toBe(closedBefore);
   });
 
-  test("yield says that tunnels have no switchover", async () => {
+  test("yield says that tunnels have no standby", async () => {
     const { code, out, err } = await commandAt(east, "yield");
     expect([code, out + err]).toEqual([1, expect.stringContaining("all tunnels are active")]);
   });

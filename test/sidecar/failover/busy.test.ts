@@ -4,8 +4,8 @@
 import { expect, spyOn, test } from "bun:test";
 import type { Millis } from "../../../src/lib/clock.ts";
 import { LOGINS_MAX } from "../../../src/sessions/leaf/login-queue.ts";
+import { BEGUN_MAX } from "../../../src/sidecar/failover/fence.ts";
 import { heartbeatLine } from "../../../src/sidecar/failover/heartbeat.ts";
-import { BEGUN_MAX } from "../../../src/sidecar/failover/hub.ts";
 import { leafInfoOf } from "../../support/test-server.ts";
 import { presenceOf, presencesIn, Scene } from "./scene.ts";
 
@@ -74,15 +74,6 @@ test("a connection that this server does not read responds, for however long", (
   expect(scene.pass(2_200).role).toBe("candidate");
 });
 
-test("a switchover goes on while the heartbeats of a busy successor arrive late", () => {
-  const scene = Scene.active();
-  scene.pair.yield("yield", scene.server.now);
-  scene.pass(500).says = { role: "joining", term: 1, step: "StoringInterest", echo: scene.server.now };
-  expect(scene.pass(3_000).role).toBe("leaving");
-  scene.says = null;
-  expect(scene.pass(2_600).role).toBe("active");
-});
-
 /** The server runs its steps for this time, but is behind with its sockets. Then it catches up. */
 function behindWithReads(scene: Scene, millis: Millis): Scene {
   const { server, hub } = scene;
@@ -101,33 +92,6 @@ test("a hub is not silent while its PONG waits for this server", () => {
   const step = spyOn(scene.pair.election, "step");
   behindWithReads(scene, 3_000);
   expect(new Set(step.mock.calls.map(([{ reach }]) => reach.accountsUp))).toEqual(new Set([1]));
-});
-
-test("a switchover is not given up while the successor's heartbeats wait for this server", () => {
-  const scene = Scene.active();
-  scene.pair.yield("yield", scene.server.now);
-  scene.pass(500).says = { role: "joining", term: 1, step: "StoringInterest" };
-  expect(behindWithReads(scene.pass(100), 3_000).role).toBe("leaving");
-});
-
-test("its report does not call the successor silent for that reason", () => {
-  const scene = Scene.active();
-  scene.pair.yield("yield", scene.server.now);
-  for (const step of ["AwaitingOffer", "AwaitingDeparture"] as const)
-    scene.pass(1_000).says = { role: "joining", term: 1, step };
-  scene.pass(1_000).says = { role: "active", term: 2, step: "AddingNormalInterest" };
-  behindWithReads(scene.pass(100), 3_000).says = { role: "active", term: 2, step: "Ended" };
-  const { isFinal, loss } = scene.pass(300).pair.report!;
-  expect([scene.role, isFinal, loss]).toEqual(["standby", true, null]);
-});
-
-test("its last steps close no connection to the cluster for that reason", () => {
-  const { scene, hubs } = standbyWith(1);
-  invite({ scene, hubs });
-  scene.pass(400).says = { ...scene.says, step: "Offering" };
-  scene.pass(400).says = { role: "standby", term: 1, cause: "yield" };
-  expect(scene.pass(50).role).toBe("active");
-  expect(behindWithReads(scene, 3_000).hub.ended).toBeNull();
 });
 
 test("heartbeats that have queued up share one step, also those of an earlier role", () => {
@@ -173,48 +137,25 @@ test.each([
   expect([scene.logins().length, scene.logins().length]).toEqual([LOGINS_MAX, LOGINS_MAX]);
 });
 
-/** Invites a standby with 250 connections. Returns how many of them forward after its first step. */
-function invite({ scene, hubs }: ReturnType<typeof standbyWith>): number {
-  scene.says = {
-    ...scene.says,
-    role: "leaving",
-    cause: "yield",
-    peer: "A/1",
-    step: "AwaitingSuccessor",
-    group: "G",
-  };
-  expect(scene.pass(50).role).toBe("joining");
-  return hubs.filter(({ session }) => session.ready).length;
-}
+const STOOD_DOWN = { role: "standby", term: 1, cause: "yield", isYielding: true } as const;
 
-test("a successor begins with a hundred connections, and joins when all have begun", () => {
+test("a server that takes over begins with a hundred connections in a step", () => {
   const { scene, hubs } = standbyWith(250);
-  expect(invite({ scene, hubs })).toBe(BEGUN_MAX);
-  expect(scene.pass(1_000).heartbeat?.step).toBe("AwaitingOffer");
-  expect(hubs.filter(({ session }) => !session.ready)).toEqual([]);
-});
-
-test("a successor fences no claim while the other server is still ending them one by one", () => {
-  const { scene, hubs } = standbyWith(4);
-  invite({ scene, hubs });
-  scene.pass(400).says = { ...scene.says, step: "Offering" };
-  scene.pass(400).says = { role: "standby", term: 1, cause: "yield" };
-  for (const hub of hubs.slice(0, 3)) {
-    hub.send(`LS- ${presenceOf()}`);
-    expect([scene.pass(1_500).role, scene.logins()]).toEqual(["active", []]);
-  }
-  expect(scene.pass(1_000).logins()).toHaveLength(1);
-});
-
-test("if the other server fails meanwhile, each connection still gets our interest once", () => {
-  const { scene, hubs } = standbyWith(250);
-  invite({ scene, hubs });
-  scene.says = null;
-  scene.link!.disconnect();
+  const forwarding = () => hubs.filter(({ session }) => session.ready).length;
   for (const hub of hubs) hub.send(`LS- ${presenceOf()}`);
-  expect([scene.pass(2_000).role, scene.logins()]).toEqual(["active", []]);
-  const counts = hubs.map((hub) => hub.received().filter((line) => line === "LS+ _GR_.>").length);
-  expect(new Set(counts)).toEqual(new Set([1]));
+  scene.says = STOOD_DOWN;
+  scene.pass(50);
+  expect([forwarding(), scene.pass(1_000).logins(), forwarding()]).toEqual([BEGUN_MAX, [], 250]);
+});
+
+test("it fences no claim while the other server is still ending them one by one", () => {
+  const { scene, hubs } = standbyWith(8);
+  scene.says = STOOD_DOWN;
+  for (const hub of hubs.slice(1)) {
+    hub.send(`LS- ${presenceOf()}`);
+    expect([scene.pass(100).role, scene.logins()]).toEqual(["active", []]);
+  }
+  expect(scene.pass(300).logins()).toHaveLength(1);
 });
 
 /** Logs in again at a hub that sends its snapshot of interest after `millis`. */

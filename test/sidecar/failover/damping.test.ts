@@ -1,4 +1,4 @@
-// Rule 12: switchovers to a better standby that repeat for one cause wait for a growing pause.
+// Rule 12: yields to a better standby that repeat for one cause wait for a growing pause.
 
 import { expect, test } from "bun:test";
 import { causesOf, Damping } from "../../../src/sidecar/failover/damping.ts";
@@ -8,7 +8,7 @@ import { presenceOf, Scene } from "./scene.ts";
 const REGION = 'region "B"';
 const ACCOUNT = 'account "$SYS"';
 
-/** An active server with two accounts, whose standby has just reported two switchovers for the cause. */
+/** An active server with two accounts, whose standby has just reported two yields for the cause. */
 function damped(cause: string) {
   const scene = new Scene("A/1", [], ["$G", "$SYS"]);
   const second = scene.accept();
@@ -18,9 +18,9 @@ function damped(cause: string) {
 }
 
 const dampedIn = ({ server }: Scene) =>
-  problemsOf(server.core).filter(({ kind }) => kind === "switchovers damped");
+  problemsOf(server.core).filter(({ kind }) => kind === "yields damped");
 
-test("the pause doubles from the second switchover on, has a maximum, and is forgotten", () => {
+test("the pause doubles from the second yield on, has a maximum, and is forgotten", () => {
   const damping = new Damping();
   const seconds = Array.from({ length: 8 }, () => {
     damping.count(REGION, 0);
@@ -53,8 +53,8 @@ test("a heartbeat has room for few causes, however many accounts are down", () =
 
 test.each([
   [REGION, "candidate"],
-  [ACCOUNT, "leaving"],
-])("a switchover for %s waits, is a problem meanwhile, and makes the next pause longer", (cause, role) => {
+  [ACCOUNT, "standby"],
+])("a yield for %s waits, is a problem meanwhile, and makes the next pause longer", (cause, role) => {
   const { scene, second } = damped(cause);
   (cause === REGION ? scene.fromRegion : second).disconnect();
   expect(scene.pass(14_000).role).toBe("active");
@@ -65,9 +65,9 @@ test.each([
 
 test.each([
   [ACCOUNT, "a region", "candidate"],
-  [REGION, "an account", "leaving"],
-  ['account "$G"', "an account", "leaving"],
-])("the pause for %s does not delay the switchover for %s besides", (cause, lost, role) => {
+  [REGION, "an account", "standby"],
+  ['account "$G"', "an account", "standby"],
+])("the pause for %s does not delay the yield for %s besides", (cause, lost, role) => {
   const { scene, second } = damped(cause);
   (lost === "a region" ? scene.fromRegion : second).disconnect();
   expect(scene.pass(1_300).role).toBe(role);
@@ -89,7 +89,7 @@ test.each(["yield", "stop", "reload"] as const)("a %s is neither delayed nor cou
   second.disconnect();
   expect(scene.pass(2_000).pair.yield(cause, scene.server.now)).toBeNull();
   const damping = [[ACCOUNT, 2, expect.any(Number)]];
-  expect(scene.pass(50).heartbeat).toMatchObject({ role: "leaving", cause, damping });
+  expect(scene.pass(50).heartbeat).toMatchObject({ role: "standby", cause, damping });
 });
 
 test("a standby lists the problem too, and replaces a silent server as soon as ever", () => {

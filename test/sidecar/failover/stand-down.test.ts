@@ -84,24 +84,9 @@ test("it closes a connection whose interest it cannot withdraw at once", () => {
   expect([supersede(scene).hub.ended, scene.logins()]).toEqual(["Standby", ["one A/1(x)"]]);
 });
 
-test("a successor fences only if the presence subscription of the server that has left stays for 2 s", () => {
-  const scene = Scene.standby();
-  scene.says = {
-    role: "leaving",
-    term: 1,
-    cause: "yield",
-    peer: "A/1",
-    step: "AwaitingSuccessor",
-    group: "G",
-  };
-  scene.pass(400).says = { role: "standby", term: 1, cause: "yield" };
-  expect([scene.pass(1_900).role, scene.logins()]).toEqual(["active", []]);
-  expect(scene.pass(400).logins()).toEqual(["two A/2(y)"]);
-});
-
 test("a standby that is ahead in its logins is no better, until ours make no progress", () => {
   const scene = new Scene("A/1", [], ["$G", ...Array.from({ length: 60 }, () => "$SYS")]).meet({});
   scene.says = { accountsUp: 61 };
   for (let i = 0; i < 20; i++) scene.pass(200).accept();
-  expect([scene.role, scene.pass(4_500).role]).toEqual(["active", "leaving"]);
+  expect([scene.role, scene.pass(4_500).role]).toEqual(["active", "standby"]);
 });

@@ -19,6 +19,8 @@ const TRAFFIC_MILLIS = 4_000;
 const TRANSIT_MILLIS = 300;
 /** Time after its start until a region must be served again. */
 const RECOVERY_MILLIS = 1_800;
+/** A yield interrupts delivery for less than this. */
+const FAILOVER_MILLIS = 500;
 /** Longer than a server remembers the prefix of a reply. */
 const SLOW_MILLIS = 4_500;
 const HONEST_COUNT = 80;
@@ -79,8 +81,6 @@ export class BorderDeployment extends Deployment {
   /** Number of deliveries that had to arrive. */
   owedCount = 0;
   #trafficAt: Millis = NEVER;
-  /** Times at which the pair was in a switchover. */
-  readonly #switchingAt: Millis[] = [];
 
   constructor(private readonly trial: BorderTrial) {
     super(trial.seed, plansOf(trial.layout), NEVER);
@@ -108,7 +108,6 @@ export class BorderDeployment extends Deployment {
     hostile.start();
     this.pass(START_MILLIS);
     this.#trafficAt = clock.now();
-    this.#watchSwitchovers();
     for (let i = 0; i < HONEST_COUNT; i++) {
       const client = this.pick(this.clients);
       clock.after(this.below(TRAFFIC_MILLIS), () => client.act());
@@ -129,27 +128,17 @@ export class BorderDeployment extends Deployment {
     active?.command(() => active.core.pair!.yield("yield", active.core.now()));
   }
 
-  #watchSwitchovers(): void {
-    const isSwitching = this.gateways.some(({ core }) => core.pair?.election.role === "leaving");
-    if (isSwitching) this.#switchingAt.push(this.clock.now());
-    this.clock.after(TRANSIT_MILLIS / 3, () => this.#watchSwitchovers());
-  }
-
   /** All reasons for which a message may be lost. */
-  #isExcused({ from, subject, at, request }: Message, receiver: string): boolean {
-    const { restart, attacks } = this.trial;
+  #isExcused({ from, at, request }: Message, receiver: string): boolean {
+    const { restart, yieldAt, attacks } = this.trial;
     const overlaps = (start: Millis, millis: Millis): boolean =>
       at + TRANSIT_MILLIS > start && (request?.at ?? at) < start + millis;
     const regions = [from, receiver.split(" ")[0]];
     if (restart !== null && regions.includes("eu")) {
       if (overlaps(this.#trafficAt + restart.at, restart.millis + RECOVERY_MILLIS)) return true;
     }
-    if (this.#switchingAt.some((time) => overlaps(time, TRANSIT_MILLIS))) {
-      // The hostile region does not follow the queue group of a switchover.
-      if (from === HOSTILE) return true;
-      // A known fault: the cluster may give a response to the successor before that knows the new inbox.
-      if (from === "east" && subject.includes(".new.") && at - request!.at < TRANSIT_MILLIS) return true;
-    }
+    const isEastFailingOver = yieldAt !== null && overlaps(this.#trafficAt + yieldAt, FAILOVER_MILLIS);
+    if (isEastFailingOver && regions.includes("east")) return true;
     const harm = attacks.find(({ name }) => harmsItself(name));
     return regions.includes(HOSTILE) && harm !== undefined && overlaps(this.#trafficAt + harm.at, NEVER);
   }

@@ -35,7 +35,7 @@ export function replayBorder(seed = 1): boolean {
   return checker.violations.size === 0;
 }
 
-/** Leaves out each attack, the restart and the switchover, if the violation remains without it. */
+/** Leaves out each attack, the restart and the yield, if the violation remains without it. */
 function shrink(trial: BorderTrial, kind: ViolationKind): BorderTrial {
   let least = trial;
   const attempt = (changes: Partial<BorderTrial>): void => {

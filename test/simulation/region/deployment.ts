@@ -2,9 +2,8 @@
 // all is well in the end.
 
 import type { Millis } from "../../../src/lib/clock.ts";
-import { forwards } from "../../../src/sidecar/failover/roles.ts";
 import type { RegionRole } from "../../../src/sidecar/failover/status.ts";
-import { DOUBT_MILLIS, FAILOVER_TIMEOUT_MILLIS } from "../../../src/sidecar/failover/times.ts";
+import { DOUBT_MILLIS } from "../../../src/sidecar/failover/times.ts";
 import { type DeployedServer, Deployment } from "../deployment.ts";
 import { plansOf, type RegionLayout } from "./layout.ts";
 
@@ -31,7 +30,6 @@ export class RegionDeployment extends Deployment {
   changes = 0;
   /** Changes away from a server that no fault had touched. */
   falseChanges = 0;
-  hasSwitchedOver = false;
   hasWestChanged = false;
   /** For how long replaced servers did not know it, in sum. null: each knew it before it forwarded more. */
   conflictMillis: Millis | null = null;
@@ -40,8 +38,6 @@ export class RegionDeployment extends Deployment {
   /** When the last change was, and to which term. */
   #changedAt: Millis = 0;
   #term = 0;
-  /** When the last switchover ended, or was given up. */
-  #leftAt: Millis = 0;
   /** The active server has given up its role for a good reason. */
   #hasResigned = false;
   readonly #roles = new Map<DeployedServer, RegionRole>();
@@ -66,7 +62,6 @@ export class RegionDeployment extends Deployment {
     const election = server.core.pair?.election;
     if (election === undefined) return;
     const observe = (): void => {
-      this.hasSwitchedOver ||= election.role === "joining";
       if (this.east.includes(server)) this.#observe(server);
       else this.hasWestChanged = true;
     };
@@ -84,7 +79,7 @@ export class RegionDeployment extends Deployment {
     super.start();
     this.settle();
     this.changes = this.falseChanges = this.#term = 0;
-    this.hasSwitchedOver = this.hasWestChanged = false;
+    this.hasWestChanged = false;
     this.probes.worst.gapMillis = 0;
   }
 
@@ -143,16 +138,7 @@ export class RegionDeployment extends Deployment {
 
   #observe(server: DeployedServer): void {
     const { role, term, cause } = server.core.pair!.election;
-    if (this.#roles.get(server) === "leaving") this.#leftAt = this.clock.now();
     this.#roles.set(server, role);
-    const isInvited =
-      [...this.#roles.values()].includes("leaving") ||
-      this.clock.now() - this.#leftAt <= FAILOVER_TIMEOUT_MILLIS;
-    if (role === "joining" && !isInvited)
-      this.fail(`late join: ${server.host} joins a switchover that is over`);
-    // A switchover or an election can outlast its reason. A planned one may have waited for its links.
-    const isPlanned = role === "leaving" && (cause === "yield" || cause === "stop");
-    if (isPlanned) this.harm([server], 0);
     if (server === this.active)
       this.#hasResigned = role !== "active" && (this.#hasResigned || this.#isHarmed(server));
     this.#observeConflict(server, role);
@@ -184,7 +170,7 @@ export class RegionDeployment extends Deployment {
 
   #observeConflict(server: DeployedServer, role: RegionRole): void {
     const now = this.clock.now();
-    const forwarding = this.east.filter((each) => each.isUp && forwards(each.core.pair!.election.role));
+    const forwarding = this.east.filter((each) => each.isUp && each.core.pair!.isForwarding);
     if (role === "active") {
       for (const other of forwarding)
         if (other !== server && !this.#replacedAt.has(other)) this.#replacedAt.set(other, now);

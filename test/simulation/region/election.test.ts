@@ -1,7 +1,6 @@
 // The election with whole servers. `SIM_SEEDS=50` adds new seeds; `bun run sim replay SEED` shows one.
 
 import { expect, test } from "bun:test";
-import { SWITCHOVER_PREFIX } from "../../../src/sessions/common/switchover-group.ts";
 import type { Incidents } from "../../../src/status/incidents/incidents.ts";
 import { Deployment } from "../deployment.ts";
 import { watchLosses } from "../incidents.ts";
@@ -27,10 +26,9 @@ test.each(FAILURE_TABLE.map((row) => [row.what, row] as const))("%s", (_, row) =
     };
   });
   expect(violationsOf(trial, outcome)).toEqual([]);
-  // Each loss has a record. A switchover without heartbeats reports that it may have lost messages.
+  // Each loss has a record.
   const causes = watches.flatMap(({ log }) => log.all.flatMap((incident) => incident.causes));
-  if (row.gapMillisMax === 0)
-    expect(causes).toEqual(row.what.endsWith("and it yields") ? ["switchover"] : []);
+  if (row.gapMillisMax === 0) expect(causes).toEqual([]);
   // A split of the cluster is not seen if both sidecars are in the same part.
   else if (outcome.strayed > 0 && !row.what.includes("cut in two")) expect(causes).not.toEqual([]);
   expect(outcome.changes).toBeLessThanOrEqual(row.changesMax);
@@ -99,54 +97,7 @@ test("faults of the standby and a pause of the active server can add up to a fai
   expect([violationsOf(trial, outcome), outcome.twiceMillis]).toEqual([["false change: 1"], 0]);
 });
 
-// A known limit, see "Limits" in docs/guide/high-availability.md. The hubs here are Isthmus servers, which
-// pass no message from a route to another route. So any simulated switchover can lose a message, rarely.
-test("a switchover beside Isthmus servers loses one in a hundred messages that are on a route", () => {
-  const world = new RegionDeployment(1, PAIR, 100);
-  // Each sidecar reaches one hub. The third hub publishes a burst as the old server leaves the queue group.
-  for (const [i, each] of world.east.entries()) world.sever(each, world.hubs.toSpliced(i, 1), 60_000);
-  for (const route of world.paths(world.named("hub3.east"), world.hubs)) route.delayMillis = 20;
-  let hasLeft = false;
-  world.network.watch = ({ onLine }) =>
-    onLine.push((_, { verb, rest }) => {
-      if (hasLeft || verb !== "LS-" || !rest.startsWith(`news ${SWITCHOVER_PREFIX}`)) return;
-      hasLeft = true;
-      world.probes.burst("hub3.east", 1_000);
-    });
-  world.start();
-  const from = world.clock.now();
-  const { active } = world;
-  active.command(() => active.core.pair!.yield("yield", active.core.now()));
-  world.pass(2_500);
-  expect([hasLeft, world.changes, world.violations]).toEqual([true, 1, []]);
-  const strayed = world.probes.strayed(from, world.clock.now() - 200);
-  for (const each of strayed) expect(each).toMatch(/of hub3\.east reached .*west 0 times$/);
-  // Of 1,000 messages in each of two accounts.
-  expect(strayed.filter((each) => each.includes("hub1.west")).length).toBeWithin(5, 45);
-});
-
 test("a seed always runs the same way", () => {
   const run = (): string => runTrial(trialOf(3)).trace.tail(Number.POSITIVE_INFINITY);
   expect(run()).toBe(run());
 });
-
-test.each([0, 300, 700, 3_000])(
-  "two regions switch over %d ms apart, and each message arrives once",
-  (apart) => {
-    const world = new RegionDeployment(apart + 1, { ...PAIR, west: 2 }, 25);
-    // The sidecars of a region share a hub. Otherwise a message on a route can be lost, as shown above.
-    const otherHubs = world.servers.filter(({ plan }) => /^hub[^1]/.test(plan.host));
-    for (const each of [...world.east, ...world.west]) world.sever(each, otherHubs, 60_000);
-    world.start();
-    const from = world.clock.now();
-    const before = world.servers.filter(({ core }) => core.pair?.status.role === "active");
-    for (const { core, driver } of before) {
-      expect(core.pair!.yield("yield", core.now())).toBeNull();
-      driver.planTurn();
-      world.pass(apart);
-    }
-    world.pass(2_500);
-    expect(before.map(({ core }) => core.pair!.status.role)).toEqual(["standby", "standby"]);
-    expect([...world.violations, ...world.probes.strayed(from, world.clock.now() - 100)]).toEqual([]);
-  },
-);

@@ -95,11 +95,11 @@ export const REGION_FAULTS = {
   "old configuration": { harms: "none", begin: omitRegion },
 } as const satisfies Record<string, RegionFault>;
 
-/** Switches over first, as src/appliance does. */
+/** Yields first, as src/appliance does. */
 function stop(server: DeployedServer, millis: Millis): void {
   const { core, process } = server;
   const end = (): void => {
-    if (core.pair!.isSwitchingOver) process.after(10, end);
+    if (core.pair!.isYielding) process.after(10, end);
     else server.restart(millis, true);
   };
   server.command(() => {
@@ -208,7 +208,7 @@ function resetBehindCutLink(world: RegionDeployment, server: DeployedServer, mil
   });
 }
 
-/** The successor reads of the switchover when the active server has long given it up. */
+/** The standby reads of the yield long after it has happened. */
 function yieldBehindCutLink(world: RegionDeployment, server: DeployedServer, millis: Millis): void {
   world.stall(server, world.east, millis);
   yieldRole(server);

@@ -53,7 +53,7 @@ const has = ({ faults }: Trial, ...names: RegionFaultName[]): boolean =>
 export const holdsRoutes = (trial: Trial): boolean => has(trial, "routes cut", "sites cut");
 
 /** Messages arrive twice or late only while two servers forward, or if the network holds them. */
-function allowanceOf(trial: Trial, { hasSwitchedOver, hasWestChanged, conflictMillis }: TrialOutcome) {
+function allowanceOf(trial: Trial, { hasWestChanged, conflictMillis }: TrialOutcome) {
   const { faults, layout, periodMillis } = trial;
   const wholeMillis = Math.max(...faults.map(({ at, millis }) => at + millis)) + SHARED_DELAY_MILLIS;
   if (holdsRoutes(trial)) return { twiceMillis: wholeMillis, lateMillis: wholeMillis };
@@ -62,29 +62,20 @@ function allowanceOf(trial: Trial, { hasSwitchedOver, hasWestChanged, conflictMi
   // system of a frozen one.
   const isUnaware = conflictMillis !== null || has(trial, "freeze", "machine stalls");
   const isHeld = isUnaware && faults.some(({ name }) => name.startsWith("region ") || name === "no network");
-  // A switchover drops nothing from a link that is only slow.
-  const isBehind = hasSwitchedOver && has(trial, "region slow for all");
   // What has waited passes both servers.
   if (isHeld && conflictMillis !== null) return { twiceMillis: wholeMillis, lateMillis: wholeMillis };
-  if (isHeld || isBehind) return { twiceMillis, lateMillis: wholeMillis };
-  const isDisturbed = hasSwitchedOver && (layout.isBusy || faults.length > 1);
+  if (isHeld) return { twiceMillis, lateMillis: wholeMillis };
   const lateMillis = conflictMillis === null ? 0 : conflictMillis + STALL_MILLIS;
   // A paused server holds its messages that much longer, and then reads its connections in any order.
-  const pauseMillis = layout.isBusy && (hasSwitchedOver || hasWestChanged) ? PAUSE_MILLIS_MAX : 0;
-  return {
-    twiceMillis,
-    lateMillis: Math.max(lateMillis, (isDisturbed ? SHARED_DELAY_MILLIS : 0) + pauseMillis),
-  };
+  const pauseMillis = layout.isBusy && hasWestChanged ? PAUSE_MILLIS_MAX : 0;
+  return { twiceMillis, lateMillis: Math.max(lateMillis, pauseMillis) };
 }
 
-/** Whether each message must arrive: no fault gives a reason to change the role, or there are only yields. */
+/** Whether each message must arrive: no fault gives a reason to change the role. */
 function losesNothing(trial: Trial): boolean {
   const { faults } = trial;
   if (has(trial, "old configuration", "replies forged", "machine stalls")) return false;
-  return (
-    faults.every(({ name }) => REGION_FAULTS[name].harms === "none" || name === "region slow for all") ||
-    faults.every(({ name }) => name === "yield")
-  );
+  return faults.every(({ name }) => REGION_FAULTS[name].harms === "none" || name === "region slow for all");
 }
 
 export function describeTrial({ seed, layout, faults }: Trial): string {

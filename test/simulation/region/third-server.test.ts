@@ -72,6 +72,7 @@ test.each(["standby", "active"] as const)("it replaces the %s server when that i
   expect([stays, third].flatMap(thirdsAt)).toEqual([]);
   expect(stays.core.pair!.status.servers.map(({ name }) => name)).toEqual(["east/0", stays.plan.gateway!]);
   REGION_FAULTS.yield.begin(world, stays);
+  world.pass(500);
   passUndisturbed(world, 4_000);
   expect([stays, third].map(roleOf)).toEqual(["standby", "active"]);
 });

@@ -28,7 +28,6 @@ export interface Trial {
 export interface TrialOutcome extends Disturbance {
   readonly changes: number;
   readonly falseChanges: number;
-  readonly hasSwitchedOver: boolean;
   readonly hasWestChanged: boolean;
   readonly conflictMillis: Millis | null;
   /** Number of deliveries that were missing or duplicated. */
@@ -68,13 +67,12 @@ export function runTrial(
     if (core.leafs!.all.values().some((leaf) => isOfStandby(leaf) && leaf.rows.count > 0))
       world.fail(`interest of the standby: at ${host}`);
   }
-  const { changes, falseChanges, hasSwitchedOver, hasWestChanged, conflictMillis } = world;
+  const { changes, falseChanges, hasWestChanged, conflictMillis } = world;
   const strayed = probes.strayed(startedAt, clock.now() - 100).length;
   return {
     ...probes.worst,
     changes,
     falseChanges,
-    hasSwitchedOver,
     hasWestChanged,
     conflictMillis,
     strayed,

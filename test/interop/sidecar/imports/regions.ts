@@ -107,7 +107,7 @@ export class Regions {
   async pair(region: string): Promise<Pair> {
     const accounts = accountsOf(this.shapes);
     const pair = new Pair(this.world, { ...CABLED, accounts, east: this.#sidecarNames(region) });
-    // While a busy machine starts hundreds of connections, the pair may switch over more than once.
+    // While a busy machine starts hundreds of connections, the pair may change its roles more than once.
     await until("the pair has settled", () => pair.settled().then(() => true), 90_000);
     return pair;
   }

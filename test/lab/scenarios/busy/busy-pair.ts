@@ -13,7 +13,7 @@ import type { Outcome } from "../pair/outcome.ts";
 import { Pair, type Step } from "../pair/pair.ts";
 import { RETURN } from "../pair/steps.ts";
 
-/** A server that stands down without a switchover resets its connection to the other region. */
+/** A server that stands down resets its connection to the other region, unless a yield has drained it. */
 const STOOD_DOWN = /Gateway connection closed: Standby - Remote: "WEST"/;
 
 /** What a step has cost both sidecars together, until they were settled and messages flowed again. */

@@ -58,7 +58,7 @@ export async function busyCommand(args: string[]): Promise<boolean> {
     const cells = [step.name, ...cost, timeText(longestGapMillis), lost, duplicated, changes];
     console.log(`| ${cells.join(" | ")} |`);
     broken.push(...brokenPromises(step, outcome).map((text) => `${step.name}: ${text}`));
-    if (outcome.hasStoodDown) broken.push(`${step.name}: a server has stood down without a switchover`);
+    if (outcome.hasStoodDown && step !== YIELD) broken.push(`${step.name}: a server has stood down`);
     if (step !== busy.comesBack && connections > Math.max(20, numberOf("accounts") / 10))
       broken.push(`${step.name}: ${connections} new connections`);
   }

@@ -135,7 +135,7 @@ function scenesOf(asked: {
   }
   if (asked.accounts !== undefined) {
     const accounts = Array.from({ length: countOf("--accounts", asked.accounts) }, (_, i) => `A${i}`);
-    const chosen = [steps.YIELD, steps.KILL, steps.RETURN, steps.FREEZE];
+    const chosen = [steps.YIELD, steps.STOP, steps.RETURN, steps.KILL, steps.RETURN, steps.FREEZE];
     return [{ layout: { ...UNCABLED, accounts }, prefix: `${accounts.length} accounts: `, steps: chosen }];
   }
   if (asked.subjects !== undefined) {

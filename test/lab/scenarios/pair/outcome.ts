@@ -2,7 +2,7 @@
 
 import type { Delivery } from "../../traffic/delivery.ts";
 
-/** In a switchover, messages are reordered by less than this time. After an outage they would by seconds. */
+/** A failover can reorder messages in flight by less than this time. An old backlog would be seconds late. */
 export const REORDERED_MILLIS_MAX = 100;
 /** After an outage, a busy machine excuses no more than this: it would hide such old messages. */
 const EXCUSED_MILLIS_MAX = 400;

@@ -68,7 +68,7 @@ export class Pair {
     return this.world.members("EAST").findIndex(({ name }) => name === leafs[0]?.name);
   }
 
-  /** Throws the status and the answer if the server refuses. A loss of messages is in the result. */
+  /** Throws the status and the answer if the server refuses. */
   async yield(server = this.active, query = ""): Promise<unknown> {
     const { status, body } = await this.askToYield(server, query);
     if (status !== 200) throw new Error(`${status} ${body.error}`);
@@ -84,7 +84,7 @@ export class Pair {
     });
     return {
       status: answer.status,
-      body: (await answer.json()) as { error?: string; message_loss?: string },
+      body: (await answer.json()) as { error?: string },
     };
   }
 
@@ -160,7 +160,7 @@ export class Pair {
     return ends;
   }
 
-  /** Kills the servers: stopped together, they would try to switch over to each other. */
+  /** Kills the servers: stopped together, they would try to yield to each other. */
   async close(): Promise<void> {
     for (const server of [...this.servers, ...(this.facing?.servers ?? [])]) {
       await server.kill();

@@ -13,12 +13,11 @@ export const OUTAGE_MILLIS = 3_000;
 export const LONG_OUTAGE_MILLIS = 5_000;
 
 export const UNNOTICED = { isLossless: true, changes: 0 };
-export const SWITCHOVER = { isLossless: true, changes: 1 };
 
-export const YIELD: Step = { name: "`isthmus yield`", ...SWITCHOVER, act: (pair) => pair.yield() };
+export const YIELD: Step = { name: "`isthmus yield`", changes: 1, act: (pair) => pair.yield() };
 export const STOP: Step = {
   name: "the active server stops",
-  ...SWITCHOVER,
+  changes: 1,
   act: ({ active }) => active.stop(),
 };
 export const KILL: Step = {
@@ -31,7 +30,7 @@ export const RETURN: Step = { name: "it comes back", ...UNNOTICED, act: ({ stand
 
 export const UPGRADE: Step = {
   name: "both servers restart, the standby first",
-  ...SWITCHOVER,
+  changes: 1,
   act: (pair) => inTurn(pair, (server) => server.restart()),
 };
 
@@ -46,7 +45,6 @@ export const NEW_RULE: Step = {
 
 export const BOTH_YIELD: Step = {
   name: "the active servers of both regions yield at once",
-  isLossless: true,
   changes: 2,
   act: (pair) => Promise.all([pair.yield(), pair.facing!.yield()]),
 };

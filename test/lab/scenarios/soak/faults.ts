@@ -22,7 +22,7 @@ import { until } from "../../wait.ts";
 import { inTurn } from "../pair/steps.ts";
 import { withBulk } from "./bulk.ts";
 import { probe } from "./holdings.ts";
-import { type Effect, type Event, GONE_MILLIS, REPORTED_LOSS, SILENT_MILLIS } from "./promises.ts";
+import { type Effect, type Event, GONE_MILLIS, SILENT_MILLIS } from "./promises.ts";
 import { FULL_BYTES_PER_SECOND, type Part, type Place, type Topology } from "./topology.ts";
 import { visit } from "./traffic.ts";
 
@@ -34,14 +34,13 @@ export interface Scene {
   readonly millis: number;
 }
 
-export interface Fault extends Pick<Event, "parts" | "effect" | "holds" | "switchesOver" | "reportsLoss"> {
+export interface Fault extends Pick<Event, "parts" | "effect" | "holds"> {
   /** The same for the same fault at another place. */
   readonly name: string;
   /** The seed chooses one; absent: it takes the time that it needs. */
   readonly seconds?: readonly number[];
   readonly needsTls?: true;
-  /** Returns when the fault is over, and throws if a promise is broken. May return a BulkOutcome, or
-   *  REPORTED_LOSS. */
+  /** Returns when the fault is over, and throws if a promise is broken. May return a BulkOutcome. */
   act(scene: Scene): Promise<unknown>;
 }
 
@@ -165,7 +164,6 @@ const CUTS: readonly Fault[] = [
   }),
   ...at(ACTIVE, "cut: only the active server loses a region", SILENT_MILLIS, gatewaysCut("sever", "SOUTH"), {
     seconds: LONG,
-    switchesOver: true,
   }),
   ...at(STANDBY, "cut: the direct link is silent", "lossless", gatewaysCut("unplug"), { seconds: LONG }),
   ...at(STANDBY, "cut: the direct link is reset", "lossless", gatewaysCut("sever"), { seconds: SHORT }),
@@ -226,7 +224,7 @@ async function reload(server: Member, change: Parameters<Member["reload"]>[0]): 
   if (log.includes("Reload failed")) throw new Error(`${server.name}: ${log}`);
 }
 
-/** Unlike `Member.restart`, it never kills a server that is still switching over. */
+/** Unlike `Member.restart`, it never kills a server that is still yielding. */
 async function restart(server: Member): Promise<void> {
   server.process.signal("SIGTERM");
   await until(`${server.name} has stopped`, () => !server.running, WITHIN_MILLIS);
@@ -255,7 +253,6 @@ const renewed: Act = (server, { topology }) => {
 const yielded: Act = async (server, { topology }) => {
   const { status, body } = await topology.east.askToYield(server);
   if (status !== 200 && status !== 409) throw new Error(`${status} ${body.error}`);
-  return body.message_loss === undefined ? undefined : REPORTED_LOSS;
 };
 
 /** The three steps of certificates-and-passwords.md. */
@@ -311,7 +308,7 @@ const crowded: Act = async (server, { topology }) => {
 };
 
 const OPERATIONS: readonly Fault[] = [
-  ...at(ACTIVE, "yield", "lossless", yielded, { reportsLoss: true }),
+  ...at(ACTIVE, "yield", GONE_MILLIS, yielded),
   ...at([...GATEWAY_ROLES, "edge"], "reload: a key that keeps connections", "nothing", limitRaised),
   ...PAIRS.map((region) =>
     inPair(region, "reload: a new rule in a pair", (one) => reload(one, withOtherRule)),
@@ -324,7 +321,8 @@ const OPERATIONS: readonly Fault[] = [
     act: changePassword,
   },
   ...at([...GATEWAY_ROLES, "edge"], "certificate: renewed", "nothing", renewed, { needsTls: true }),
-  inPair("east", "upgrade: a pair restarts, the standby first", restart),
+  // The active server stops at an unknown time, when the standby is ready again.
+  { ...inPair("east", "upgrade: a pair restarts, the standby first", restart), effect: "loss" },
   ...at(
     whyNoLastRelease() === undefined ? ["edge"] : [],
     "upgrade: a leaf node, to the last release and back",

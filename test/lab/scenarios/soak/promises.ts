@@ -1,7 +1,6 @@
 // What the guides promise during faults, and which messages break it. Each message must arrive once, in order
 // and on time, unless a fault makes an exception for its path and its time.
 
-import { FAILOVER_TIMEOUT_MILLIS } from "../../../../src/sidecar/failover/times.ts";
 import {
   type Delivery,
   deliveryOf,
@@ -38,19 +37,12 @@ const SLOW_MILLIS = 1_000;
  */
 export type Effect = "nothing" | "lossless" | "delay" | "wait" | "loss" | number;
 
-/** The result of a fault whose server has said that messages may be lost. Its effect is then "loss". */
-export const REPORTED_LOSS = Symbol("reported loss");
-
 /** A fault that has happened. Times are those of `performance.now()`. */
 export interface Event {
   readonly parts: readonly Part[];
   readonly effect: Effect;
   /** Servers and taps that no other fault may change in the same round. */
   readonly holds: readonly string[];
-  /** Its loss ends with a switchover, which waits for every gateway. */
-  readonly switchesOver?: true;
-  /** The server says if it may have lost messages, so a fault of a link beside it is no further excuse. */
-  readonly reportsLoss?: true;
   readonly from: number;
   readonly to: number;
 }
@@ -87,7 +79,7 @@ export function judge(
 ): [Delivery, broken: string[], excused: number] {
   const { machineMillis, begunAt } = round;
   const { delays, losses } = exceptionsOf(path, round);
-  const isSwitchedOver = round.changed.some((part) => path.parts.includes(part));
+  const hasFailedOver = round.changed.some((part) => path.parts.includes(part));
   const found = new Map<string, Fate[]>();
   const note = (what: string, fate: Fate): void => void found.getOrInsert(what, []).push(fate);
   const isOrdered = path.kind === "messages";
@@ -105,11 +97,11 @@ export function judge(
     if (copies > 0 && !mayBeLost && arrivedAt > dueAt + LATE_MILLIS) note("arrived late", fate);
     if (copies > 1) note("arrived twice", fate);
     if (isOrdered && lags[i]! > 0) {
-      // In a switchover, the way through the old server may be the slower one. A server that fails may have
-      // written the message already.
+      // The way through the old server may be the slower one. A server that fails may have written the
+      // message already.
       const isBrief = lags[i]! < REORDERED_MILLIS_MAX + machineMillis;
       const wasUnderWay = gaps.some(([from]) => sentAt <= from + machineMillis && from <= undelayedAt);
-      if (!isSwitchedOver || !(isBrief || wasUnderWay || dueAt > undelayedAt)) note("were reordered", fate);
+      if (!hasFailedOver || !(isBrief || wasUnderWay || dueAt > undelayedAt)) note("were reordered", fate);
     }
   }
   const second = ({ sentAt }: Fate): string => ((sentAt - begunAt) / 1_000).toFixed(2);
@@ -137,17 +129,6 @@ export function disturbing(part: Part, events: readonly Event[]): Event[] {
   return events.filter(({ parts, effect }) => effect !== "nothing" && parts.includes(part));
 }
 
-/** How long a switchover may wait for a gateway that another fault has silenced. Source:
- *  high-availability.md. */
-function heldUp(event: Event, events: readonly Event[]): number {
-  const maySilence = (other: Event): boolean =>
-    other !== event && other.effect !== "nothing" && other.effect !== "delay";
-  const isDuring = ({ from, to }: Event): boolean => from <= event.from + SILENT_MILLIS && to >= event.from;
-  return event.switchesOver && events.some((other) => maySilence(other) && isDuring(other))
-    ? FAILOVER_TIMEOUT_MILLIS
-    : 0;
-}
-
 /** From when the sending region can notice a failover: if its server is frozen, from when it runs again.
  *  Source: high-availability.md. */
 function noticeableAt(event: Event, path: Path, events: readonly Event[]): number {
@@ -168,7 +149,7 @@ function exceptionsOf(
     const { parts, effect, from, to } = event;
     if (!parts.every((part) => path.parts.includes(part))) continue;
     if (typeof effect === "number")
-      losses.push([from, noticeableAt(event, path, events) + effect + heldUp(event, events) + machineMillis]);
+      losses.push([from, noticeableAt(event, path, events) + effect + machineMillis]);
     if (effect === "delay") delays.push([from, recovered(to), SLOW_MILLIS]);
     if (effect === "wait") delays.push([from, recovered(to), Number.POSITIVE_INFINITY]);
     const isMisled = effect === SILENT_MILLIS && path.followsDistance === true;
@@ -179,7 +160,7 @@ function exceptionsOf(
     const all = disturbing(part, events).filter(({ effect }) => effect !== "delay");
     const [from, to] = [Math.min(...all.map(({ from }) => from)), Math.max(...all.map(({ to }) => to))];
     // Only the election of a region needs one fault at a time.
-    const isElecting = all.some((one) => !one.reportsLoss && one.holds.some((held) => ELECTORS.test(held)));
+    const isElecting = all.some((one) => one.holds.some((held) => ELECTORS.test(held)));
     if (all.length > 1 && isElecting) losses.push([from, recovered(to)]);
   }
   return { delays, losses };

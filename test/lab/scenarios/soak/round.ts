@@ -9,7 +9,7 @@ import { until } from "../../wait.ts";
 import { LOOP } from "../pair/pair.ts";
 import { BulkOutcome } from "./bulk.ts";
 import type { Planned } from "./plan.ts";
-import { disturbing, type Event, isEntangled, judge, RECOVERY_MILLIS, REPORTED_LOSS } from "./promises.ts";
+import { disturbing, type Event, isEntangled, judge, RECOVERY_MILLIS } from "./promises.ts";
 import { ACCOUNTS, type Topology } from "./topology.ts";
 import type { Traffic } from "./traffic.ts";
 
@@ -133,12 +133,12 @@ function actAll(topology: Topology, planned: readonly Planned[]): Promise<Acted[
     const result = await fault.act({ topology, server, millis }).catch((error: unknown) => error);
     const name = `${fault.name} (${fault.holds.map((held) => roles.get(held)?.name ?? held).join(", ")})`;
     const to = result instanceof BulkOutcome ? result.overAt : performance.now();
-    return { ...fault, effect: result === REPORTED_LOSS ? "loss" : fault.effect, name, from, to, result };
+    return { ...fault, name, from, to, result };
   };
   return Promise.all(planned.map(act));
 }
 
-/** Waits under traffic until all has recovered, all flows deliver, and the damping of switchovers has ended.
+/** Waits under traffic until all has recovered, all flows deliver, and the damping of yields has ended.
  *  Then stops the traffic, so that each message can be judged. `stuck`: why it has given up. */
 export async function recover(
   topology: Pick<Topology, "whole">,

@@ -51,7 +51,7 @@ test("a lost message counts as excused only if it breaks no promise", () => {
   expect([lost, excused]).toEqual([4, 2]);
 });
 
-test("the traffic goes on until the damping of switchovers has ended", async () => {
+test("the traffic goes on until the damping of yields has ended", async () => {
   const steps: string[] = [];
   const whole = async (_: number, isUndamped = false) =>
     void steps.push(isUndamped ? "undamped" : "recovered");
@@ -70,22 +70,9 @@ test("of two faults in one pair, only the recovery is promised", () => {
   expect(broken(12, LOST, { events: [fault(3_000), fault("nothing")] })).not.toBe("");
 });
 
-test("a yield beside a fault of a link excuses a loss only if it has reported one", () => {
-  const yielded = (effect: Effect): Event => ({ ...fault(effect), reportsLoss: true });
-  expect(broken(4, LOST, { events: [fault("wait"), yielded("lossless")] })).toBe("were lost");
-  expect(broken(4, LOST, { events: [fault("wait"), yielded("loss")] })).toBe("");
-});
-
 test("two faults of the links of a pair excuse no more than each alone", () => {
   expect(broken(4, LOST, { events: [fault("wait"), fault("wait")] })).toBe("were lost");
   expect(broken(4, LOST, { events: [fault("delay"), fault("lossless")] })).toBe("were lost");
-});
-
-test("a switchover may wait two seconds for a silent server of another region", () => {
-  const degraded: Event = { ...fault(3_000), switchesOver: true };
-  expect(broken(6, LOST, { events: [degraded] })).not.toBe("");
-  expect(broken(6, LOST, { events: [degraded, fault(3_000, "west")] })).toBe("");
-  expect(broken(8, LOST, { events: [degraded, fault(3_000, "west")] })).not.toBe("");
 });
 
 test("a frozen sender misses a failover until it runs again, and a frozen receiver excuses nothing", () => {

@@ -122,9 +122,9 @@ export class Topology {
   }
 
   /** Waits until each pair has an active server and a standby, and no Isthmus server misses a connection.
-   *  `isUndamped`: and no switchover would have to wait. */
+   *  `isUndamped`: and no yield would have to wait. */
   async whole(withinMillis: number, isUndamped = false): Promise<void> {
-    const ignored = isUndamped ? IGNORED_PROBLEMS : [...IGNORED_PROBLEMS, "switchovers damped"];
+    const ignored = isUndamped ? IGNORED_PROBLEMS : [...IGNORED_PROBLEMS, "yields damped"];
     const isRecovered = async (): Promise<boolean> => {
       for (const server of this.isthmuses) {
         const problems = await problemsAt(server);

@@ -1,26 +1,19 @@
-// Without a fault, what an operator plans loses and duplicates no message, and reorders none by more than a
-// moment.
+// What an operator plans: yields, stops and reloads of a pair of sidecars under traffic.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
+import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
+import type { Statusz } from "../../../src/monitoring-api/shapes/statusz.ts";
 import { FAILOVER_TIMEOUT_MILLIS } from "../../../src/sidecar/failover/times.ts";
 import { describeKind } from "../../lab/member.ts";
 import { metricsAt, monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { regionAt } from "../../lab/scenarios/pair/pair.ts";
-import {
-  inTurn,
-  NEW_RULE,
-  RETURN,
-  STOP,
-  SWITCHOVER,
-  UNNOTICED,
-  YIELD,
-} from "../../lab/scenarios/pair/steps.ts";
+import { inTurn, NEW_RULE, RETURN, STOP, UNNOTICED, YIELD } from "../../lab/scenarios/pair/steps.ts";
 import { expectKept, testSteps, usePair } from "../../lab/scenarios/pair/suite.ts";
 import { CABLED, withGateways, withRemotes } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
-import { allReach } from "../../lab/traffic/messages.ts";
-import { rejectionOf, within } from "../../lab/wait.ts";
+import { allReach, collect, unique } from "../../lab/traffic/messages.ts";
+import { rejectionOf, until, within } from "../../lab/wait.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();
@@ -30,6 +23,48 @@ for (const kind of ["2.15", "2.14", "2.12", "2.11", "2.10", "2.9"] as const) {
     testSteps(usePair({ ...CABLED, cabled: false, kind }), [YIELD, STOP, RETURN, NEW_RULE]);
   });
 }
+
+describeWith("a pair whose link to the other region is congested", ["2.15"], () => {
+  const BYTES_PER_SECOND = 200_000;
+  const gateway = { link: { max_rate: BYTES_PER_SECOND } };
+  const pair = usePair({ except: { "east/1": { gateway }, "east/2": { gateway } } });
+
+  test.each([YIELD, STOP])("$name: no message arrives twice or behind a newer one", async ({ act }) => {
+    const { world, active, standby } = pair();
+    const east = await world.client("EAST", { account: "APP" });
+    const west = await world.client("WEST", { account: "APP" });
+    // The backlog of the previous test may still be on its way.
+    const [westward, eastward] = [unique("westward"), unique("eastward")];
+    const received = [await collect(west, westward), await collect(east, eastward)];
+    await allReach(east, west);
+    let sent = 0;
+    const timer = setInterval(() => {
+      east.publish(westward, String(++sent).padEnd(BYTES_PER_SECOND / 50));
+      west.publish(eastward, String(sent));
+    }, 5);
+    try {
+      await until("a backlog waits in the active server", async () => {
+        const { outbound_gateways } = await monitor<Gatewayz>(active, "gatewayz");
+        return sent > 150 && outbound_gateways!["WEST"]!.connection!.pending_bytes > BYTES_PER_SECOND;
+      });
+      await act(pair());
+      await pair().settled();
+      const last = sent + 50;
+      for (const each of received) await until("new ones arrive", () => Number(each.texts.at(-1)) > last);
+    } finally {
+      clearInterval(timer);
+      await world.closeClients();
+    }
+    for (const numbers of received.map(({ texts }) => texts.map(Number)))
+      expect(numbers.filter((number, i) => i > 0 && number <= numbers[i - 1]!)).toEqual([]);
+    await until("the loss is reported", async () => {
+      const { losses = [] } = await monitor<Statusz>(standby, "statusz");
+      return losses.some(({ causes }) => causes.includes("failover"));
+    });
+    if (active.running) expect(await metricsAt(active)).toMatch(/^isthmus_lost_messages\S* [1-9]/m);
+    else await active.start();
+  });
+});
 
 describeWith("a pair whose servers get a new configuration one after the other", ["2.15"], () => {
   const pair = usePair({
@@ -97,7 +132,7 @@ describeWith("a pair with two accounts", ["2.15"], () => {
     const { servers, active, standby } = pair();
     const before = Date.now();
     const act = async () => expect(await pair().yield()).toEqual({ active: standby.name });
-    await expectKept(pair(), { ...SWITCHOVER, act });
+    await expectKept(pair(), { ...YIELD, act });
     for (const server of servers) {
       const { reason, since } = await regionAt(server);
       expect(reason).toBe("isthmus yield");

@@ -1,0 +1,84 @@
+// Lets the standby of a pair of sidecars take over: for `isthmus yield`, before a stop, and before a reload
+// that would interrupt messages.
+
+import type { AppliedPlan } from "../config/plan.ts";
+import type { Clock, Millis } from "../lib/clock.ts";
+import type { Log } from "../lib/log.ts";
+import type { Core } from "../server/core.ts";
+import { peerWithOtherRules } from "../server/gateways/rules-digest.ts";
+import type { TunnelCore } from "../server/tunnel-core.ts";
+import type { Pair } from "../sidecar/failover/failover.ts";
+import type { PlannedCause } from "../sidecar/failover/status.ts";
+
+/** How often to poll for the end of a yield. The election limits how long a yield lasts. */
+const POLL_MILLIS: Millis = 20;
+
+/**
+ * How long a reload waits for a standby. A standby that has just been reloaded itself needs about a second
+ * until the nats-servers have dialed it again.
+ */
+const STANDBY_MILLIS: Millis = 3_000;
+const RETRY_MILLIS: Millis = 100;
+
+const NO_STANDBY = 'there is no standby: gateway.name does not have the form "region/server"';
+const TUNNELS_ARE_ACTIVE =
+  "a tunnel has no standby, because all tunnels are active; stop it, and its connections move to the others";
+
+/**
+ * Stands down, and resolves to null when the standby has taken over, or else to the reason why it has not.
+ * `planTurn` schedules the sending of what was written to connections. The yield is refused unless the digest
+ * of the standby's rules equals `rules` (default: the digest of this server's rules). A stop skips this
+ * check, because the standby would take over after the stop anyway.
+ */
+export async function yieldRole(
+  core: Pick<Core, "isTunnel" | "pair" | "gateways" | "rulesDigest"> | TunnelCore | null,
+  cause: PlannedCause,
+  clock: Clock,
+  planTurn: () => void,
+  rules?: string,
+): Promise<string | null> {
+  if (core?.isTunnel) return TUNNELS_ARE_ACTIVE;
+  const pair = core?.pair ?? null;
+  if (pair === null) return NO_STANDBY;
+  const wanted = rules ?? core!.rulesDigest.of(core!.gateways!.options);
+  const standby = pair.isForwarding ? peerWithOtherRules(pair, wanted, clock.now()) : null;
+  if (standby !== null && cause !== "stop") return otherRules(standby);
+  const refusal = pair.yield(cause, clock.now());
+  planTurn();
+  if (refusal !== null) return refusal;
+  while (pair.isYielding) await Bun.sleep(POLL_MILLIS);
+  const { name } = pair.election.peer!;
+  return pair.status.active === name ? null : `the standby "${name}" did not take over; see its log`;
+}
+
+function otherRules(standby: string): string {
+  const remedy = "give both servers the same rules, and reload them";
+  return `the standby "${standby}" has other rules for regions, so other messages would cross; ${remedy}`;
+}
+
+interface ReloadingServer {
+  readonly log: Log;
+  yieldRole(cause: "reload", rules?: string): Promise<string | null>;
+}
+
+/**
+ * Tries to yield. Resolves when this server is no longer active, or when no standby can take over. The reload
+ * continues in both cases. `rules`: the digest of the rules after the reload, if the reload may change them.
+ */
+export async function yieldBeforeReload(
+  server: ReloadingServer,
+  pair: Pair,
+  rules?: string,
+): Promise<Omit<AppliedPlan, "changes">> {
+  const until = performance.now() + STANDBY_MILLIS;
+  for (; ; await Bun.sleep(RETRY_MILLIS)) {
+    const refusal = await server.yieldRole("reload", rules);
+    const { role, servers, active } = pair.status;
+    if (refusal === null) return { yielded_to: active };
+    if (role !== "active") return {};
+    if (performance.now() >= until || !servers.some(({ link }) => link === "up")) {
+      server.log.warn(`The reload interrupts messages: ${refusal}`);
+      return { warning: `the reload interrupts messages: ${refusal}` };
+    }
+  }
+}
