@@ -34,11 +34,10 @@ allow them. These changes reconnect a link, which loses messages for up to about
 - An entry of \`leafnodes.remotes\` reconnects to its hub.
 - \`permissions\`, \`compression\`, \`pool_size\` and \`accounts\` in \`cluster\` reconnect all routes.
 
-In a [pair](../guide/high-availability.md), the active server switches over before it reconnects,
-which loses messages only in [a few cases](../guide/high-availability.md#switchover).
+In a [pair](../guide/high-availability.md), the active server yields before it reconnects,
+which keeps [the gap](../guide/high-availability.md#planned-failovers) short.
 This disconnects its own clients. If no standby with the new rules is ready
-within 3 seconds, the reload proceeds with a warning, and succeeds. If the switchover reports a loss,
-\`isthmus reload\` exits with 1; the changes are applied all the same. **Reload the standby first**, as
+within 3 seconds, the reload proceeds with a warning, and succeeds. **Reload the standby first**, as
 [changing the configuration](changes.md) shows.
 
 ## Rules
