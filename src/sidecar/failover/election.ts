@@ -1,5 +1,5 @@
 // Decides the role of this server. It is given the peer's heartbeats, what the cluster shows and the time,
-// and detects the events of the table in roles.ts. It does no I/O: pair.ts acts on the role.
+// and detects the events of the table `ROLES`. It does no I/O: pair.ts acts on the role.
 // The active server stays active until it fails, yields, or the standby is better (reach.ts). If neither is
 // active, the better one takes over; if both are, the later term stays. The smaller name breaks ties.
 // "Rule N" refers to the list in failover.ts.
@@ -12,7 +12,6 @@ import type { Heartbeat } from "./heartbeat.ts";
 import type { PresenceEvent } from "./hub.ts";
 import { Peer } from "./peer.ts";
 import { accountsBehind, compareReach, type Reach, regionsBehind } from "./reach.ts";
-import { type RegionEvent, ROLES } from "./roles.ts";
 import type { ChangeCause, PlannedCause, RegionRole } from "./status.ts";
 import {
   ABSENT_MILLIS,
@@ -30,6 +29,23 @@ import {
 } from "./times.ts";
 
 const LONG_AGO: Millis = Number.NEGATIVE_INFINITY;
+
+export type RegionEvent =
+  /** The peer is active, and has precedence. */
+  | "superseded"
+  /** The peer is not active, and this server is next to take over. */
+  | "noLeader"
+  /** The peer may have taken over already, or it should take over because this server can forward nothing. */
+  | "unsure"
+  /** A command, a stop, a reload or a better standby makes this server stand down for its peer. */
+  | "yielded";
+
+/** The next role for each event. If several events happen at once, the first in the row counts. */
+export const ROLES: Readonly<Record<RegionRole, Partial<Record<RegionEvent, RegionRole>>>> = {
+  candidate: { superseded: "standby", noLeader: "active" },
+  standby: { noLeader: "active" },
+  active: { superseded: "standby", unsure: "candidate", yielded: "standby" },
+};
 
 /** What the server sees at one step. */
 export interface Situation {

@@ -4,7 +4,7 @@
 // A connection to the cluster forwards when three things hold:
 //   - No server with a wrong name forwards its account: conflicts.ts.
 //   - This server is active. A server without a slash in its gateway name is always active. `east/1` and
-//     `east/2` are *peers*, and elect the active one. roles.ts has the table of roles, election.ts makes the
+//     `east/2` are *peers*, and elect the active one. election.ts has the table of roles and makes the
 //     decisions, and pair.ts supplies the inputs and acts on the result.
 //   - Any other server that claims the account has been fenced: fence.ts.
 // A planned change is a failover too. The active server *yields*: it stands down, delivers or drops what it

@@ -5,8 +5,8 @@ import type { Millis } from "../../lib/clock.ts";
 import { HEARTBEAT_FIELD } from "../../protocol/gateway-writer.ts";
 import type { HubLogin } from "../../sessions/leaf/fence.ts";
 import type { DampedCause } from "./damping.ts";
+import { ROLES } from "./election.ts";
 import type { Reach } from "./reach.ts";
-import { ROLES } from "./roles.ts";
 import { CHANGE_REASONS, type ChangeCause, type RegionRole, type ReportedClash } from "./status.ts";
 
 /** What a server says of itself. */

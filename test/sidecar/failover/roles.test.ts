@@ -2,7 +2,7 @@
 // cell's event. So a cell that cannot be taken fails.
 
 import { expect, spyOn, test } from "bun:test";
-import { type RegionEvent, ROLES } from "../../../src/sidecar/failover/roles.ts";
+import { type RegionEvent, ROLES } from "../../../src/sidecar/failover/election.ts";
 import type { RegionRole } from "../../../src/sidecar/failover/status.ts";
 import { Scene } from "./scene.ts";
 
