@@ -26,7 +26,7 @@ const LANES = 2;
 
 /** These run alone, because they load both cores or boot machines. */
 const ALONE = [
-  "test/dashboard/estate-size.test.ts",
+  "test/interop/dashboard/estate-size.test.ts",
   "test/interop/attacks/exhaustion.test.ts",
   "test/interop/examples/demo.test.ts",
   "test/interop/scenarios/soak.test.ts",

@@ -6,7 +6,6 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { loadConfiguration } from "../../src/config/load.ts";
-import { commandFor, whyAbsent } from "../lab/member.ts";
 import { freePort } from "../lab/ports.ts";
 import { describeUnless, whyNoLinux } from "../lab/skip.ts";
 import { commandLine } from "../support/command-line.ts";
@@ -28,32 +27,6 @@ async function check(files: Readonly<Record<string, string | Buffer>>, environme
   const { exitCode, stdout, stderr } = await commandLine(words, environment);
   return { exitCode, stdout, stderr: stderr.replaceAll(`${folder}/`, ""), conf, written, words };
 }
-
-describeUnless(whyNoLinux() ?? whyAbsent("2.10") ?? whyAbsent("2.15"), "nats-server accepts the file", () => {
-  test.each<[string, Record<string, string>]>([
-    ["a plain block", { "nats.conf": gateway("connect_retries: 5, reject_unknown: true") }],
-    ["no other region", { "nats.conf": 'gateway { name: "prod.eu", listen: "127.0.0.1:7222" }' }],
-    ["JSON", { "nats.conf": '{"gateway": {"name": "east", "port": 7222, "advertise": "e1"}}' }],
-    ["another spelling", { "nats.conf": gateway().replace("gateway {", "Gateway = {") }],
-    [
-      "includes and variables",
-      {
-        "nats.conf": 'include "gateway.conf"\nserver_name: $UNSET_HERE\n',
-        "gateway.conf": gateway("USER: gateway\nauthorization { user: $USER, password: $PASSWORD }"),
-      },
-    ],
-  ])("for %s", async (_, files) => {
-    const { exitCode, stderr, written, conf } = await check(files, { PASSWORD: "top-secret" });
-    expect([exitCode, stderr]).toEqual([0, ""]);
-    const env = { ...process.env, PASSWORD: "top-secret", UNSET_HERE: "e1" };
-    for (const kind of ["2.10", "2.15"] as const) {
-      const tested = Bun.spawnSync([...commandFor(kind), "-t", "-c", written], { env });
-      expect(`${tested.stderr}`).toContain("is valid");
-    }
-    expect(readFileSync(written, "utf8")).not.toContain("top-secret");
-    expect(readFileSync(conf, "utf8")).toBe(files["nats.conf"]!);
-  });
-});
 
 describeUnless(whyNoLinux(), "tunnel run", () => {
   test("says what enable must know", async () => {

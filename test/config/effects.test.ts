@@ -44,7 +44,7 @@ const SEEN_ELSEWHERE: readonly (readonly [keys: RegExp, file: string, name: stri
   ],
   [/^admin$/, "test/cli/admin.test.ts", "needs no monitoring port"],
   [/^pid_file$|^ports_file_dir$/, "test/cli/life.test.ts", "contain process id and listen addresses"],
-  [/^state_dir$/, "test/dashboard/losses.test.ts", "a restart forgets neither"],
+  [/^state_dir$/, "test/interop/dashboard/losses.test.ts", "a restart forgets neither"],
   [/^lame_duck_/, "test/server/lame-duck.test.ts", "connections stay open for the grace period"],
 ];
 

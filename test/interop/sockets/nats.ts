@@ -1,7 +1,7 @@
 // For tests of the sockets between a nats-server and Isthmus.
 
-import type { JsonObject } from "../lab/member.ts";
-import { whyMissing } from "../lab/tools/nats-server.ts";
+import type { JsonObject } from "../../lab/member.ts";
+import { whyMissing } from "../../lab/tools/nats-server.ts";
 
 /** Why these tests can't run; undefined if they can. */
 export const whyNoNats = (): string | undefined => whyMissing("2.15");

@@ -2,8 +2,8 @@
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import type { Page } from "playwright-core";
-import type { Estatez } from "../../src/monitoring-api/shapes/estatez.ts";
-import { guardProcesses } from "../lab/process.ts";
+import type { Estatez } from "../../../src/monitoring-api/shapes/estatez.ts";
+import { guardProcesses } from "../../lab/process.ts";
 import {
   describeInBrowser,
   launchBrowser,
@@ -11,10 +11,10 @@ import {
   openPage,
   tooWide,
   untilShown,
-} from "../lab/tools/browser.ts";
-import { startLargeEstate } from "../lab/topology/large-estate.ts";
-import { describeWith } from "../lab/topology/sides.ts";
-import { SuperCluster } from "../lab/topology/super-cluster.ts";
+} from "../../lab/tools/browser.ts";
+import { startLargeEstate } from "../../lab/topology/large-estate.ts";
+import { describeWith } from "../../lab/topology/sides.ts";
+import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 
 setDefaultTimeout(300_000);
 guardProcesses();

@@ -1,9 +1,10 @@
-// `bun test/dashboard/estate-screenshot.ts`: takes docs/images/estate-light.png from running tunnels.
+// `bun test/interop/dashboard/estate-screenshot.ts`: takes docs/images/estate-light.png from running
+// tunnels.
 
 import { join } from "node:path";
-import { launchBrowser, openPage, untilShown } from "../lab/tools/browser.ts";
-import { REPO_ROOT } from "../lab/tools/nats-server.ts";
-import { SuperCluster } from "../lab/topology/super-cluster.ts";
+import { launchBrowser, openPage, untilShown } from "../../lab/tools/browser.ts";
+import { REPO_ROOT } from "../../lab/tools/nats-server.ts";
+import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import { speak } from "./regions.ts";
 
 /** Time before the screenshot, in milliseconds. */

@@ -3,11 +3,11 @@
 
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { Browser, BrowserContextOptions, Page } from "playwright-core";
-import { buildRules, type RemoteSettings } from "../../src/config/blocks/gateway-remotes.ts";
-import { MonitorServer } from "../../src/monitoring/server.ts";
-import { describeInBrowser, launchBrowser, openPage, PHONE, tooWide } from "../lab/tools/browser.ts";
-import { until } from "../lab/wait.ts";
-import { MonitoredInstance, OPTIONS } from "../monitoring/support.ts";
+import { buildRules, type RemoteSettings } from "../../../src/config/blocks/gateway-remotes.ts";
+import { MonitorServer } from "../../../src/monitoring/server.ts";
+import { describeInBrowser, launchBrowser, openPage, PHONE, tooWide } from "../../lab/tools/browser.ts";
+import { until } from "../../lab/wait.ts";
+import { MonitoredInstance, OPTIONS } from "../../monitoring/support.ts";
 
 setDefaultTimeout(60_000);
 

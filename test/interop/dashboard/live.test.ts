@@ -2,13 +2,13 @@
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { Browser, Page } from "playwright-core";
-import { bytes, count } from "../../src/monitoring-api/format.ts";
-import { gatewayz, outbound } from "../lab/monitoring/gatewayz.ts";
-import { leafs } from "../lab/monitoring/leafz.ts";
-import { guardProcesses } from "../lab/process.ts";
-import { describeInBrowser, launchBrowser, openPage, type Watched } from "../lab/tools/browser.ts";
-import { describeWith } from "../lab/topology/sides.ts";
-import { until } from "../lab/wait.ts";
+import { bytes, count } from "../../../src/monitoring-api/format.ts";
+import { gatewayz, outbound } from "../../lab/monitoring/gatewayz.ts";
+import { leafs } from "../../lab/monitoring/leafz.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { describeInBrowser, launchBrowser, openPage, type Watched } from "../../lab/tools/browser.ts";
+import { describeWith } from "../../lab/topology/sides.ts";
+import { until } from "../../lab/wait.ts";
 import { Regions } from "./regions.ts";
 
 setDefaultTimeout(60_000);

@@ -15,11 +15,11 @@ import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { useWorld } from "../../lab/topology/sides.ts";
 import { until } from "../../lab/wait.ts";
-import { Rig } from "../fake-core.ts";
-import { HttpProxy } from "../http-proxy.ts";
-import { expectDownward, expectUpward } from "../leaf-traffic.ts";
-import { whyNoNats } from "../nats.ts";
-import { actAsHub, actAsSpoke, dialOf, proxyAt, tlsOf } from "../scripts.ts";
+import { Rig } from "../../net/fake-core.ts";
+import { actAsHub, actAsSpoke, dialOf, proxyAt, tlsOf } from "../../net/scripts.ts";
+import { HttpProxy } from "./http-proxy.ts";
+import { expectDownward, expectUpward } from "./leaf-traffic.ts";
+import { whyNoNats } from "./nats.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();

@@ -1,12 +1,12 @@
-// `bun test/dashboard/screenshots.ts`: takes the screenshots in docs/images from running sidecars. Arguments
-// name the images to take, such as traffic-light; the default is all.
+// `bun test/interop/dashboard/screenshots.ts`: takes the screenshots in docs/images from running
+// sidecars. Arguments name the images to take, such as traffic-light; the default is all.
 
 import { join } from "node:path";
-import { findChromium, launchBrowser, openPage } from "../lab/tools/browser.ts";
-import { REPO_ROOT } from "../lab/tools/nats-server.ts";
-import { loginOf } from "../lab/topology/description.ts";
-import { withLogin } from "../lab/topology/sidecars.ts";
-import { until } from "../lab/wait.ts";
+import { findChromium, launchBrowser, openPage } from "../../lab/tools/browser.ts";
+import { REPO_ROOT } from "../../lab/tools/nats-server.ts";
+import { loginOf } from "../../lab/topology/description.ts";
+import { withLogin } from "../../lab/topology/sidecars.ts";
+import { until } from "../../lab/wait.ts";
 import { speak } from "./regions.ts";
 import { clientsAt, sidecarsUp, yields } from "./sidecars.ts";
 

@@ -1,10 +1,10 @@
 // Two regions with two sidecars each, and a region of nats-servers.
 
-import { regionOf } from "../../src/lib/region-name.ts";
-import type { JsonObject } from "../lab/member.ts";
-import { socketOf, withGateways } from "../lab/topology/sidecars.ts";
-import { World } from "../lab/topology/world.ts";
-import { reaches } from "../lab/traffic/messages.ts";
+import { regionOf } from "../../../src/lib/region-name.ts";
+import type { JsonObject } from "../../lab/member.ts";
+import { socketOf, withGateways } from "../../lab/topology/sidecars.ts";
+import { World } from "../../lab/topology/world.ts";
+import { reaches } from "../../lab/traffic/messages.ts";
 
 const SERVERS = ["frankfurt/1", "frankfurt/2", "singapore/1", "singapore/2"];
 

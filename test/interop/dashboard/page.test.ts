@@ -3,8 +3,8 @@
 
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { Browser, BrowserContextOptions, Page } from "playwright-core";
-import { MonitorServer } from "../../src/monitoring/server.ts";
-import type { Gatewayz } from "../../src/monitoring-api/shapes/gatewayz.ts";
+import { MonitorServer } from "../../../src/monitoring/server.ts";
+import type { Gatewayz } from "../../../src/monitoring-api/shapes/gatewayz.ts";
 import {
   describeInBrowser,
   launchBrowser,
@@ -13,10 +13,10 @@ import {
   PHONE,
   tooWide,
   type Watched,
-} from "../lab/tools/browser.ts";
-import { dialing, MonitoredInstance } from "../monitoring/support.ts";
-import { REFUSED_DIAL } from "../support/dial-failure.ts";
-import { processorMillis } from "../support/processor-time.ts";
+} from "../../lab/tools/browser.ts";
+import { dialing, MonitoredInstance } from "../../monitoring/support.ts";
+import { REFUSED_DIAL } from "../../support/dial-failure.ts";
+import { processorMillis } from "../../support/processor-time.ts";
 
 setDefaultTimeout(60_000);
 

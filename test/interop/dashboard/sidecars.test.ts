@@ -3,16 +3,16 @@
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { Browser } from "playwright-core";
-import type { Eventz, Historyz } from "../../src/monitoring-api/shapes/history.ts";
-import type { Statusz } from "../../src/monitoring-api/shapes/statusz.ts";
-import { findingsOf } from "../../src/monitoring-api/status.ts";
-import { guardProcesses } from "../lab/process.ts";
-import { describeInBrowser, launchBrowser, openPage, type Watched } from "../lab/tools/browser.ts";
-import { withLogin } from "../lab/topology/sidecars.ts";
-import { describeWith } from "../lab/topology/sides.ts";
-import type { World } from "../lab/topology/world.ts";
-import { reaches } from "../lab/traffic/messages.ts";
-import { until } from "../lab/wait.ts";
+import type { Eventz, Historyz } from "../../../src/monitoring-api/shapes/history.ts";
+import type { Statusz } from "../../../src/monitoring-api/shapes/statusz.ts";
+import { findingsOf } from "../../../src/monitoring-api/status.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { describeInBrowser, launchBrowser, openPage, type Watched } from "../../lab/tools/browser.ts";
+import { withLogin } from "../../lab/topology/sidecars.ts";
+import { describeWith } from "../../lab/topology/sides.ts";
+import type { World } from "../../lab/topology/world.ts";
+import { reaches } from "../../lab/traffic/messages.ts";
+import { until } from "../../lab/wait.ts";
 import { clientsAt, sidecarsUp, yields } from "./sidecars.ts";
 
 setDefaultTimeout(120_000);

@@ -3,9 +3,9 @@
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { Browser } from "playwright-core";
-import { type Trafficz, VERDICTS } from "../../src/monitoring-api/shapes/trafficz.ts";
-import { monitor } from "../lab/monitoring/endpoints.ts";
-import { guardProcesses } from "../lab/process.ts";
+import { type Trafficz, VERDICTS } from "../../../src/monitoring-api/shapes/trafficz.ts";
+import { monitor } from "../../lab/monitoring/endpoints.ts";
+import { guardProcesses } from "../../lab/process.ts";
 import {
   describeInBrowser,
   launchBrowser,
@@ -15,11 +15,11 @@ import {
   tooWide,
   untilShown,
   type Watched,
-} from "../lab/tools/browser.ts";
-import { describeWith } from "../lab/topology/sides.ts";
-import { SuperCluster } from "../lab/topology/super-cluster.ts";
-import { collect, reaches } from "../lab/traffic/messages.ts";
-import { until } from "../lab/wait.ts";
+} from "../../lab/tools/browser.ts";
+import { describeWith } from "../../lab/topology/sides.ts";
+import { SuperCluster } from "../../lab/topology/super-cluster.ts";
+import { collect, reaches } from "../../lab/traffic/messages.ts";
+import { until } from "../../lab/wait.ts";
 
 setDefaultTimeout(120_000);
 guardProcesses();

@@ -2,13 +2,13 @@
 // below it, and clients that exchange messages.
 
 import type { NatsConnection } from "@nats-io/transport-node";
-import type { Member } from "../lab/member.ts";
-import { leafsLinked } from "../lab/monitoring/leafz.ts";
-import { loopback } from "../lab/ports.ts";
-import { seededId, seededInteger } from "../lab/seed.ts";
-import { startRegions } from "../lab/topology/clusters.ts";
-import type { ClusterSpec } from "../lab/topology/description.ts";
-import type { World } from "../lab/topology/world.ts";
+import type { Member } from "../../lab/member.ts";
+import { leafsLinked } from "../../lab/monitoring/leafz.ts";
+import { loopback } from "../../lab/ports.ts";
+import { seededId, seededInteger } from "../../lab/seed.ts";
+import { startRegions } from "../../lab/topology/clusters.ts";
+import type { ClusterSpec } from "../../lab/topology/description.ts";
+import type { World } from "../../lab/topology/world.ts";
 
 const HOME = "frankfurt";
 const ACCOUNTS = ["ORDERS", "SENSORS", "BILLING"] as const;
