@@ -23,6 +23,7 @@ jobs:
         with:
           path: .cache
           key: tools-${{ hashFiles('test/lab/tools/*.ts') }}
+      - uses: mamba-org/setup-micromamba@v2 # downloads the tools that the image lacks from conda-forge
       # Root installs packages, and makes the network namespaces of the tests.
       - name: Test
         run: |

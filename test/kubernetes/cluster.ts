@@ -16,8 +16,9 @@ import { $ } from "bun";
 import type { Pod, Service } from "kubernetes-types/core/v1";
 import { whyNoCertificates } from "../lab/certificates.ts";
 import { ServerProcess } from "../lab/process.ts";
+import { whyNo } from "../lab/skip.ts";
 import { debianRoot } from "../lab/systemd/debian-root.ts";
-import { findHelm } from "../lab/tools/helm.ts";
+import { findTool } from "../lab/tools/find.ts";
 import { KUBERNETES_DIR, NODE_PACKAGES, whyNoKubernetes } from "../lab/tools/kubernetes.ts";
 import { REPO_ROOT, whyMissing } from "../lab/tools/nats-server.ts";
 import { until } from "../lab/wait.ts";
@@ -36,9 +37,7 @@ const CGROUPS = "/sys/fs/cgroup";
 export function whyNoCluster(): string | undefined {
   if (process.env["ISTHMUS_TEST_OWN_NETWORK"] === undefined)
     return "it needs root, unshare and ip, and runs by `bun run test kubernetes`";
-  return (
-    whyNoKubernetes() ?? whyNoCertificates() ?? whyMissing("2.15") ?? (findHelm() ? undefined : "no helm")
-  );
+  return whyNoKubernetes() ?? whyNoCertificates() ?? whyMissing("2.15") ?? whyNo("helm", findTool("helm"));
 }
 
 export class Cluster {
@@ -94,7 +93,7 @@ export class Cluster {
   }
 
   helm(namespace: string, ...args: string[]) {
-    return this.#run(findHelm()!, "-n", namespace, ...args);
+    return this.#run(findTool("helm")!, "-n", namespace, ...args);
   }
 
   /** Runs commands of nftables on the node, and returns their output. Throws nft's error. */

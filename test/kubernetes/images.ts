@@ -4,9 +4,9 @@ import { cpSync, mkdirSync, mkdtempSync, renameSync, writeFileSync } from "node:
 import { dirname, join } from "node:path";
 import { $ } from "bun";
 import { PRODUCT_VERSION } from "../../src/lib/version.ts";
+import { findTool } from "../lab/tools/find.ts";
 import { RELOADER, RELOADER_VERSION } from "../lab/tools/kubernetes.ts";
 import { findNatsServer, REPO_ROOT } from "../lab/tools/nats-server.ts";
-import { findTool } from "../lab/tools/promtool.ts";
 
 export const REGISTRY = "registry.example.com";
 export const NATS_TAG = "2.15";

@@ -5,10 +5,11 @@ import { X509Certificate } from "node:crypto";
 import { appendFileSync, copyFileSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { JsonObject } from "./member.ts";
+import { whyNo } from "./skip.ts";
 
 /** Why certificates can't be created on this machine; undefined if they can. */
 export function whyNoCertificates(): string | undefined {
-  return Bun.which("openssl") === null ? "there is no openssl on this machine" : undefined;
+  return whyNo("openssl", Bun.which("openssl"));
 }
 
 /** A certificate authority. It writes its files to a directory that the caller removes. */

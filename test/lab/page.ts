@@ -26,9 +26,9 @@ import { isMap, isSeq, parseDocument, type YAMLMap, type YAMLSeq } from "yaml";
 import { ISTHMUS_COMMAND } from "./member.ts";
 import { freePort } from "./ports.ts";
 import { ServerProcess } from "./process.ts";
+import { findTool } from "./tools/find.ts";
 import { findNatsCli, whyNoNatsCli } from "./tools/nats-cli.ts";
 import { findNatsServer, REPO_ROOT, whyMissing } from "./tools/nats-server.ts";
-import { findNsc } from "./tools/nsc.ts";
 import { until } from "./wait.ts";
 
 export interface Block {
@@ -107,7 +107,7 @@ export class Stage {
       isthmus: `exec ${ISTHMUS_COMMAND.join(" ")} "$@"`,
       nats: `exec ${findNatsCli()} --no-context "$@"`,
       "nats-server": `exec ${findNatsServer("2.15")?.path} "$@"`,
-      nsc: `exec ${findNsc()} --all-dirs ${this.dir}/nsc "$@"`,
+      nsc: `exec ${findTool("nsc")} --all-dirs ${this.dir}/nsc "$@"`,
       scp: `exec cp $(echo "$*" | sed -E '${FOLDERS}; s#root@([^:]*):#${this.dir}/\\1/#')`,
       ssh: `at=${this.dir}/\${1#root@}; shift; mkdir -p $at; cd $at
 exec sh -c "$(printf '%s\\n' "$*" | sed -E '${FOLDERS}')"`,

@@ -2,6 +2,7 @@
 // each reason, and in `.ci/run` it counts a skipped test as failed unless the reason is in ALLOWED_SKIPS.
 
 import { describe, test } from "bun:test";
+import { SOURCES } from "./tools/find.ts";
 
 /** The reasons for which `.ci/run` skips a test without failing. No tool is among them. */
 export const ALLOWED_SKIPS = {
@@ -29,9 +30,11 @@ export function testUnless(
   else test.skip(titleWith(why, title), body);
 }
 
-/** The reason for a tool that was not found; undefined if there is a `path`. */
+/** The reason for a tool that was not found, and how to get it; undefined if there is a `path`. */
 export function whyNo(tool: string, path: string | null | undefined): string | undefined {
-  return typeof path === "string" ? undefined : `there is no ${tool}`;
+  if (typeof path === "string") return undefined;
+  const download = tool in SOURCES ? `, or run: bun test/lab/tools/fetch.ts ${tool}` : "";
+  return `there is no ${tool}; install it on the PATH${download}`;
 }
 
 export function whyNoLinux(): string | undefined {

@@ -15,7 +15,7 @@ import { ROOT } from "../architecture/sources.ts";
 import { Operator } from "../lab/operator.ts";
 import { guardProcesses } from "../lab/process.ts";
 import { describeUnless, testUnless, whyNo } from "../lab/skip.ts";
-import { findHelm } from "../lab/tools/helm.ts";
+import { findTool } from "../lab/tools/find.ts";
 import { Deployment, whyNoDeployment } from "../lab/topology/deployment.ts";
 import { allReach, collect, reaches } from "../lab/traffic/messages.ts";
 import { until } from "../lab/wait.ts";
@@ -49,7 +49,7 @@ interface Container {
   readonly [probe: `${string}Probe`]: { readonly httpGet: { readonly path: string } };
 }
 
-const helm = findHelm();
+const helm = findTool("helm");
 const dir = mkdtempSync(join(tmpdir(), "isthmus-chart-"));
 afterAll(() => rmSync(dir, { recursive: true, force: true }));
 

@@ -11,9 +11,10 @@ import { isthmus } from "../lab/admin.ts";
 import { blocksOf, readPage } from "../lab/page.ts";
 import { freePort } from "../lab/ports.ts";
 import { describeUnless, whyNo } from "../lab/skip.ts";
-import { findHelm, NATS_CHART, TUNNEL_VALUES } from "../lab/tools/helm.ts";
+import { findTool } from "../lab/tools/find.ts";
+import { NATS_CHART, TUNNEL_VALUES } from "../lab/tools/helm.ts";
 
-const helm = findHelm();
+const helm = findTool("helm");
 const dir = mkdtempSync(join(tmpdir(), "isthmus-nats-chart-"));
 afterAll(() => rmSync(dir, { recursive: true }));
 

@@ -7,7 +7,7 @@ import { HEALTHY } from "../lab/monitoring/commands.ts";
 import { blocksOf, readPage, Stage, whyNoPages } from "../lab/page.ts";
 import { guardProcesses } from "../lab/process.ts";
 import { describeUnless, testUnless, whyNo } from "../lab/skip.ts";
-import { findNsc } from "../lab/tools/nsc.ts";
+import { findTool } from "../lab/tools/find.ts";
 
 setDefaultTimeout(180_000);
 guardProcesses();
@@ -180,7 +180,7 @@ describeUnless(why, "every command does what the page says:", () => {
     await stage.follow(RELOAD + told);
   });
 
-  testUnless(whyNo("nsc", findNsc()), "the same with an operator, and a new account", async () => {
+  testUnless(whyNo("nsc", findTool("nsc")), "the same with an operator, and a new account", async () => {
     // `nats` would prefer a login in the environment to credentials.
     await stage.close();
     stage = new Stage({});
@@ -224,7 +224,7 @@ describeUnless(why, "every command does what the page says:", () => {
     await stage.follow(check!);
   });
 
-  testUnless(whyNo("nsc", findNsc()), "regions with different operators", async () => {
+  testUnless(whyNo("nsc", findTool("nsc")), "regions with different operators", async () => {
     await stage.close();
     stage = new Stage({});
     const page = readPage("docs/guide/different-operators.md");

@@ -12,9 +12,8 @@ import { buildDashboard } from "../../src/monitoring/ui-build.ts";
 import { freePort } from "../lab/ports.ts";
 import { guardProcesses, ServerProcess } from "../lab/process.ts";
 import { describeUnless, testUnless, whyNo } from "../lab/skip.ts";
-import { findHelm } from "../lab/tools/helm.ts";
+import { findTool } from "../lab/tools/find.ts";
 import { findNatsServer, REPO_ROOT, whyMissing } from "../lab/tools/nats-server.ts";
-import { findTool } from "../lab/tools/promtool.ts";
 import { collect, reaches, unique } from "../lab/traffic/messages.ts";
 import { until } from "../lab/wait.ts";
 import { execCommand, runCommand, unpackImage } from "./image.ts";
@@ -169,7 +168,7 @@ describeUnless(whyNot, "the release", () => {
     }
   });
 
-  const helm = findHelm();
+  const helm = findTool("helm");
   testUnless(whyNo("helm", helm), "Helm can read the packed chart", () => {
     const shown = Bun.spawnSync([helm!, "show", "chart", join(dir, CHART)], { stdout: "pipe" });
     expect(`${shown.stdout}`).toContain(`version: ${PRODUCT_VERSION}\n`);

@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { $ } from "bun";
 import { PRODUCT_VERSION } from "../../src/lib/version.ts";
 import { testUnless, whyNo } from "../lab/skip.ts";
+import { findTool } from "../lab/tools/find.ts";
 import { REPO_ROOT } from "../lab/tools/nats-server.ts";
-import { findTool } from "../lab/tools/promtool.ts";
 
 const actionlint = findTool("actionlint");
 const why = whyNo("actionlint", actionlint) ?? whyNo("shellcheck", Bun.which("shellcheck"));

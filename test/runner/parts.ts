@@ -104,7 +104,7 @@ const PARTS: Readonly<Record<string, () => Part>> = {
       selectionJob("test/interop/delivery/delivery.test.ts", "^(gateway|leaf node):"),
       testJob("test/interop/dashboard/live.test.ts"),
     ],
-    tools: ["2.15", "chromium"],
+    tools: ["2.15"],
   }),
   full: () => ({ unit: [], real: realJobs(), tools: [] }),
   all: () => ({ unit: unitJobs(), real: realJobs(), tools: [] }),
@@ -115,12 +115,12 @@ const PARTS: Readonly<Record<string, () => Part>> = {
       ...inOwnNetwork(testJob(file)),
       words: `kubernetes ${file}`,
     })),
-    tools: ["2.15", "helm", "mmdebstrap", "kubernetes"],
+    tools: ["2.15", "helm", "kubernetes"],
   }),
   systemd: () => ({
     unit: [],
     real: filesIn("test/systemd").map((file) => ({ ...testJob(file), words: `systemd ${file}` })),
-    tools: ["2.15", "2.10", "cli", "mmdebstrap"],
+    tools: ["2.15", "2.10", "nats", "mmdebstrap"],
   }),
   sim: () => ({
     unit: [{ ...withEnv(testJob("test/simulation/"), { SIM_SEEDS: "50" }), words: "sim" }],

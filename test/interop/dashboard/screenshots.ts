@@ -29,7 +29,7 @@ const TALKS = [
   ["virginia", "frankfurt-nats", "returns.*.opened", 220, 290],
 ] as const;
 
-if (findChromium() === undefined) throw new Error("there is no Chromium; run: bun test/lab/tools/fetch.ts");
+if (findChromium() === undefined) throw new Error("there is no Chromium on the PATH");
 const world = await sidecarsUp(["BILLING", "SENSORS"], {
   deny: ["orders.export.>"],
   link: { price_per_gb: 0.09 },

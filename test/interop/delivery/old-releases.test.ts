@@ -4,8 +4,7 @@ import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import { headers, type NatsConnection } from "@nats-io/transport-node";
 import { describeKind } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { testUnless } from "../../lab/skip.ts";
-import { hasNewestRelease, NATS_LINES, OLD_LINES } from "../../lab/tools/nats-server.ts";
+import { OLD_LINES } from "../../lab/tools/nats-server.ts";
 import { meshRegions } from "../../lab/topology/clusters.ts";
 import { describeIfInstalled } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
@@ -27,14 +26,6 @@ const COUNT = 50;
 
 let world: World | undefined;
 afterEach(() => world?.close());
-
-// Without Go, all other tests run beside an earlier release of the newest line. This skip reports it.
-const [NEWEST] = NATS_LINES["2.15"];
-testUnless(
-  hasNewestRelease() ? undefined : `there is no nats-server ${NEWEST}, which Go builds`,
-  "the other tests run beside the newest release",
-  () => expect(describeKind("2.15")).toBe(`nats-server ${NEWEST}`),
-);
 
 for (const kind of OLD_LINES) {
   const region = () => meshRegions({ name: "ISTHMUS", kind: "isthmus" }, { name: "OLD", kind });

@@ -7,7 +7,6 @@ import type { Kind } from "../../lab/member.ts";
 import { leafs } from "../../lab/monitoring/leafz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { leafInterest } from "../../lab/raw/leaf-frames.ts";
-import { hasNewestRelease } from "../../lab/tools/nats-server.ts";
 import type { ClusterSpec, LeafLink } from "../../lab/topology/description.ts";
 import { acrossLeafs, type LeafPair, newest } from "../../lab/topology/leaf-sides.ts";
 import { World } from "../../lab/topology/world.ts";
@@ -65,28 +64,25 @@ acrossLeafs(
   ({ hub }) => isolatesMessages(hub),
 );
 
-acrossLeafs(
-  (pair) => {
-    test("a spoke that requests isolation gets neither interest nor messages of other spokes", async () => {
-      const world = await star(pair, {}, { remote: { request_isolation: true } });
-      try {
-        const [hub, one, two] = await threeClients(world);
-        const subject = unique("apart");
-        const [atOne, atTwo] = [await collect(one, subject), await collect(two, subject)];
-        await allReach(hub, two);
-        await allReach(hub, one);
-        await publishNumbers(one, subject, COUNT);
-        await publishNumbers(two, subject, COUNT);
-        for (const spoke of [one, two]) await reaches(spoke, hub);
-        for (const spoke of [one, two]) await reaches(hub, spoke);
-        expect([atOne.count, atTwo.count]).toEqual([COUNT, COUNT]);
-      } finally {
-        await world.close();
-      }
-    });
-  },
-  (pair) => newest(pair) && isolatesMessages(pair.hub),
-);
+acrossLeafs((pair) => {
+  test("a spoke that requests isolation gets neither interest nor messages of other spokes", async () => {
+    const world = await star(pair, {}, { remote: { request_isolation: true } });
+    try {
+      const [hub, one, two] = await threeClients(world);
+      const subject = unique("apart");
+      const [atOne, atTwo] = [await collect(one, subject), await collect(two, subject)];
+      await allReach(hub, two);
+      await allReach(hub, one);
+      await publishNumbers(one, subject, COUNT);
+      await publishNumbers(two, subject, COUNT);
+      for (const spoke of [one, two]) await reaches(spoke, hub);
+      for (const spoke of [one, two]) await reaches(hub, spoke);
+      expect([atOne.count, atTwo.count]).toEqual([COUNT, COUNT]);
+    } finally {
+      await world.close();
+    }
+  });
+}, newest);
 
 acrossLeafs((pair) => {
   test("an isolated remote sends the hub the interest of clients, but not of leaf nodes", async () => {
@@ -126,7 +122,7 @@ acrossLeafs((pair) => {
 
 /** Older nats-servers hide only the interest. */
 function isolatesMessages(kind: Kind): boolean {
-  return kind === "isthmus" || (kind === "2.15" && hasNewestRelease());
+  return kind === "isthmus" || kind === "2.15";
 }
 
 function everyoneHearsEveryone(world: () => World, names: readonly string[]): void {

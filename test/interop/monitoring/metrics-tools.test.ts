@@ -5,7 +5,7 @@ import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import { MonitorServer } from "../../../src/monitoring/server.ts";
 import { freePort } from "../../lab/ports.ts";
 import { describeUnless, whyNo } from "../../lab/skip.ts";
-import { findTool } from "../../lab/tools/promtool.ts";
+import { findTool } from "../../lab/tools/find.ts";
 import { until } from "../../lab/wait.ts";
 import { readPrometheus } from "../../monitoring/prometheus.ts";
 import { MonitoredInstance } from "../../monitoring/support.ts";

@@ -7,7 +7,6 @@ import { type JsonObject, type Kind, type Member, whyAbsent, whyNoIsthmus } from
 import { freePorts, type Ports } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
-import { hasNewestRelease } from "../../lab/tools/nats-server.ts";
 import { useWorld } from "../../lab/topology/sides.ts";
 import { until } from "../../lab/wait.ts";
 import { differences } from "./differences.ts";
@@ -186,8 +185,7 @@ describeUnless(whyNoIsthmus() ?? why, "Isthmus shows what nats-server shows", ()
       "/connz",
       "/connz?state=closed",
       "/connz?acc=A",
-      // Earlier releases count the connections of other users in the total.
-      ...(hasNewestRelease() ? ["/connz?user=a"] : []),
+      "/connz?user=a",
       "/connz?acc=nope",
     ]) {
       expect([path, await kinds(isthmus, path)]).toEqual([path, await kinds(real, path)]);

@@ -11,12 +11,12 @@ import { whyAbsent } from "../../lab/member.ts";
 import { freePort, loopback } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless, whyNo } from "../../lab/skip.ts";
-import { findNsc } from "../../lab/tools/nsc.ts";
+import { findTool } from "../../lab/tools/find.ts";
 import { World } from "../../lab/topology/world.ts";
 
 guardProcesses();
 
-const why = whyNo("nsc", findNsc()) ?? whyAbsent("2.15");
+const why = whyNo("nsc", findTool("nsc")) ?? whyAbsent("2.15");
 const STRICT = "nsc edit operator --require-signing-keys";
 const UNSCOPED = "nsc edit account SHOP --sk generate";
 /** Removes the seed of the account's own key from nsc's store, as if it were kept offline. */
@@ -39,7 +39,7 @@ describeUnless(why, "a sidecar logs in to an account with a scoped signing key",
         readFile: () => ({ text: "" }),
       });
       writeFileSync(join(dir, "users.sh"), usersScript(root, "east"));
-      writeFileSync(join(dir, "nsc"), `#!/bin/sh\nexec ${findNsc()} --all-dirs ${dir}/store "$@"\n`, {
+      writeFileSync(join(dir, "nsc"), `#!/bin/sh\nexec ${findTool("nsc")} --all-dirs ${dir}/store "$@"\n`, {
         mode: 0o755,
       });
       const commands = `set -e; PATH=${dir}:$PATH

@@ -23,7 +23,7 @@ const FLOWS = [
   ["SENSORS", "virginia", "frankfurt", "readings.hall7", 250, "binary records", 1_024],
 ] as const;
 
-if (findChromium() === undefined) throw new Error("there is no Chromium; run: bun test/lab/tools/fetch.ts");
+if (findChromium() === undefined) throw new Error("there is no Chromium on the PATH");
 const regions = Object.keys(DELAYS);
 await using stack = new AsyncDisposableStack();
 const cluster = stack.use(

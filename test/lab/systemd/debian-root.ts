@@ -3,8 +3,8 @@
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { $ } from "bun";
+import { findTool } from "../tools/find.ts";
 import { CACHE_DIR } from "../tools/nats-server.ts";
-import { findTool } from "../tools/promtool.ts";
 
 const SUITE = "bookworm";
 

@@ -1,27 +1,15 @@
 // Chromium for the dashboard tests: finds the browser, and opens pages that record their errors.
 
-import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";
 import { describeUnless, whyNo } from "../skip.ts";
-import { CACHE_DIR } from "./nats-server.ts";
 
-/** A package that contains the browser, so that the package registry is the only source of downloads. */
-export const CHROMIUM_PACKAGE = "@sparticuz/chromium@147.0.0";
+/** Debian's package `chromium-headless-shell` is the smallest, and `.ci/run` installs it. */
+const NAMES = ["chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"];
 
-/** Filled by `bun test/lab/tools/fetch.ts`: `chromium`, `lib`, `fonts.conf`. */
-export const CHROMIUM_DIR = join(CACHE_DIR, "chromium", "147.0.0");
-
-const NAMES = ["chromium", "chromium-browser", "google-chrome"];
-
-/** Looks at `$CHROMIUM`, then the cache of this repository, then PATH. */
+/** The first browser on the PATH, or else `$CHROMIUM`. */
 export function findChromium(): string | undefined {
-  const candidates = [
-    process.env["CHROMIUM"],
-    join(CHROMIUM_DIR, "chromium"),
-    ...NAMES.map((name) => Bun.which(name) ?? undefined),
-  ];
-  return candidates.find((path) => path !== undefined && existsSync(path));
+  return NAMES.map((name) => Bun.which(name)).find((path) => path !== null) ?? process.env["CHROMIUM"];
 }
 
 /** A describe block that needs a browser. */
@@ -29,25 +17,13 @@ export function describeInBrowser(title: string, cases: () => void): void {
   describeUnless(whyNo("Chromium", findChromium()), title, cases);
 }
 
-export async function launchBrowser(): Promise<Browser> {
-  const executablePath = findChromium()!;
-  const fonts = join(CHROMIUM_DIR, "fonts.conf");
+export function launchBrowser(): Promise<Browser> {
   return chromium.launch({
-    executablePath,
+    executablePath: findChromium()!,
     chromiumSandbox: false,
     args: ["--disable-gpu", "--force-color-profile=srgb"],
-    env: {
-      ...(process.env as Record<string, string>),
-      ...(existsSync(fonts) ? { FONTCONFIG_FILE: fonts } : {}),
-      ...(lacksLibraries(executablePath) ? { LD_LIBRARY_PATH: join(CHROMIUM_DIR, "lib") } : {}),
-    },
+    env: { ...process.env, FONTCONFIG_FILE: join(import.meta.dir, "fonts.conf") },
   });
-}
-
-/** Whether the system lacks libraries that the browser needs; the package contains them. */
-function lacksLibraries(path: string): boolean {
-  const ldd = Bun.which("ldd");
-  return ldd !== null && `${Bun.spawnSync([ldd, path]).stdout}`.includes("not found");
 }
 
 /** A page and its problems: errors, refused requests and violations of the content security policy. */

@@ -2,8 +2,8 @@
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { findTool } from "./find.ts";
 import { CACHE_DIR } from "./nats-server.ts";
-import { findTool } from "./promtool.ts";
 
 /** Packages of conda-forge. */
 export const KUBERNETES_PACKAGES = [
@@ -23,5 +23,5 @@ export const RELOADER_VERSION = "0.23.0";
 /** Why Kubernetes can't run on this machine; undefined if it can. */
 export function whyNoKubernetes(): string | undefined {
   const isThere = existsSync(KUBERNETES_DIR) && findTool(RELOADER) && findTool("mmdebstrap");
-  return isThere ? undefined : "no Kubernetes; run: bun test/lab/tools/fetch.ts kubernetes mmdebstrap";
+  return isThere ? undefined : "no Kubernetes; run: bun test/lab/tools/fetch.ts kubernetes";
 }

@@ -1,20 +1,10 @@
 // Prometheus's own tool, which evaluates packaging/compose/alerts.yaml and other queries over given metrics.
 
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { CACHE_DIR, REPO_ROOT } from "./nats-server.ts";
-
-/** From the environment, PATH or the cache of this repository. */
-export function findTool(name: string): string | undefined {
-  const variable = process.env[name.toUpperCase().replaceAll("-", "_")];
-  const candidates = [variable, Bun.which(name) ?? undefined, cachedTool(name)];
-  return candidates.find((path) => path !== undefined && existsSync(path));
-}
-
-export function cachedTool(name: string): string {
-  return join(CACHE_DIR, name, name);
-}
+import { findTool } from "./find.ts";
+import { REPO_ROOT } from "./nats-server.ts";
 
 export const PROMTOOL = findTool("promtool");
 
