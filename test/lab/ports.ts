@@ -1,10 +1,15 @@
 // Free ports for servers of tests, chosen before any process starts, because the servers' configurations
 // contain each other's ports.
 
+/** The number of test processes that run at once, on two cores. A process with real peers uses two thirds of
+ *  a core on average, and needs a free core when one of their timers fires. */
+export const LANES = 2;
+
+/** Bun numbers the workers of `--parallel` from 1, and test/run.ts numbers its own processes likewise. */
+const LANE = (Number(process.env["BUN_TEST_WORKER_ID"] ?? process.env["ISTHMUS_TEST_LANE"] ?? 1) - 1) % LANES;
+
 // Below the range from which the system takes ports for outgoing connections, so that only another test
-// process can take a port between its choice and the start of its server. Parallel test processes use
-// separate parts of the range.
-const [LANE, LANES] = (process.env["ISTHMUS_TEST_LANE"] ?? "0/1").split("/").map(Number) as [number, number];
+// process can take a port between its choice and the start of its server. Each lane has its own part.
 const PORTS = Math.floor(20_000 / LANES);
 const FIRST = 12_000 + LANE * PORTS;
 const LAST = FIRST + PORTS - 1;

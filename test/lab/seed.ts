@@ -7,11 +7,14 @@ const SEED_LIMIT = 2 ** 31;
 /** `$TEST_SEED`, or else a new one. test/run.ts passes its own to all jobs. */
 export const TEST_SEED = seedOf(process.env["TEST_SEED"]);
 
-const keystream = createCipheriv(
-  "aes-256-ctr",
-  createHash("sha256").update(String(TEST_SEED)).digest(),
-  Buffer.alloc(16),
-);
+const KEY = createHash("sha256").update(String(TEST_SEED)).digest();
+const newKeystream = () => createCipheriv("aes-256-ctr", KEY, Buffer.alloc(16));
+let keystream = newKeystream();
+
+/** Called before each test file, so that its input does not depend on the files that ran before it. */
+export function restartSeededSequence(): void {
+  keystream = newKeystream();
+}
 
 /** The next `count` bytes of an incompressible sequence that depends only on the seed. */
 export function seededBytes(count: number): Buffer {

@@ -39,8 +39,8 @@ async function search(copy: string, mutation: Mutation, seconds: number): Promis
 
 /** The tests must pass without the mutation, or their failure would prove nothing. */
 async function runTests(copy: string, mutation: Mutation, file: string, names: string): Promise<string> {
-  const run = () =>
-    Bun.spawnSync([process.execPath, "test", "--only-failures", file, "-t", names], { cwd: copy });
+  const flags = ["--only-failures", "--path-ignore-patterns=", "-t", names];
+  const run = () => Bun.spawnSync([process.execPath, "test", ...flags, file], { cwd: copy });
   const { success, stderr } = run();
   if (!success || /^ *0 pass$/m.test(`${stderr}`)) return `its tests don't pass without it:\n${stderr}`;
   await mutate(copy, mutation);

@@ -12,11 +12,10 @@ export interface Job {
   readonly title: string;
   readonly command: readonly string[];
   readonly env: Environment;
-  /** "check": types or lint. "tests": `bun test`. "selection": `bun test` with a pattern for titles, which
-   *  leaves tests out, and may leave out all of a file. */
-  readonly kind: "check" | "tests" | "selection";
-  /** The words after `bun run test` that run it again. */
-  readonly words: string;
+  /** "check": types or lint. "unit": `bun test` with many files, which prints its own progress. "file":
+   *  `bun test` with one file. "selection": the same with a pattern for titles, which may leave out all
+   *  of its tests. */
+  readonly kind: "check" | "unit" | "file" | "selection";
 }
 
 export interface JobOptions {
@@ -30,6 +29,8 @@ export interface JobOptions {
 export interface Failure {
   readonly title: string;
   readonly error: string;
+  /** The test file, unless the job has failed as a whole. */
+  readonly file?: string;
 }
 
 export interface JobResult {
@@ -52,9 +53,10 @@ export async function runJob(job: Job, options: JobOptions): Promise<JobResult> 
   const reporter = job.kind === "check" ? [] : ["--reporter=junit", `--reporter-outfile=${reportFile}`];
   // A file, because a server that outlives a crashed job would keep a pipe open.
   const descriptor = openSync(outputFile, "a");
+  const destination = job.kind === "unit" ? "inherit" : descriptor;
   const child = Bun.spawn([...job.command, ...reporter], {
-    stdout: descriptor,
-    stderr: descriptor,
+    stdout: destination,
+    stderr: destination,
     env: { ...process.env, ...env, ...job.env },
     timeout: timeoutMillis,
     killSignal: "SIGKILL",
@@ -79,7 +81,7 @@ export async function runJob(job: Job, options: JobOptions): Promise<JobResult> 
 
 function countsOf(job: Job, cases: readonly TestCase[], maySkip: boolean) {
   const { passed = [], failed = [], skipped = [] } = Object.groupBy(cases, ({ outcome }) => outcome);
-  const failures: Failure[] = failed.map(({ title, error }) => ({ title, error }));
+  const failures: Failure[] = failed.map(({ title, error, file }) => ({ title, error, file }));
   // The report also lists as skipped what a pattern has left out.
   const reasons = skipped.flatMap(
     ({ title }) => reasonIn(title) ?? (job.kind === "selection" ? [] : `no reason is given for "${title}"`),

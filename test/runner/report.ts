@@ -2,6 +2,7 @@
 // process that ends early leaves none.
 
 export interface TestCase {
+  readonly file: string;
   /** The titles of its describe blocks and its own, joined by " > ". */
   readonly title: string;
   readonly outcome: "passed" | "failed" | "skipped";
@@ -23,7 +24,7 @@ export function testCasesIn(xml: string): TestCase[] {
     else {
       const title = [...suites.slice(1), attributeOf(element, "name")].join(" > ");
       const outcome = content === undefined ? "passed" : content.includes("<skipped") ? "skipped" : "failed";
-      cases.push({ title, outcome, error: attributeOf(content ?? "", "message") });
+      cases.push({ file: suites[0]!, title, outcome, error: attributeOf(content ?? "", "message") });
     }
   }
   return cases;

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { Glob } from "bun";
 import { REPO_ROOT } from "../lab/tools/nats-server.ts";
 import { type Job, type JobOptions, type JobResult, runJob } from "./job.ts";
-import { partOf, TIMELESS } from "./parts.ts";
+import { planOf } from "./parts.ts";
 import { summaryLines, totalsOf } from "./summary.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "isthmus-runner-"));
@@ -21,22 +21,29 @@ const PASSES = `test("passes", () => {});`;
 
 let files = 0;
 
-/** Runs a test file with this text as a job. */
-function run(text: string, options: Partial<JobOptions> = {}, pattern?: string): Promise<JobResult> {
-  const file = join(dir, `${files++}.test.ts`);
-  writeFileSync(file, `${IMPORTS}\n${text}\n`);
+/** Runs one test file for each text, as one job. */
+function run(
+  texts: string | string[],
+  options: Partial<JobOptions> = {},
+  pattern?: string,
+): Promise<JobResult> {
+  const paths = [texts].flat().map((text) => {
+    const path = join(dir, `${files++}.test.ts`);
+    writeFileSync(path, `${IMPORTS}\n${text}\n`);
+    return path;
+  });
   const flags = pattern === undefined ? [] : [`--test-name-pattern=${pattern}`];
   const job: Job = {
     ...result("job").job,
-    command: [process.execPath, "test", ...flags, file],
-    kind: pattern === undefined ? "tests" : "selection",
+    command: [process.execPath, "test", ...flags, ...paths],
+    kind: pattern === undefined ? "file" : "selection",
   };
   return runJob(job, { env: {}, maySkip: true, timeoutMillis: 50_000, ...options });
 }
 
 /** The result of a job of three tests, of which these have failed. */
 function result(title: string, failed: readonly string[] = []): JobResult {
-  const job: Job = { title, command: [], env: {}, kind: "tests", words: title };
+  const job: Job = { title, command: [], env: {}, kind: "file" };
   const failures = failed.map((name) => ({ title: name, error: `error of ${name}` }));
   return { job, passed: 3 - failed.length, failures, skipped: [], output: "", seconds: 1, cpuSeconds: 1 };
 }
@@ -50,7 +57,7 @@ describe("a job", () => {
       describe("a <b>", () => test("throws", () => { throw new Error("one\\n& two"); }));
       test("hangs", () => new Promise(() => {}), 10);`);
     expect(passed).toBe(1);
-    expect(failures).toEqual([
+    expect(failures).toMatchObject([
       { title: "a <b> > throws", error: "one\n& two" },
       { title: "hangs", error: "test timed out" },
     ]);
@@ -82,6 +89,13 @@ test("the seed decides the input of properties and all other random input", asyn
   expect(other.filter((error) => first.includes(error))).toEqual([]);
 });
 
+test("the random input of a file does not depend on the files that ran before it", async () => {
+  const text = `test("bytes", () => { throw new Error(seededId()); });`;
+  const [first, second] = errorsOf(await run([text, text]));
+  expect(first).toMatch(/^[\da-f]{36}$/);
+  expect(second).toBe(first!);
+});
+
 describe("a skipped test", () => {
   const text = `${PASSES}
     describeUnless("there is no helm", "chart", () => test("renders", () => {}));
@@ -105,11 +119,12 @@ describe("a skipped test", () => {
 });
 
 test("the last lines name each failure and the command that reproduces it", () => {
-  expect(summaryLines([result("fine"), result("unit", ["x"])], 17).slice(-5)).toEqual([
-    "FAILED unit",
+  const results = [result("test/fine.test.ts"), result("test/bad.test.ts", ["x"])];
+  expect(summaryLines(results, 17, "bun run test old").slice(-5)).toEqual([
+    "FAILED test/bad.test.ts",
     "  (fail) x",
     "    error of x",
-    "  To reproduce: TEST_SEED=17 bun run test unit",
+    "  To reproduce: TEST_SEED=17 bun run test old test/bad.test.ts",
     "5 passed, 1 failed",
   ]);
 });
@@ -118,37 +133,14 @@ test("a run in which no test has passed is not green", () => {
   expect(totalsOf([{ ...result("all skipped"), passed: 0 }])).toEqual({ passed: 0, failed: 1 });
 });
 
-test("the summary names the ten slowest jobs", () => {
-  const results = Array.from({ length: 12 }, (_, i) => ({ ...result(`job-${i}`), seconds: i }));
-  const named = summaryLines(results, 1).flatMap((line) => /job-(\d+)/.exec(line)?.[1] ?? []);
-  expect(named.join()).toBe("11,10,9,8,7,6,5,4,3,2");
-});
-
 test("a whole run and the parts that run by name have each test file in exactly one job", () => {
-  const parts = ["all", "kubernetes", "systemd"].map((name) => partOf([name]));
-  const jobs = parts.flatMap(({ unit, real }) => [...unit, ...real]);
-  const jobsOf = (file: string) => jobs.filter(({ title }) => file.startsWith(title));
-  const files = [...new Glob("test/**/*.test.ts").scanSync()];
+  const plans = ["all", "kubernetes", "systemd"].map((name) => planOf([name]));
+  const words = plans
+    .flatMap(({ unit, real, alone }) => [...unit, ...real, ...alone])
+    .flatMap(({ command }) => command);
+  const files = [...new Glob("test/**/*.test.ts").scanSync()].map((file) => `./${file}`);
   expect(files.length).toBeGreaterThan(100);
-  expect(files.filter((file) => jobsOf(file).length !== 1)).toEqual([]);
-});
-
-test("a test that only computes has no timeout, and does not wait for real time", () => {
-  const timed =
-    /setDefaultTimeout\([^0]|^ *\}, [\d_]{5,}\);$|^ *\},\n *[\d_]{5,},\n *\);$|Bun\.sleep\(|\buntil\(/m;
-  const files = [...new Glob("test/**/*.test.ts").scanSync()].filter((file) => TIMELESS.test(file));
-  expect(files.length).toBeGreaterThan(50);
-  expect(files.filter((file) => timed.test(readFileSync(file, "utf8")))).toEqual([]);
-});
-
-test("the command that reproduces a failure runs the same job", () => {
-  for (const name of ["all", "old", "sim", "kubernetes", "systemd"]) {
-    const { unit, real } = partOf([name]);
-    for (const job of [unit.at(0), unit.at(-1), real.at(0)].filter((each) => each !== undefined)) {
-      const again = partOf(job.words.split(" "));
-      expect([...again.unit, ...again.real]).toContainEqual(job);
-    }
-  }
+  expect(words.filter((word) => word.endsWith(".test.ts")).sort()).toEqual(files.sort());
 });
 
 test("CI allows no skip", () => {

@@ -2,7 +2,6 @@
 
 import type { Failure, JobResult } from "./job.ts";
 
-const SLOWEST_COUNT = 10;
 /** Of each error. The whole output of a failed job is printed when the job ends. */
 const ERROR_LINES = 8;
 const ERROR_COLUMNS = 300;
@@ -23,29 +22,25 @@ export function totalsOf(results: readonly JobResult[]): { passed: number; faile
   return { passed, failed: passed + failed === 0 ? 1 : failed };
 }
 
-/** The slowest jobs, the skipped tests, the failures, and last `N passed, N failed`. */
-export function summaryLines(results: readonly JobResult[], seed: number): string[] {
+/** The skipped tests, the failures, and last `N passed, N failed`. `command` runs the part again. */
+export function summaryLines(results: readonly JobResult[], seed: number, command: string): string[] {
   const { passed, failed } = totalsOf(results);
   const cpuSeconds = results.reduce((total, result) => total + result.cpuSeconds, 0);
-  const column = (seconds: number): string => `${seconds.toFixed(0).padStart(4)} s`;
-  const slowest = results.toSorted((a, b) => b.seconds - a.seconds).slice(0, SLOWEST_COUNT);
   const skipped = Map.groupBy(
     results.flatMap((result) => result.skipped),
     (why) => why,
   );
-  const failedJobs = results.filter(({ failures }) => failures.length > 0);
+  const failures = results.flatMap(({ job, failures }) =>
+    failures.map((failure) => ({ ...(job.title.startsWith("test/") && { file: job.title }), ...failure })),
+  );
   return [
     "",
-    `The run with seed ${seed} took ${process.uptime().toFixed(0)} s, CPU ${cpuSeconds.toFixed(0)} s. The slowest:`,
-    ...slowest.map(
-      ({ job, seconds, cpuSeconds }) => `${column(seconds)}, CPU${column(cpuSeconds)}  ${job.title}`,
-    ),
-    "",
+    `The run with seed ${seed} took ${process.uptime().toFixed(0)} s, CPU ${cpuSeconds.toFixed(0)} s.`,
     ...[...skipped].map(([why, all]) => `SKIPPED ${all.length}: ${why}`),
-    ...failedJobs.flatMap(({ job, failures }) => [
-      `FAILED ${job.title}`,
-      ...failures.flatMap(failureLines),
-      `  To reproduce: TEST_SEED=${seed} bun run test ${job.words}`,
+    ...[...Map.groupBy(failures, ({ file }) => file ?? "")].flatMap(([file, all]) => [
+      `FAILED ${file}`,
+      ...all.flatMap(failureLines),
+      `  To reproduce: TEST_SEED=${seed} ${command} ${file}`,
     ]),
     ...(passed === 0 ? ["No test has passed."] : []),
     `${passed} passed, ${failed} failed`,

@@ -1,7 +1,7 @@
 // Permissions, responses, imports and mappings compared with a real nats-server. Both get the same
 // configuration, and their clients do the same random steps. Deliveries, errors and lines must be the same.
 //
-// ACCESS_SEED=7 ACCESS_ROUNDS=200 bun test test/interop/accounts/access-random.test.ts tries more cases.
+// ACCESS_SEED=7 ACCESS_ROUNDS=200 bun run test test/interop/accounts/access-random.test.ts tries more cases.
 
 import { afterAll, expect, setDefaultTimeout, test } from "bun:test";
 import { guardProcesses } from "../../lab/process.ts";

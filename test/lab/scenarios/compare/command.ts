@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { compileForTests } from "../../../runner/executable.ts";
+import { compileExecutable } from "../../../../packaging/executable.ts";
 import { whyNoCertificates } from "../../certificates.ts";
 import { seededInteger } from "../../seed.ts";
 import { REPO_ROOT, whyMissing } from "../../tools/nats-server.ts";
@@ -187,7 +187,7 @@ async function executableToTest(): Promise<string> {
   if (given !== undefined) return given;
   const folder = mkdtempSync(join(tmpdir(), "isthmus-compare-"));
   process.on("exit", () => rmSync(folder, { recursive: true }));
-  await compileForTests(join(folder, "isthmus"));
+  await compileExecutable({ outfile: join(folder, "isthmus") });
   return join(folder, "isthmus");
 }
 

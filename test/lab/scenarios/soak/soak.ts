@@ -3,7 +3,7 @@
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { compileForTests } from "../../../runner/executable.ts";
+import { compileExecutable } from "../../../../packaging/executable.ts";
 import { type Holding, Holdings, withProbe } from "./holdings.ts";
 import { type MemorySample, sampleMemory } from "./memory.ts";
 import { hasTls, planOf } from "./plan.ts";
@@ -55,7 +55,7 @@ export async function soak(options: SoakOptions, print: (line: string) => void):
   process.env["TMPDIR"] = scratch;
   process.on("exit", () => rmSync(scratch, { recursive: true }));
   const executable = process.env["ISTHMUS_TEST_EXECUTABLE"] ?? join(scratch, "isthmus");
-  if (!existsSync(executable)) await compileForTests(executable);
+  if (!existsSync(executable)) await compileExecutable({ outfile: executable });
   await using topology = await Topology.start(withProbe(executable), hasTls(seed));
   using traffic = await Traffic.connect(topology);
   const holdings = new Holdings(topology);
