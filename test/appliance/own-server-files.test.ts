@@ -22,7 +22,8 @@ import { loadConfiguration } from "../../src/config/load.ts";
 import { SystemClock } from "../../src/lib/clock.ts";
 import { Log } from "../../src/lib/log.ts";
 import { newKey } from "../../src/net/tls/issue.ts";
-import { Authority } from "../lab/certificates.ts";
+import { Authority, whyNoCertificates } from "../lab/certificates.ts";
+import { testUnless } from "../lab/skip.ts";
 import { until } from "../lab/wait.ts";
 
 const root = mkdtempSync(join(tmpdir(), "isthmus-own-server-"));
@@ -79,17 +80,21 @@ describe("the snapshot", () => {
     });
   });
 
-  test("keeps the last pins that were applied, for a start without nats.conf", () => {
-    const tls = new Authority(root, "gateways").tls("east");
-    const [stays, leaves] = ["a".repeat(64), "b".repeat(64)];
-    for (const pins of [[stays, leaves], [stays]]) {
-      writeConf(`port: 7222\ntls: ${JSON.stringify({ ...tls, pinned_certs: pins })}`);
-      load(restored(), "old");
-    }
-    const { settings, secretFiles } = load(restored(), "new", null);
-    expect(settings.gateway).toMatchObject({ tls: { pinned_certs: [stays] } });
-    expect(secretFiles).toEqual([conf, included]);
-  });
+  testUnless(
+    whyNoCertificates(),
+    "keeps the last pins that were applied, for a start without nats.conf",
+    () => {
+      const tls = new Authority(root, "gateways").tls("east");
+      const [stays, leaves] = ["a".repeat(64), "b".repeat(64)];
+      for (const pins of [[stays, leaves], [stays]]) {
+        writeConf(`port: 7222\ntls: ${JSON.stringify({ ...tls, pinned_certs: pins })}`);
+        load(restored(), "old");
+      }
+      const { settings, secretFiles } = load(restored(), "new", null);
+      expect(settings.gateway).toMatchObject({ tls: { pinned_certs: [stays] } });
+      expect(secretFiles).toEqual([conf, included]);
+    },
+  );
 
   test("holds no secret but the gateway logins, and only its user can read it", () => {
     writeConf("port: 7222");
@@ -116,26 +121,31 @@ test("the predecessors are sorted and well-formed, and are written only when the
   expect(readFileSync(path, "utf8")).toBe("");
 });
 
-test("the loopback certificate follows a renewal from another CA once that is trusted", async () => {
-  const folder = dirname(path);
-  const [old, other] = [new Authority(folder, "old"), new Authority(folder, "other")];
-  const defaults = {
-    insecure: false,
-    timeout: 2_000,
-    min_version: "1.2",
-    allow_insecure_cipher_suites: false,
-  } as const;
-  const tls = buildTls({ ...old.ownFiles("east", { days: 1 }), ...defaults });
-  const expiryOf = (file: string): string => new X509Certificate(readFileSync(file)).validTo;
-  const before = expiryOf(tls.certFile!);
-  writeFileSync(`${path}.key`, newKey());
-  const shown = new ServerCertificate(path, `${path}.key`, "127.0.0.1", tls, writeFileSync);
-  const renewed = other.tls("renewed", { days: 2 }) as Record<"cert_file" | "key_file", string>;
-  copyFileSync(renewed.cert_file, tls.certFile!);
-  copyFileSync(renewed.key_file, tls.keyFile!);
-  shown.follow(tls);
-  expect(expiryOf(path)).toBe(before);
-  appendFileSync(tls.caFile!, readFileSync(other.certificate));
-  await until("the date has changed", () => expiryOf(path) === expiryOf(renewed.cert_file));
-  shown.follow(null);
-}, 60_000);
+testUnless(
+  whyNoCertificates(),
+  "the loopback certificate follows a renewal from another CA once that is trusted",
+  async () => {
+    const folder = dirname(path);
+    const [old, other] = [new Authority(folder, "old"), new Authority(folder, "other")];
+    const defaults = {
+      insecure: false,
+      timeout: 2_000,
+      min_version: "1.2",
+      allow_insecure_cipher_suites: false,
+    } as const;
+    const tls = buildTls({ ...old.ownFiles("east", { days: 1 }), ...defaults });
+    const expiryOf = (file: string): string => new X509Certificate(readFileSync(file)).validTo;
+    const before = expiryOf(tls.certFile!);
+    writeFileSync(`${path}.key`, newKey());
+    const shown = new ServerCertificate(path, `${path}.key`, "127.0.0.1", tls, writeFileSync);
+    const renewed = other.tls("renewed", { days: 2 }) as Record<"cert_file" | "key_file", string>;
+    copyFileSync(renewed.cert_file, tls.certFile!);
+    copyFileSync(renewed.key_file, tls.keyFile!);
+    shown.follow(tls);
+    expect(expiryOf(path)).toBe(before);
+    appendFileSync(tls.caFile!, readFileSync(other.certificate));
+    await until("the date has changed", () => expiryOf(path) === expiryOf(renewed.cert_file));
+    shown.follow(null);
+  },
+  60_000,
+);

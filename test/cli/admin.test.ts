@@ -6,8 +6,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "@nats-io/transport-node";
 import { IsthmusProcess, isthmus } from "../lab/admin.ts";
-import { Authority } from "../lab/certificates.ts";
+import { Authority, whyNoCertificates } from "../lab/certificates.ts";
 import { guardProcesses, ServerProcess } from "../lab/process.ts";
+import { testUnless } from "../lab/skip.ts";
 import { rejectionOf, until } from "../lab/wait.ts";
 import { commandLine } from "../support/command-line.ts";
 
@@ -317,15 +318,22 @@ test("an unknown path returns 404, and a wrong method 405", async () => {
   expect((await admin.ask("/varz", { method: "POST" })).status).toBe(405);
 });
 
-test("plan refuses a certificate of another authority, and a reload warns if ca_file is replaced too", async () => {
-  const [tls, foreign] = [new Authority(dir, "ours").tls("own"), new Authority(dir, "other").tls("foreign")];
-  const admin = await start({ tls });
-  const replace = (key: string) => copyFileSync(String(foreign[key]), String(tls[key]));
-  replace("cert_file");
-  replace("key_file");
-  const { code, err } = await isthmus("plan", "--admin", admin.socket);
-  expect([code, err]).toEqual([1, expect.stringContaining("not signed by an authority of ca_file")]);
-  replace("ca_file");
-  expect((await admin.ask("/-/reload", POST)).status).toBe(200);
-  await admin.process.logged(/no longer has the previous authority/);
-});
+testUnless(
+  whyNoCertificates(),
+  "plan refuses a certificate of another authority, and a reload warns if ca_file is replaced too",
+  async () => {
+    const [tls, foreign] = [
+      new Authority(dir, "ours").tls("own"),
+      new Authority(dir, "other").tls("foreign"),
+    ];
+    const admin = await start({ tls });
+    const replace = (key: string) => copyFileSync(String(foreign[key]), String(tls[key]));
+    replace("cert_file");
+    replace("key_file");
+    const { code, err } = await isthmus("plan", "--admin", admin.socket);
+    expect([code, err]).toEqual([1, expect.stringContaining("not signed by an authority of ca_file")]);
+    replace("ca_file");
+    expect((await admin.ask("/-/reload", POST)).status).toBe(200);
+    await admin.process.logged(/no longer has the previous authority/);
+  },
+);
