@@ -5,7 +5,7 @@ import { isDeepStrictEqual } from "node:util";
 import { Stage, type Staged, takePort } from "../lib/staged.ts";
 import type { Address, Session } from "../sessions/common/session.ts";
 import type { SessionTransport } from "../sessions/common/transport.ts";
-import type { LoopbackListener } from "../tunnel/common/host.ts";
+import type { LoopbackListener } from "../sessions/gateway-common/dial-request.ts";
 import type { Driver } from "./driver.ts";
 import { Listener } from "./listener.ts";
 import { keyDigestOf } from "./tls/certificate.ts";

@@ -9,20 +9,8 @@ import type { SessionBase } from "../../sessions/common/core.ts";
 import type { Connection, Session } from "../../sessions/common/session.ts";
 import type { SessionTransport } from "../../sessions/common/transport.ts";
 import type { PasswordCheck } from "../../sessions/gateway-common/admission.ts";
-import type { DialRequest } from "../../sessions/gateway-common/dial-request.ts";
+import type { DialRequest, LoopbackListener } from "../../sessions/gateway-common/dial-request.ts";
 import type { TunnelOptions } from "./options.ts";
-
-/** The loopback address at which the co-located nats-server dials one region. */
-export interface LoopbackListener {
-  readonly host: string;
-  readonly port: number;
-  /** The region's host names, which the listener's certificate must include. A nats-server that dials an IP
-   *  address verifies the certificate against the first host name that it learned for the region. Source:
-   *  gateway.md §6. */
-  readonly names: readonly string[];
-  /** The name of the local cluster, which selects the TLS settings for the loopback hop. */
-  readonly cluster: string;
-}
 
 /** What the co-located nats-server says about itself in its INFO. */
 export interface LocalServerInfo {

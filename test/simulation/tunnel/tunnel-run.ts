@@ -7,7 +7,7 @@ import { serverFileText } from "../../../src/config/nats-conf/server-file.ts";
 import { readTunnel } from "../../../src/config/nats-conf/tunnel.ts";
 import type { Driver } from "../../../src/net/driver.ts";
 import { TunnelPorts } from "../../../src/net/tunnel-ports.ts";
-import type { LoopbackListener } from "../../../src/tunnel/common/host.ts";
+import type { LoopbackListener } from "../../../src/sessions/gateway-common/dial-request.ts";
 import { LOOPBACK_PORT } from "../../../src/tunnel/common/loopback.ts";
 import { ALL_CLEAR } from "../../net/fake-core.ts";
 import { SimulatedTunnel } from "../../tunnel/tunneled.ts";
